@@ -42,6 +42,8 @@ type Ticket struct {
 	Deadline time.Time
 	// Vital marks work that is admitted however long it has to wait.
 	Vital bool
+	// Followed marks a write whose caller is about to add another one to the same queue, and waits for both.
+	Followed bool
 	// Window, if set, is shared by the writes of the request's table.
 	Window *Window
 }

@@ -102,6 +102,8 @@ const (
 	ChargedWork Feature = 10
 	// UnhashedUpdates lets a Txn update or delete one record with an empty hash key.
 	UnhashedUpdates Feature = 10
+	// FollowedWrites lets a server tell the leader that further writes of a batch follow a forwarded one.
+	FollowedWrites Feature = 10
 )
 
 // Latest is the highest level of this build.

@@ -21,7 +21,10 @@ func TestLevelsNeverChange(t *testing.T) {
 		8: {Swaps, EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, KeptExpiry, TxnIncrements, ConditionsFirst},
 		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, FewerTrips, ConsumerGroups, ChangeDetails, LeaderZones, DuplicationFilters, Queries},
 
-		10: {Scans, Arrays, ExactChanges, GroupOwners, UnindexedDeletes, RecordKeys, ChargedWork, UnhashedUpdates},
+		10: {
+			Scans, Arrays, ExactChanges, GroupOwners, UnindexedDeletes, RecordKeys, ChargedWork, UnhashedUpdates,
+			FollowedWrites,
+		},
 	}
 	count := 0
 	for level, features := range pinned {

@@ -58,6 +58,8 @@ type Request struct {
 	Brief bool
 	// Alone marks a get behind which nothing waits on its goroutine, so that it may poll a fast disk there.
 	Alone bool
+	// Followed marks a write of a batch that has a further write for the same shard, with which it can share an entry.
+	Followed bool
 	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
 	Repeatable bool
 	// Wait makes a query that finds nothing wait briefly for the next write, and run again.

@@ -169,7 +169,7 @@ type callState struct {
 }
 
 // Start begins calls and returns without waiting. Gets that this server can answer itself are looked
-// up together, so a front should pass those of a pipeline at once.
+// up together, and the writes for one shard share a log entry, so a front should pass those of a pipeline at once.
 func (rt *Router) Start(calls ...*Call) {
 	now := time.Now()
 	var b *gate.Burst
@@ -179,6 +179,9 @@ func (rt *Router) Start(calls ...*Call) {
 	}
 	for _, c := range calls {
 		c.reset(context.Background(), rt, false)
+	}
+	rt.markFollowed(calls, now)
+	for _, c := range calls {
 		c.begin(now, b)
 	}
 }
@@ -462,6 +465,7 @@ func (c *Call) failed(err error, byLeader bool) {
 		return
 	}
 	c.noteDoubt(err)
+	s.request.Followed = false // each call is retried on its own
 	go func() {
 		if gate.Elsewhere(err) {
 			s.router.tables.refresh() // the table may have been dropped or renamed

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -34,8 +35,11 @@ const (
 	questionFormat = 3 // see ask.go
 )
 
-// hasTerms is the flag that follows those of flagsOf.
-const hasTerms = 1 << 8
+// The flags that come after those of flagsOf.
+const (
+	hasTerms   = 1 << 8
+	isFollowed = 1 << 9 // servers before release.FollowedWrites refuse it
+)
 
 // stageShift puts the stage into bits of the retries that releases without stages accept and ignore.
 const stageShift = 4
@@ -76,6 +80,9 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 	}
 	if !r.NoTerms() {
 		flags |= hasTerms
+	}
+	if r.Followed && release.FollowedWrites.In(s.router.gate.ReleaseLevel()) {
+		flags |= isFollowed
 	}
 	for _, n := range [...]uint64{
 		requestFormat, uint64(r.Table), uint64(r.Partition), uint64(r.Slots.From), uint64(r.Slots.To), r.Hash, uint64(r.Bytes), uint64(r.Model),
@@ -129,7 +136,8 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	terms := c.UpTo(math.MaxUint8)
 	h.Stage, h.retries = gate.Stage(terms>>stageShift), retryPolicy(terms&(1<<stageShift-1))
 	h.Deadline = now.Add(time.Duration(c.UpTo(math.MaxInt32)) * time.Millisecond)
-	flags := c.UpTo(2*hasTerms - 1)
+	flags := c.UpTo(2*isFollowed - 1)
+	h.Followed = flags&isFollowed != 0
 	for i, set := range flagsOf(&h.Request, &h.countOnly) {
 		*set = flags&(1<<i) != 0
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +13,13 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
+
+// HeadOf returns the header of a forwarded request as the leader reads it.
+func HeadOf(request []byte) (gate.Request, error) {
+	var h requestHead
+	_, err := h.decode(request, time.Now())
+	return h.Request, err
+}
 
 func TestErrorsSurviveForwarding(t *testing.T) {
 	for _, sent := range append([]error{gate.ErrStandby, gate.ErrQuota, errors.New("no class"), InDoubt(kv.ErrBusy)}, kv.Classes...) {

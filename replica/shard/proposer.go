@@ -145,7 +145,7 @@ func (r *proposer) put(w write) error {
 // sendAlone proposes a write at once if there is nothing before it and nothing to wait for, which
 // saves waking run. It reports whether it has done so.
 func (r *proposer) sendAlone(w write) bool {
-	if r.callers.Load() > 1 || isRoll(w) || !r.turn.TryLock() {
+	if r.callers.Load() > 1 || isRoll(w) || w.ticket.Followed || !r.turn.TryLock() {
 		return false
 	}
 	defer r.turn.Unlock()
@@ -257,7 +257,7 @@ func (r *proposer) wakeBy(deadline time.Time) {
 
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
-	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && !r.rollsLinger() && r.gathered() {
+	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && !r.rollsLinger() && !r.batchLingers() && r.gathered() {
 		maxBytes, ok := r.tablesTurn()
 		if !ok {
 			return
@@ -335,7 +335,8 @@ func (r *proposer) gathered() bool {
 	callers := min(int(r.callers.Load()), worthwhile)
 	wait := min(2*time.Duration(r.entryTime.Load()), maxLinger)
 	left := wait - time.Since(time.Unix(0, r.answered.Load()))
-	if writes := callers + int(r.queue.rolls.Load()); callers > 1 && left > 0 && r.queue.want(writes) < writes {
+	writes := callers + int(r.queue.rolls.Load()+r.queue.followed.Load())
+	if callers > 1 && left > 0 && r.queue.want(writes) < writes {
 		r.linger.Reset(left)
 		return false
 	}
@@ -348,7 +349,8 @@ func (r *proposer) gathered() bool {
 func (r *proposer) note(f *flight) {
 	now, mean := time.Now(), r.entryTime.Load()
 	callers, took := len(f.writes)+r.queue.size(), int64(now.Sub(f.proposed))
-	r.callers.Store(int64(callersAmong(callers, countRolls(f.writes)+int(r.queue.rolls.Load()))))
+	followed := countFollowed(f.writes) + int(r.queue.followed.Load())
+	r.callers.Store(int64(callersAmong(callers-followed, countRolls(f.writes)+int(r.queue.rolls.Load()))))
 	r.answered.Store(now.UnixNano())
 	r.entryTime.Store(mean + (took-mean)/8)
 	// A busy server is slow too, and smaller entries would make it busier. So only a lone writer can
@@ -547,6 +549,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 // postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
 // writes may overtake it. The first write of an entry is never skipped, which guarantees progress.
 func (r *proposer) postpone(w write) {
+	w.ticket.Followed = false
 	if err := r.queue.put(w); err != nil {
 		w.done(kv.Outcome{}, err)
 	}

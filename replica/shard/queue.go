@@ -48,11 +48,14 @@ type queue struct {
 	ahead atomic.Int64
 	// rolls is the number of those among the writes. It changes under mu.
 	rolls atomic.Int32
+	// followed likewise counts the writes with overload.Ticket.Followed.
+	followed atomic.Int32
 
 	mu      sync.Mutex
 	refusal error // why it is closed; nil = open
 	writes  overload.Queue[write]
-	wanted  int // so many writes wake the proposer; 0 = the first
+	wanted  int  // so many writes wake the proposer; 0 = the first
+	inBatch bool // the latest write was a followed one
 }
 
 func newQueue(maxOps int, maxStall time.Duration) *queue {
@@ -76,6 +79,7 @@ func (q *queue) put(w write) error {
 	now := q.now()
 	q.mu.Lock()
 	err := q.refusal
+	endsBatch := q.inBatch && !w.ticket.Followed
 	switch {
 	case err != nil:
 	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(&w), now):
@@ -87,10 +91,14 @@ func (q *queue) put(w write) error {
 		if isRoll(w) {
 			q.rolls.Add(1)
 		}
+		q.inBatch = w.ticket.Followed
+		if w.ticket.Followed {
+			q.followed.Add(1)
+		}
 	}
 	enough := err == nil && q.writes.Len() == max(q.wanted, 1)
 	q.mu.Unlock()
-	if enough {
+	if enough || endsBatch {
 		q.signal()
 	}
 	return err
@@ -161,6 +169,9 @@ func (q *queue) popLocked(now time.Time) write {
 	if isRoll(w) {
 		q.rolls.Add(-1)
 	}
+	if w.ticket.Followed {
+		q.followed.Add(-1)
+	}
 	return w
 }
 
@@ -204,6 +215,7 @@ func (q *queue) close(reason error) {
 	left := q.writes
 	q.writes = overload.Queue[write]{}
 	q.rolls.Store(0)
+	q.followed.Store(0)
 	q.mu.Unlock()
 	for left.Len() > 0 {
 		left.Pop(time.Time{}).done(kv.Outcome{}, reason)
