@@ -16,6 +16,8 @@ type Layout struct {
 	bounds []uint32 // ascending
 	// turns counts the queries, which take turns in the shard that they ask first.
 	turns atomic.Uint32
+	// scanTurns is the same for admitScan. With one counter, alternating kinds of queries would skip every other turn.
+	scanTurns atomic.Uint32
 	// throttled says that the latest query has counted against a throttle.
 	throttled atomic.Bool
 }

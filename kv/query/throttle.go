@@ -38,7 +38,7 @@ func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	if !isNewScan || !r.extended() || !layout.throttled.Load() {
 		return nil
 	}
-	slot := layout.turns.Add(1) * slotStride % key.SlotCount
+	slot := layout.scanTurns.Add(1) * slotStride % key.SlotCount
 	if slices.ContainsFunc(first.slots, func(s key.Slots) bool { return s.Has(uint16(slot)) }) {
 		return nil
 	}

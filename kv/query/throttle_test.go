@@ -47,3 +47,27 @@ func TestScansTakeTurnsOnlyWhileThrottled(t *testing.T) {
 		}
 	}
 }
+
+func TestThrottledScansDoNotTakeTheTurnsOfOtherQueries(t *testing.T) {
+	const shards = 4
+	tb := newTable(t, shards, "at")
+	tb.fill(40, ticket)
+	scan := query.Query{Scan: true, Limit: 40}
+	tb.page(scan) // learns the layout
+	counted := map[uint32]bool{}
+	tb.Ask = func(ctx context.Context, q *kv.Select) (query.Answer, error) {
+		a, err := tb.ask(ctx, q)
+		if q.Turn == kv.TurnFirst {
+			query.MarkThrottled(&a.Selected)
+			if !q.MayScan {
+				counted[q.Slots.From*shards/key.SlotCount] = true
+			}
+		}
+		return a, err
+	}
+	for range shards {
+		tb.page(query.Query{Where: "at > 7", Limit: 20})
+		tb.page(scan)
+	}
+	require.Len(t, counted, shards)
+}

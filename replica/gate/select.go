@@ -40,7 +40,10 @@ func StageOfSelect(q *kv.Select) Stage {
 // tellThrottle invites the caller to have its next scans counted by other servers. It does not under a limit on bytes,
 // which only the server that reads the bytes can enforce. answer is nil if the read has failed.
 func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
-	if answer != nil && q.Turn == kv.TurnFirst && p.held.CountsOnlyRequests() {
+	if answer == nil || q.Turn != kv.TurnFirst {
+		return
+	}
+	if p.held.CountsOnlyRequests() && math.IsInf(p.meter.BytesPerSecond(), 1) {
 		query.MarkThrottled(answer)
 	}
 }

@@ -65,6 +65,18 @@ func TestAQuotaSlowsAScanInShortPages(t *testing.T) {
 	require.Greater(t, time.Since(began), 800*time.Millisecond)
 }
 
+func TestScansUnderAQuotaOnBytesAreNotInvitedToOtherServers(t *testing.T) {
+	envs := map[string]string{"replica.read_throttling": "1M*reject*0"}
+	n := gatetest.Start(t, gatetest.Options{Rules: gatetest.Users, Envs: envs})
+	orderingFor := func(user string) []byte {
+		q := &kv.Select{Slots: key.Slots{To: key.SlotCount}}
+		q.MayScan, q.Turn = true, kv.TurnFirst
+		return n.Must(t, gatetest.QueryCall(user, q)).Selected.Ordering
+	}
+	n.Await("the mark of the throttle", func() bool { return len(orderingFor("root")) > 0 })
+	require.Empty(t, orderingFor("fay"))
+}
+
 // A leader whose release knows no stages refuses them all alike.
 func TestWorkThatHasBegunOutlastsRefusals(t *testing.T) {
 	t.Parallel()
