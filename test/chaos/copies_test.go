@@ -84,6 +84,9 @@ func (o olderCopy) run(t *testing.T) {
 	}
 	require.NoError(t, p.Stop(lags))
 	loadUntil(t, ledger, 500, nil)
+	if o.running {
+		awaitReport(t, c, p.Addr(name))
+	}
 	if o.killed {
 		require.NoError(t, p.Kill(name))
 	} else {

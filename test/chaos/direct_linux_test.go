@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
 )
@@ -82,10 +81,7 @@ func TestDirectGetsUnderFlushes(t *testing.T) {
 
 func sumOfMetric(t *testing.T, c *cluster.Cluster, by *client.Client, metric string) (sum float64) {
 	for _, name := range c.Replicas() {
-		reply, err := by.HTTPGet(t.Context(), c.Addr(name), "/metrics")
-		require.NoError(t, err)
-		set, err := metrics.Parse(time.Now(), reply.Body)
-		require.NoError(t, errors.Join(err, reply.Body.Close()))
+		set := metricsOf(t, by, c.Addr(name))
 		require.True(t, set.Has(metric), metric)
 		sum += set.Sum(metric)
 	}
