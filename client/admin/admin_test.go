@@ -169,7 +169,8 @@ func testUnknownOutcomeOfRepeatable(t *testing.T, c *fakekv.Cluster, a *admin.Ad
 	defer cancel()
 	_, err := a.ListNodes(short) // finds the connections broken
 	require.Error(t, err)
-	short, cancel = context.WithTimeout(ctx, 100*time.Millisecond)
+	// The deadline lies between two attempts. An attempt that it interrupts has an unknown outcome.
+	short, cancel = context.WithTimeout(ctx, 100*time.Millisecond+time.Nanosecond)
 	defer cancel()
 	_, err = a.CreateTable(short, "u", admin.CreateOptions{})
 	require.Error(t, err)
