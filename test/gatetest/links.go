@@ -2,6 +2,7 @@ package gatetest
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ type Links struct {
 	Sent atomic.Int32
 	// Intercept, if set, stands between the router and the other server. send makes the call and waits for its
 	// reply. An error of Intercept replaces the reply; it is one of package kv or of an rpc.Pool.
+	// send may be called after Intercept has returned, for a request that arrives late.
 	Intercept atomic.Pointer[func(send func() error) error]
 
 	node *Node
@@ -69,7 +71,7 @@ func (l link) Send(address string, request []byte, timeout time.Duration) {
 	}
 	request = slices.Clone(request)
 	go func() {
-		held := &heldReply{Receiver: l.to, err: make(chan error, 1)}
+		held := &heldReply{to: l.to, err: make(chan error, 1)}
 		err := (*intercept)(func() error {
 			l.links.Peers.NewLink(held).Send(address, request, timeout)
 			return <-held.err
@@ -77,18 +79,36 @@ func (l link) Send(address string, request []byte, timeout time.Duration) {
 		if kv.Class(err) == nil {
 			err = kvcode.ErrorOfCall(err)
 		}
-		l.to.Receive(held.reply, err)
+		l.to.Receive(held.release(), err)
 	}()
 }
 
 // heldReply keeps a reply from its Receiver.
 type heldReply struct {
-	route.Receiver
+	err chan error
+
+	mu    sync.Mutex
+	to    route.Receiver // nil after release
 	reply []byte
-	err   chan error
 }
 
 func (h *heldReply) Receive(reply []byte, err error) {
+	h.mu.Lock()
 	h.reply = slices.Clone(reply)
+	h.mu.Unlock()
 	h.err <- err
+}
+
+func (h *heldReply) Abandon() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.to != nil && h.to.Abandon()
+}
+
+// release returns the reply, if one has come. A late request no longer touches the Receiver, which is reused.
+func (h *heldReply) release() []byte {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.to = nil
+	return h.reply
 }
