@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -76,7 +77,8 @@ func (r *shardReader) queryTable() query.Table {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)
 		return t
 	}
-	t.Ask, t.Layout = r.ask, r.layouts.of(r.target.ID)
+	byteQuota := !math.IsInf(r.gate.Guard().Meter(r.who).BytesPerSecond(), 1)
+	t.Ask, t.Layout = r.ask, r.layouts.of(layoutKey{table: r.target.ID, byteQuota: byteQuota})
 	t.ServerOf = func(slot uint16) string { return cmp.Or(r.router.ShardAt(r.target.ID, slot).Leader, "this server") }
 	return t
 }
@@ -177,20 +179,27 @@ func fromQuery(err error) error {
 
 // layouts remembers the shards of the tables that are queried. It forgets all at maxLayouts, since tables come and go.
 type layouts struct {
-	mu      sync.Mutex
-	byTable map[int32]*query.Layout
+	mu    sync.Mutex
+	byKey map[layoutKey]*query.Layout
+}
+
+// layoutKey keeps the users with a quota on bytes apart. A layout also remembers whether a scan may be admitted by a
+// server that does not read for it, and such a server cannot enforce their quota.
+type layoutKey struct {
+	table     int32
+	byteQuota bool
 }
 
 const maxLayouts = 1024
 
-func (l *layouts) of(table int32) *query.Layout {
+func (l *layouts) of(k layoutKey) *query.Layout {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.byTable == nil || len(l.byTable) > maxLayouts {
-		l.byTable = map[int32]*query.Layout{}
+	if l.byKey == nil || len(l.byKey) > maxLayouts {
+		l.byKey = map[layoutKey]*query.Layout{}
 	}
-	if l.byTable[table] == nil {
-		l.byTable[table] = new(query.Layout)
+	if l.byKey[k] == nil {
+		l.byKey[k] = new(query.Layout)
 	}
-	return l.byTable[table]
+	return l.byKey[k]
 }
