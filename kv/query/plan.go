@@ -99,10 +99,10 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle = kv.Unanswerable
 		p.Answer.Reason = fmt.Sprintf("index %s has only records with %s, which the filter excludes; allow a scan instead",
 			q.Index, c.paths()[0])
-	case c.skip > 0 && len(c.Spans)*sizeOfSpan(q.Positions) > maxCursorBytes:
+	case c.skip > 0 && len(c.Spans)*SizeOfSpan(q.Positions) > maxCursorBytes:
 		p.Answer.Obstacle = kv.Unanswerable
 		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to go on in %d ranges of index %s; list fewer values",
-			sizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
+			SizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
 		p.adopt(c, declared)
 	}
@@ -196,7 +196,7 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 		return []expr.Span{all}
 	}
 	sortKeys := expr.Span(p.sortKeys)
-	if len(p.hashKeys) > 1 && len(p.hashKeys)*sizeOfSpan(sortKeys) > maxNarrowingBytes {
+	if len(p.hashKeys) > 1 && len(p.hashKeys)*SizeOfSpan(sortKeys) > maxNarrowingBytes {
 		sortKeys = expr.Span{}
 	}
 	for _, hashKey := range p.hashKeys {
@@ -209,7 +209,8 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 	return spans
 }
 
-func sizeOfSpan(s expr.Span) int { return len(s.From) + len(s.To) }
+// SizeOfSpan returns the bytes of both bounds of a span.
+func SizeOfSpan(s expr.Span) int { return len(s.From) + len(s.To) }
 
 func spanOfSlots(s key.Slots) expr.Span {
 	lower, upper := s.Bounds()

@@ -25,7 +25,7 @@ func StageOfSelect(q *kv.Select) Stage {
 		return Fresh
 	}
 	firstShard := len(q.HashKey) > 0 || q.Slots.From == 0
-	continues := len(q.Positions.From)+len(q.Positions.To) > 0
+	continues := query.SizeOfSpan(q.Positions) > 0
 	// A scanner is settled on no index from the start. A reverse query comes to the first shard last.
 	opensScanner := q.Chosen == 0 && !continues && (len(q.HashKey) > 0 || !q.Reverse)
 	switch {

@@ -208,7 +208,7 @@ func (s *selection) planRecords() error {
 	o := w.home.recordOptions(w.needs(), w.reverse)
 	o.Bulk = len(spans) == 1 && spans[0].Slots().To > spans[0].Slots().From+1
 	o.Cached, o.Direct = !verifies(s.request), !verifies(s.request)
-	if o.Counts && len(q.SortKeys.From)+len(q.SortKeys.To)+len(q.Positions.From)+len(q.Positions.To) == 0 {
+	if o.Counts && len(q.SortKeys.From)+len(q.SortKeys.To)+query.SizeOfSpan(q.Positions) == 0 {
 		w.maxCost = countWork
 	}
 	w.walkRecords(o, kv.Span{}, spans)
@@ -224,7 +224,7 @@ func (s *selection) planEntries() error {
 	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
 	w.source = e
 	shards := []*shard{&w.home}
-	alone := s.view.Neighbour == nil || len(p.Positions.From)+len(p.Positions.To) > maxSharedPositions
+	alone := s.view.Neighbour == nil || query.SizeOfSpan(p.Positions) > maxSharedPositions
 	for _, slots := range s.request.Also {
 		if alone || (len(shards)+1)*len(p.Streams) > maxStreams {
 			break
