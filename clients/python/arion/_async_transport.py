@@ -1,6 +1,7 @@
 """Runs steps on the connections of an event loop."""
 
 import asyncio
+import inspect
 from collections import defaultdict
 from typing import cast
 
@@ -9,6 +10,7 @@ from ._transport import (
     NotSent,
     Reader,
     Response,
+    Returned,
     Send,
     Server,
     Steps,
@@ -149,20 +151,23 @@ class AsyncTransport(Transport):
 
     async def run(self, steps: Steps[T]) -> T:
         pool = self._pool()
-        await pool.turns.acquire()
-        try:
-            step = next(steps)
-            while True:
-                try:
-                    response = await pool.perform(step)
-                except OSError as error:
-                    step = steps.throw(error)
-                else:
-                    step = steps.send(response)
-        except StopIteration as end:
-            return cast(T, end.value)
-        finally:
-            pool.turns.release()
+        while True:
+            await pool.turns.acquire()
+            try:
+                step = next(steps)
+                while not isinstance(step, Returned):
+                    try:
+                        response = await pool.perform(step)
+                    except OSError as error:
+                        step = steps.throw(error)
+                    else:
+                        step = steps.send(response)
+            except StopIteration as end:
+                return cast(T, end.value)
+            finally:
+                pool.turns.release()
+            if inspect.isawaitable(step.result):
+                await step.result  # It holds no turn, since its own calls may need one.
 
     def close(self) -> None:
         for idle in self._pool().idle.values():

@@ -1,6 +1,5 @@
 """The blocking client. Threads may share a client and its tables, and a forked child may go on using them."""
 
-import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Self, TypeVar, Unpack
@@ -14,19 +13,12 @@ from ._feed import RENEWAL_SECONDS, Change, FeedOptions, Worker
 from ._query import QuerySteps
 from ._table import TableSteps
 from ._transaction import TransactionSteps
+from ._transport import finished
 from ._values import Record
 
 __all__ = ["Batch", "Client", "Query", "Table", "Transaction", "connect"]
 
 T = TypeVar("T")
-
-
-def _finished(result: T) -> T:
-    """Refuse the result of an async function, whose work would count as done although it never ran."""
-    if inspect.iscoroutine(result):
-        result.close()
-        raise TypeError("an async function needs the client of arion.aio")
-    return result
 
 
 @with_methods
@@ -74,7 +66,7 @@ class Table(TableSteps[Query, Batch], Blocking):
         tx = Transaction(self._table)
         while True:
             try:
-                result = _finished(function(tx))
+                result = finished(function(tx))
             except Exception:
                 stands = self._cluster.run(tx._finish(failed=True))
                 if stands:
@@ -110,7 +102,7 @@ class Table(TableSteps[Query, Batch], Blocking):
         try:
             while not (stop and stop.is_set()):
                 for change in self._cluster.run(worker.poll()):
-                    _finished(handler(change))
+                    finished(handler(change))
         finally:
             ended.set()
             renewer.join()

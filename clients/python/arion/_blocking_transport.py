@@ -13,11 +13,13 @@ from ._transport import (
     NotSent,
     Reader,
     Response,
+    Returned,
     Send,
     Server,
     Steps,
     T,
     Transport,
+    finished,
     probing,
     time_left,
 )
@@ -95,7 +97,10 @@ class BlockingTransport(Transport):
         except StopIteration as end:
             return cast(T, end.value)
 
-    def _perform(self, step: Send | float) -> Response | None:
+    def _perform(self, step: Send | Returned | float) -> Response | None:
+        if isinstance(step, Returned):
+            finished(step.result)
+            return None
         if not isinstance(step, Send):
             time.sleep(step)
             return None

@@ -1,5 +1,6 @@
 """Ranges, scans and queries, with their counts, aggregates and changes by filter."""
 
+import inspect
 import json
 import secrets
 from collections.abc import Callable, Iterator, Sequence
@@ -8,10 +9,10 @@ from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, Self, TypedDict
 
 from ._batch import BatchSteps
-from ._calls import public
+from ._calls import Blocking, public
 from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
 from ._records import Handle, OnTable
-from ._transport import Steps
+from ._transport import NEEDS_AIO, Returned, Steps
 from ._values import DECIMAL_JSON, JSON, Key, Object, Record, bytes_member, key_member, put_member, to_json
 from .errors import (
     ArionError,
@@ -176,6 +177,7 @@ class QuerySteps(OnTable):
     @public
     def update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
         """Update each record that passes the filter, at most once."""
+        self._check_progress(progress)
         if "limit" in self._members:
             return self._change_first({"op": "update", "set": actions, "args": args}, progress)
         return self._change("/query/update", {"set": actions, "set_args": args}, progress)
@@ -183,9 +185,15 @@ class QuerySteps(OnTable):
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
         """Delete each record that passes the filter."""
+        self._check_progress(progress)
         if "limit" in self._members:
             return self._change_first({"op": "delete"}, progress)
         return self._change("/query/delete", {}, progress)
+
+    def _check_progress(self, progress: object) -> None:
+        """Before any record is changed, refuse a callback that this client cannot run."""
+        if isinstance(self, Blocking) and inspect.iscoroutinefunction(progress):
+            raise TypeError(NEEDS_AIO)
 
     def _first_keys(self, table_id: int) -> Steps[list[tuple[str, str]]]:
         members = {name: value for name, value in self._members.items() if name != "fields"}
@@ -223,7 +231,7 @@ class QuerySteps(OnTable):
         tally.skipped = len(results) - tally.changed - tally.failed
         tally.exact = not any(isinstance(failure, UnknownOutcome) for failure in failures)
         if progress:
-            progress(replace(tally))
+            yield Returned(progress(replace(tally)))
         if failures:
             raise PartialError(f"{tally.failed} records have failed, first: {failures[0]}", tally) from failures[0]
         return tally
@@ -254,7 +262,7 @@ class QuerySteps(OnTable):
             if "code" in answer:
                 failure = failure or _error_of(answer)
             if progress:
-                progress(replace(tally))
+                yield Returned(progress(replace(tally)))
             if "cursor" not in answer:
                 break
             members["cursor"] = answer["cursor"]

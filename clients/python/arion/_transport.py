@@ -1,12 +1,13 @@
 """Steps, and what the two transports that run them have in common.
 
 Only the transports do I/O. The calls are generators, which yield a Send or the seconds of a pause, and get
-back a Response or an OSError.
+back a Response or an OSError. After calling a function of the user, they yield a Returned.
 
 A connection returns to its pool only after a whole response. An interrupted or cancelled call therefore never leaves
 its reply to the next one.
 """
 
+import inspect
 import math
 import ssl
 import time
@@ -20,6 +21,7 @@ T = TypeVar("T")
 
 CONNECT_TIMEOUT = 2.0
 READ_BYTES = 1 << 16
+NEEDS_AIO = "an async function needs the client of arion.aio"
 
 
 class Server(NamedTuple):
@@ -53,7 +55,13 @@ class Response(NamedTuple):
         return next((value for name, value in self.headers.items() if name.lower() == lower_name), None)
 
 
-Steps = Generator[Send | float, Any, T]
+class Returned(NamedTuple):
+    """The result of a callback, which may have to be awaited."""
+
+    result: object
+
+
+Steps = Generator[Send | Returned | float, Any, T]
 
 
 class NotSent(OSError):
@@ -91,6 +99,14 @@ class Reader:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
             raise ConnectionError(f"the answer is not HTTP: {error}") from error
+
+
+def finished(result: T) -> T:
+    """Refuse the result of an async function, whose work would count as done although it never ran."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError(NEEDS_AIO)
+    return result
 
 
 def time_left(deadline: float) -> float:

@@ -75,3 +75,36 @@ def test_a_task_of_an_abandoned_run_writes_nothing(arion_table: Table, arion_ser
 
     asyncio.run(main())
     assert arion_table.get("payee", "cash") == 1
+
+
+@pytest.mark.parametrize("options", [{}, {"limit": 5}])
+def test_progress_is_awaited(
+    arion_table: Table, arion_servers: list[str], monkeypatch: pytest.MonkeyPatch, options: dict[str, int]
+) -> None:
+    monkeypatch.setattr("arion._async_transport.MAX_ASYNC_CALLS", 1)  # The callback needs the only turn.
+    arion_table.set("h", "s", {"n": 0})
+    db = arion.aio.connect(arion_servers)
+    t = db.table(arion_table.name)
+    reports = []
+
+    async def report(tally: arion.Tally) -> None:
+        reports.append((tally, await t.get("h", "s")))
+
+    async def fail(tally: arion.Tally) -> None:
+        raise BrokenPipeError
+
+    async def main() -> None:
+        query = t.query("n >= 0", hash_key="h", **options)
+        async with db, asyncio.timeout(60):
+            tally = await query.update("n += 1", progress=report)
+            assert reports[-1] == (tally, {"n": 1})
+            assert await query.update("n += 1", progress=reports.append) == reports[-1]
+            with pytest.raises(BrokenPipeError):
+                await query.delete(progress=fail)
+
+    blocking = arion_table.query("n >= 0", hash_key="h", **options)
+    with pytest.raises(TypeError, match="arion.aio"):
+        blocking.delete(progress=report)
+    with pytest.raises(TypeError, match="arion.aio"):
+        blocking.update("n = 0", progress=lambda tally: report(tally))
+    asyncio.run(main())
