@@ -36,6 +36,14 @@ var (
 // parseTime reads an expiry time; the zero time is never. A date alone is the start of that day.
 // zoned says whether text has a zone of its own, without which it is in zone.
 func parseTime(text string, zone *time.Location, order string) (t time.Time, zoned bool, err error) {
+	return parseTimeWith(unixTime, text, zone, order)
+}
+
+// unixReader reads a Unix time. n is the value of text, and may have lost its last digits.
+type unixReader func(n float64, text string) (time.Time, error)
+
+// parseTimeWith is parseTime with a given rule for Unix times.
+func parseTimeWith(unix unixReader, text string, zone *time.Location, order string) (time.Time, bool, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil || isNever(text) {
 		return t, true, nil
 	}
@@ -44,7 +52,7 @@ func parseTime(text string, zone *time.Location, order string) (t time.Time, zon
 		return t, false, nil
 	}
 	if n, err := strconv.ParseFloat(text, 64); err == nil && len(text) != len("20060102") {
-		t, err := unixTime(n, text)
+		t, err := unix(n, text)
 		return t, true, err
 	}
 	text = plainSpaces.Replace(text)

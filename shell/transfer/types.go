@@ -186,11 +186,11 @@ func appendList(out, content []byte) (_ []byte, err error) {
 // sortableTime has a fixed width, so that the order of the texts is the order of the times.
 const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
 
-// secondsFraction finds the fraction behind a time of day or behind Unix seconds.
-var secondsFraction = regexp.MustCompile(`(?::\d\d|^\d{10})[.,](\d{1,9})`)
+// secondsFraction finds the fraction behind a time of day.
+var secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
 
 func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
-	t, zoned, err := parseTime(text, cmp.Or(m.Zone, time.UTC), m.DateOrder)
+	t, zoned, err := parseTimeWith(unixTimeOfField, text, cmp.Or(m.Zone, time.UTC), m.DateOrder)
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, e
 		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q names no zone and is taken as UTC; "+
 			"--time_zone names another", c.name))
 	}
-	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parseTime may have dropped it
+	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped it
 		nanoseconds := atoi((found[1] + "00000000")[:9])
 		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
 	}

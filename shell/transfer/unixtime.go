@@ -1,0 +1,54 @@
+package transfer
+
+import (
+	"fmt"
+	"math"
+	"math/big"
+	"time"
+)
+
+// unixTimeOfField is the unixReader for documents. Unlike an expiry, their times often lie far in the past, and they
+// keep all their digits.
+func unixTimeOfField(n float64, text string) (time.Time, error) {
+	if n == math.MaxInt64 { // stands for the end of time
+		return unixTime(n, text)
+	}
+	const advice = "write it as a date, such as 1971-01-31T12:00:00Z, or give the column the type number"
+	if t, err := time.Parse("200601021504", text); err == nil && 1900 <= t.Year() && t.Year() < 2200 {
+		return time.Time{}, fmt.Errorf("%s can be Unix milliseconds or %s; %s", text, t.Format(time.DateTime), advice)
+	}
+	unit := unitOfUnixTime(n)
+	if unit == 0 {
+		return time.Time{}, fmt.Errorf("the size of %.60s does not show which unit of time it counts; %s", text, advice)
+	}
+	exact, ok := new(big.Rat).SetString(text)
+	if !ok {
+		return time.Time{}, errNoTime(text)
+	}
+	total := new(big.Int).Mul(exact.Num(), big.NewInt(unit.Nanoseconds()))
+	total.Div(total, exact.Denom())
+	seconds, nanoseconds := new(big.Int).DivMod(total, big.NewInt(1e9), new(big.Int))
+	return time.Unix(seconds.Int64(), nanoseconds.Int64()), nil
+}
+
+// lastDay is the start of 31 December 9999 in Unix seconds.
+const lastDay = 253402214400
+
+// unitOfUnixTime returns the unit that puts n between 3 and 317 years from 1970, or 0 if the unit is in doubt.
+func unitOfUnixTime(n float64) time.Duration {
+	for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond} {
+		seconds := n / float64(time.Second/unit)
+		switch {
+		case 1e8 <= math.Abs(seconds) && math.Abs(seconds) < 1e10:
+			return unit
+		case lastDay-86400 <= seconds && seconds < lastDay+86400: // the usual way to write that something never ends
+			return unit
+		case year9999 <= seconds && seconds < year10000: // may mean the same, or January 1978 in the next unit
+			return 0
+		}
+	}
+	if 1e18 <= n && n < math.MaxInt64 { // with a digit less, it may count the ticks of Windows or .NET
+		return time.Nanosecond
+	}
+	return 0
+}
