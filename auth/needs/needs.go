@@ -113,6 +113,7 @@ var Calls = map[string]Need{
 	frame.RPCAddNewDisk:         {OnServer, acl.Control},
 	frame.RPCArionStatus:        {OnServer, acl.List},
 
+	frame.RPCArionStopped:      {ForNodes, 0},
 	frame.RPCArionSync:         {ForNodes, 0},
 	frame.RPCArionPoke:         {ForNodes, 0},
 	frame.RPCArionChangeMember: {ForNodes, 0},

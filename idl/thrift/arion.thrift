@@ -237,6 +237,8 @@ struct node_event {
 
 // RPC_ARION_SYNC, replica server to meta: registers the node, reports its
 // replicas, asks for the state it should be in.
+// RPC_ARION_STOPPED, replica server to every meta at a clean stop, uses only
+// node and log of this request, and err and hint of the response.
 struct sync_request {
   1: node_endpoint node
   2: i64 known_version          // version of the last sync_response applied

@@ -50,6 +50,7 @@ func New(d *dispatch.Dispatcher, o Options) *Server {
 // peers need them most when there is no leader.
 func (s *Server) Register(mux *rpc.Mux) {
 	mux.Handle(frame.RPCArionSync, s.acceptSync)
+	mux.Handle(frame.RPCArionStopped, s.acceptStopped)
 	mux.Handle(frame.RPCArionStatus, func(req *rpc.Request) {
 		req.Reply(&arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()}})
 	})

@@ -20,15 +20,22 @@ import (
 // syncTimeout bounds one SYNC; the node asks again every second.
 const syncTimeout = 3 * time.Second
 
-// acceptSync decodes a SYNC on the connection's goroutine and serves it on another. Unlike admin
+func (s *Server) acceptSync(req *rpc.Request) {
+	came := time.Now()
+	s.acceptReport(req, func(ctx context.Context, q *arion.SyncRequest) *arion.SyncResponse {
+		return s.Sync(ctx, q, came, req.Who().Cert())
+	})
+}
+
+// acceptReport decodes a node's report on the connection's goroutine and serves it on another. Unlike admin
 // RPCs it is never forwarded: the leader needs the node's own certificate, and an undelayed clock
 // reading.
-func (s *Server) acceptSync(req *rpc.Request) {
-	came, q := time.Now(), arion.NewSyncRequest()
+func (s *Server) acceptReport(req *rpc.Request, serve func(context.Context, *arion.SyncRequest) *arion.SyncResponse) {
+	q := arion.NewSyncRequest()
 	if req.DecodeOrFail(q) && !s.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 		defer cancel()
-		req.Reply(s.Sync(ctx, q, came, req.Who().Cert()))
+		req.Reply(serve(ctx, q))
 	}) {
 		req.Fail(code.Busy)
 	}

@@ -393,7 +393,18 @@ func (t *Tracker) KnownVersion(id int64) uint64 {
 	return 0
 }
 
-// Position is how far the node had come when it synced last; zero if it never did.
+// Reached records the position at which a node has stopped. It adds no entry for an unknown node, which would then
+// count as alive for a while.
+func (t *Tracker) Reached(id int64, p identity.Position) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := t.nodes[id]
+	if n != nil && (n.place.Life != p.Life || n.place.Log < p.Log) {
+		n.place = p
+	}
+}
+
+// Position is how far the node had come when it synced last or stopped; zero if it did neither.
 func (t *Tracker) Position(id int64) identity.Position {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -106,6 +106,7 @@ var All = map[string]Call{
 	frame.RPCArionLogin:         make2[arion.LoginRequest, arion.LoginResponse](),
 
 	frame.RPCArionSync:         make2[arion.SyncRequest, arion.SyncResponse](),
+	frame.RPCArionStopped:      make2[arion.SyncRequest, arion.SyncResponse](),
 	frame.RPCArionPoke:         make2[arion.PokeRequest, arion.PokeResponse](),
 	frame.RPCArionChangeMember: make2[arion.ChangeMemberRequest, arion.ChangeMemberResponse](),
 	frame.RPCArionStatus:       make2[arion.StatusRequest, arion.StatusResponse](),

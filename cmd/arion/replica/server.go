@@ -308,7 +308,8 @@ func (s *Server) Ready() error {
 //  2. no new connections or requests; what is in flight is answered, and open scans are handed over
 //  3. leaders move away and replicas close, which flushes them
 //  4. gossip says good-bye, so that nobody waits for a probe to fail
-//  5. raft, connections to others
+//  5. raft closes, and the metas are told where its log has ended
+//  6. connections to others
 //
 // With Deps.Linger, sendClientsAway precedes all that. Later calls wait for the first one and return its result.
 func (s *Server) Close(ctx context.Context) error {
@@ -348,7 +349,11 @@ func (s *Server) close(ctx context.Context) error {
 		errs = append(errs, s.gossip.Leave(leaveTimeout), s.gossip.Close())
 	}
 	if s.raft != nil {
-		errs = append(errs, s.raft.Close())
+		err := s.raft.Close()
+		if err == nil && s.host != nil { // a log that is stuck may never tell its position
+			s.host.ReportStop()
+		}
+		errs = append(errs, err)
 	}
 	if s.prober != nil {
 		s.prober.Close()

@@ -73,6 +73,7 @@ const (
 
 	// Calls between Arion's own servers.
 	RPCArionSync         = "RPC_ARION_SYNC"
+	RPCArionStopped      = "RPC_ARION_STOPPED"
 	RPCArionPoke         = "RPC_ARION_POKE"
 	RPCArionChangeMember = "RPC_ARION_CHANGE_MEMBER"
 	RPCArionStatus       = "RPC_ARION_STATUS"
@@ -129,7 +130,7 @@ var knownNames = func() map[string]string {
 		RPCQueryAppInfo, RPCNegotiation, RPCArionSync, RPCArionPoke, RPCArionChangeMember, RPCArionStatus, RPCArionHoldings,
 		RPCArionMetaList, RPCArionMetaLife, RPCArionClock, RPCArionPing, RPCArionBackup, RPCArionGet, RPCArionScan, RPCArionTxn, RPCArionWipe, RPCArionChanges, RPCArionConsumers, RPCArionDuplicate,
 		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas, RPCArionReadCursor, RPCArionFindCursor, RPCArionKeepCursors, RPCArionForward,
-		RPCArionTransact, RPCArionOutcome, RPCArionSelect,
+		RPCArionTransact, RPCArionOutcome, RPCArionSelect, RPCArionStopped,
 	} {
 		m[name] = name
 	}

@@ -1,0 +1,44 @@
+package nodesync
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func (s *Server) acceptStopped(req *rpc.Request) {
+	s.acceptReport(req, func(ctx context.Context, q *arion.SyncRequest) *arion.SyncResponse {
+		return s.stopped(ctx, q, req.Who().Cert())
+	})
+}
+
+// stopped records where the log of a replica server ended at a clean stop, so that a copy of its directory from after
+// its last SYNC is recognised too. ERR_OK means that the catalog has the position. The report is no sign of life and
+// registers nothing, so it does no harm if it arrives after the node's next start.
+//
+// The node tells every meta server once and does not wait for an election. Followers therefore keep the position in
+// their trackers too, from where the next leader records it.
+func (s *Server) stopped(ctx context.Context, q *arion.SyncRequest, cert string) *arion.SyncResponse {
+	if q.Node == nil || q.Log < 0 {
+		return syncRefusal(code.InvalidParameters)
+	}
+	state, n := s.Group.State(), s.registration(q)
+	old := state.Node(n.ID)
+	if old == nil || old.Position.Life != n.Position.Life {
+		return s.syncFailure(code.Errorf(code.InvalidState, "this start of the node is not the registered one"))
+	}
+	if err := s.bindCert(ctx, state, &n, cert); err != nil {
+		return s.syncFailure(err)
+	}
+	s.Tracker.Reached(n.ID, n.Position)
+	r, err := s.Group.Propose(ctx, &catalog.NotePositions{Positions: map[int64]identity.Position{n.ID: n.Position}})
+	if err := cmp.Or(err, r.Err()); err != nil {
+		return s.syncFailure(err)
+	}
+	return syncRefusal(code.OK)
+}

@@ -1,0 +1,67 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// stopReportTimeout is the most that silent meta servers can delay a stop.
+const stopReportTimeout = time.Second
+
+// ReportStop tells the meta servers where the raft log has ended, so that they recognise every copy of the directory
+// that lacks something which the node has acknowledged. Call it once the host and the raft log are closed.
+// A failure is only logged, since it is usual when a whole cluster stops.
+func (h *Host) ReportStop() {
+	h.mu.Lock()
+	synced := h.synced
+	h.mu.Unlock()
+	if !synced {
+		return // no replica was open in this life
+	}
+	err := h.link.reportStop(&arion.SyncRequest{Node: h.o.Endpoint, Log: h.LogPosition(), Disk: &arion.DiskStat{}})
+	if err != nil {
+		h.log.WithError(err).Info("no meta server has confirmed the last position of the raft log")
+	}
+}
+
+// reportStop calls all meta servers at once, so that a stalled one cannot use up the time. It returns as soon as one
+// has confirmed the report or all have failed.
+func (l *metaLink) reportStop(req *arion.SyncRequest) error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopReportTimeout)
+	defer cancel()
+	addresses := l.order()
+	errs := make([]error, len(addresses))
+	var calls sync.WaitGroup
+	for i, addr := range addresses {
+		calls.Go(func() {
+			errs[i] = l.sendStop(ctx, addr, req)
+			if errs[i] == nil {
+				cancel()
+			}
+		})
+	}
+	calls.Wait()
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+func (l *metaLink) sendStop(ctx context.Context, addr string, req *arion.SyncRequest) error {
+	resp := arion.NewSyncResponse()
+	if err := l.pool.Call(ctx, addr, frame.RPCArionStopped, req, resp); err != nil {
+		return fmt.Errorf("meta server %s: %w", addr, err)
+	}
+	if resp.Err.Code() != code.OK {
+		return fmt.Errorf("meta server %s: %w", addr, &code.Error{Code: resp.Err.Code(), Hint: resp.Hint})
+	}
+	return nil
+}
