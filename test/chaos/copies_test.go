@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/raft/wal"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/shard"
@@ -26,12 +27,28 @@ import (
 	"github.com/arionkv/arion/test/ports"
 )
 
-// copyTree copies a directory as an operator would, while its server runs or not.
+// copyTree copies the directory of a server as an operator would, while the server runs or not. A raft log that
+// changes meanwhile can be copied with a hole or without a segment. No server starts on that, so it is copied again.
 func copyTree(t *testing.T, from, to string) {
 	t.Helper()
-	require.NoError(t, os.RemoveAll(to))
-	_ = exec.Command("cp", "-r", from, to).Run() // files that go away meanwhile are no reason to stop
-	require.DirExists(t, to)
+	cluster.Eventually(t, patience, "a copy with a readable raft log", func() error {
+		require.NoError(t, os.RemoveAll(to))
+		_ = exec.Command("cp", "-r", from, to).Run() // files that go away meanwhile are no reason to stop
+		log, err := wal.OpenReadOnly(raftLogOf(t, to))
+		if err != nil {
+			return err
+		}
+		return log.Close()
+	})
+}
+
+// raftLogOf returns where the raft log lies in the directory of a server.
+func raftLogOf(t *testing.T, dir string) string {
+	t.Helper()
+	logs, err := filepath.Glob(filepath.Join(dir, "raft/host/*/log"))
+	require.NoError(t, err)
+	require.Len(t, logs, 1)
+	return logs[0]
 }
 
 // putBack replaces a server's directory by a copy.
@@ -84,10 +101,8 @@ func (o olderCopy) run(t *testing.T) {
 	}
 	require.NoError(t, p.Stop(lags))
 	loadUntil(t, ledger, 500, nil)
-	if o.running {
-		awaitReport(t, c, p.Addr(name))
-	}
 	if o.killed {
+		awaitReport(t, c, p.Addr(name))
 		require.NoError(t, p.Kill(name))
 	} else {
 		require.NoError(t, p.Stop(name))

@@ -31,7 +31,6 @@ func TestDroppedTableIsLookedAfter(t *testing.T) {
 
 	whole := func() error { return v.command("repair.status", "every shard has all") }
 	for _, name := range p.Replicas() {
-		awaitReport(t, c, p.Addr(name))
 		require.NoError(t, p.Stop(name))
 		putBack(t, filepath.Join(copied, name), filepath.Join(p.Dir, name))
 		require.NoError(t, p.Restart(name))

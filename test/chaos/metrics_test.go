@@ -24,7 +24,7 @@ func metricsOf(t *testing.T, by *client.Client, address string) metrics.Set {
 }
 
 // awaitReport returns once a replica server has told the meta servers the present position of its log. Only then can
-// they recognise a copy that was made earlier in the same run of that server.
+// they recognise a copy that was made earlier in the same run, if that run ends with a kill.
 func awaitReport(t *testing.T, by *client.Client, address string) {
 	calls := func() float64 {
 		set := metricsOf(t, by, address)
