@@ -27,12 +27,16 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/memnet"
 	"github.com/arionkv/arion/test/ports"
 )
 
 // readyTimeout bounds the start of a cluster. Generous: the race detector and a
 // busy machine slow elections down, and no test decides by time.
 const readyTimeout = 90 * time.Second
+
+// callTimeout bounds a client's call in real time. On a busy machine, a few syncs can outlast the client's default.
+const callTimeout = 30 * time.Second
 
 // Options of a cluster. Zero values: one meta, three replica servers.
 type Options struct {
@@ -258,9 +262,14 @@ func Eventually(t testing.TB, patience time.Duration, what string, check func() 
 	}
 }
 
-// Connect opens a client that the test's end closes.
+// Connect opens a client that the test's end closes. In real time its calls may take callTimeout, unless an option
+// or a context says otherwise. In virtual time it has the defaults that users have.
 func Connect(t testing.TB, metas []string, o ...client.Option) *client.Client {
 	t.Helper()
+	if !memnet.Running() {
+		timeouts := client.Timeouts{Read: callTimeout, Write: callTimeout, Scan: callTimeout, Meta: callTimeout}
+		o = append([]client.Option{client.WithTimeouts(timeouts)}, o...)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	c, err := client.Open(ctx, metas, o...)

@@ -49,11 +49,19 @@ func Run(t *testing.T, test func(*testing.T, *Network)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	emptyPools()
 	defer emptyPools()
+	running.Add(1)
+	defer running.Add(-1)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
 		test(t, new(Network))
 	})
 }
+
+// running counts the calls of Run that are under way.
+var running atomic.Int32
+
+// Running reports whether a test is in the virtual time of Run.
+func Running() bool { return running.Load() > 0 }
 
 // emptyPools clears every sync.Pool. Some hold channels, which must not enter or leave a bubble.
 func emptyPools() {
