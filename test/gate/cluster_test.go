@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -34,22 +35,23 @@ type world struct {
 	admin *admin.Admin
 }
 
-func start(t *testing.T) *world {
-	c := cluster.Start(t, cluster.Options{})
-	a, err := admin.Open(t.Context(), c.Metas())
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, a.Close()) })
+func start(t *testing.T) *world { return startWith(t, cluster.Options{}) }
+
+func startWith(t *testing.T, o cluster.Options) *world {
+	c := cluster.Start(t, o)
+	a := admin.New(c.Connect())
 	return &world{T: t, ctx: t.Context(), c: c, admin: a}
 }
 
-// create makes a table with a shard for each partition.
+// create makes a table with a shard for each partition, and a replica of it on each server.
 func (w *world) create(name string, partitions int, envs map[string]string) (*client.Table, int32) {
 	w.Helper()
 	if envs == nil {
 		envs = map[string]string{}
 	}
 	envs["storage.shards"] = strconv.Itoa(partitions)
-	id, err := w.admin.CreateTable(w.ctx, name, admin.CreateOptions{Partitions: partitions, Replicas: 3, Envs: envs})
+	o := admin.CreateOptions{Partitions: partitions, Replicas: len(w.c.Replicas()), Envs: envs}
+	id, err := w.admin.CreateTable(w.ctx, name, o)
 	require.NoError(w, err)
 	require.NoError(w, w.admin.WaitReady(w.ctx, name))
 	return w.admin.Client().Table(name), id
@@ -252,15 +254,16 @@ func TestManualCompaction(t *testing.T) {
 }
 
 func TestHotKey(t *testing.T) {
-	w := start(t)
+	w := startWith(t, cluster.Options{Replicas: 1}) // a new leader would not know what the last one has counted
 	table, id := w.create("t", 2, nil)
 	hot := []byte("hot \xff key")
-	drive(16, 2*time.Second, func(ctx context.Context, i int) error {
-		if i%2 == 0 {
-			return table.Set(ctx, hot, nil, []byte("v"))
-		}
-		return setter(table)(ctx, i)
-	})
+	var writes errgroup.Group
+	writes.SetLimit(16)
+	for i := range 500 {
+		writes.Go(func() error { return table.Set(w.ctx, hot, nil, []byte("v")) })
+		writes.Go(func() error { return setter(table)(w.ctx, i) })
+	}
+	require.NoError(t, writes.Wait())
 	routing, err := w.admin.QueryTable(w.ctx, "t")
 	require.NoError(t, err)
 	ask := func(node string, pid *base.Gpid, kind wire.HotkeyType, action wire.DetectAction) *wire.DetectHotkeyResponse {

@@ -25,9 +25,7 @@ func TestDamageMetByGetsThatCameTogether(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Opener: func(name string) engine.Opener {
 		return faulty.Opener{Base: mem.Opener{}, Plan: plans[name]}
 	}})
-	a, err := admin.Open(t.Context(), c.Metas())
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, a.Close()) })
+	a := admin.New(c.Connect())
 	id, err := a.CreateTable(t.Context(), "t", admin.CreateOptions{Partitions: 2, Replicas: 3, Envs: map[string]string{"storage.shards": "2"}})
 	require.NoError(t, err)
 	require.NoError(t, a.WaitReady(t.Context(), "t"))

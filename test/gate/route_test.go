@@ -24,9 +24,7 @@ import (
 // Scans are served at once, and whole.
 func TestOldRouteIsToldOnce(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Replicas: 1, Opener: func(string) engine.Opener { return mem.Opener{} }})
-	a, err := admin.Open(t.Context(), c.Metas())
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, a.Close()) })
+	a := admin.New(c.Connect())
 	id, err := a.CreateTable(t.Context(), "t", admin.CreateOptions{Partitions: 2, Replicas: 1})
 	require.NoError(t, err)
 	require.NoError(t, a.WaitReady(t.Context(), "t"))
