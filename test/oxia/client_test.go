@@ -16,7 +16,7 @@ import (
 )
 
 func connect(t *testing.T, c *cluster.Cluster) *client.Ordered {
-	return cluster.Connect(t, c.Metas()).Table("default").Ordered()
+	return c.Connect().Table("default").Ordered()
 }
 
 // text is what a scan gives.
@@ -68,8 +68,10 @@ func TestOrderedClient(t *testing.T) {
 }
 
 // TestLocks: one session at a time has a lock, and it is free when that ends.
-func TestLocks(t *testing.T) {
-	c := start(t, 1, 1)
+func TestLocks(t *testing.T) { cluster.Virtual(t, cluster.Options{Replicas: 1}, testLocks) }
+
+func testLocks(t *testing.T, c *cluster.Cluster) {
+	createNamespace(t, c, 1, "hierarchical")
 	o, ctx := connect(t, c), bounded(t)
 	a, err := o.Session("a", 2*time.Second)
 	require.NoError(t, err)

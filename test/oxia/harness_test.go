@@ -4,7 +4,6 @@ package oxia
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,14 +11,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// patience is for what must come.
-const patience = 30 * time.Second
+// patience is for what must come. It also bounds streams that last for a whole test.
+const patience = 2 * time.Minute
 
 // start runs a cluster with a namespace of so many shards.
 func start(t *testing.T, replicas, shards int) *cluster.Cluster {
@@ -28,10 +26,12 @@ func start(t *testing.T, replicas, shards int) *cluster.Cluster {
 
 func startInOrder(t *testing.T, replicas, shards int, order string) *cluster.Cluster {
 	c := cluster.Start(t, cluster.Options{Replicas: replicas})
-	k, err := client.Open(t.Context(), strings.Split(c.MetaList(), ","))
-	require.NoError(t, err)
-	defer k.Close()
-	a := admin.New(k)
+	createNamespace(t, c, shards, order)
+	return c
+}
+
+func createNamespace(t *testing.T, c *cluster.Cluster, shards int, order string) {
+	a, replicas := admin.New(c.Connect()), len(c.Replicas())
 	c.Eventually("namespace", func() error {
 		_, err := a.CreateTable(t.Context(), "default", admin.CreateOptions{
 			Partitions: shards, Replicas: replicas, Envs: map[string]string{setting.ModelName: "ordered", setting.KeyOrderName: order},
@@ -39,7 +39,6 @@ func startInOrder(t *testing.T, replicas, shards int, order string) *cluster.Clu
 		return err
 	})
 	require.NoError(t, a.WaitReady(t.Context(), "default"))
-	return c
 }
 
 func dial(t *testing.T, addr string, options ...grpc.DialOption) *grpc.ClientConn {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/test/cluster"
 )
 
 // received is all messages of a stream that ends.
@@ -30,9 +31,14 @@ func received[T any](t *testing.T, s grpc.ServerStreamingClient[T], err error) (
 // TestPythonOnManyShards: Python's client, which hashes in a way of its own, has all records
 // of a namespace in common with the others.
 func TestPythonOnManyShards(t *testing.T) {
-	c := start(t, 1, 4)
+	cluster.Virtual(t, cluster.Options{Replicas: 1}, testPythonOnManyShards)
+}
+
+func testPythonOnManyShards(t *testing.T, c *cluster.Cluster) {
+	createNamespace(t, c, 4, "hierarchical")
 	others, ctx := connect(t, c), bounded(t)
-	k := wire.NewOxiaClientClient(dial(t, c.Addr(c.Replicas()[0]), grpc.WithUserAgent("grpc-python/1.70.0")))
+	target := "passthrough:///" + c.Addr(c.Replicas()[0])
+	k := wire.NewOxiaClientClient(dial(t, target, grpc.WithContextDialer(c.Dial), grpc.WithUserAgent("grpc-python/1.70.0")))
 	s, err := k.GetShardAssignments(ctx, &wire.ShardAssignmentsRequest{})
 	require.NoError(t, err)
 	told, err := s.Recv()
