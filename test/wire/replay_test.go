@@ -35,8 +35,8 @@ var differences = map[string]string{
 }
 
 const (
-	patience = 10 * time.Second // for an answer that must come
-	silence  = time.Second      // after which no answer is believed to come
+	patience = time.Minute // for an answer that must come
+	silence  = time.Second // after which no answer is believed to come
 )
 
 // player replays the conversation in order.

@@ -49,8 +49,7 @@ func TestDamagedFrames(t *testing.T) {
 	t.Logf("%d connections, goroutines %d -> %d, live heap %d -> %d KB",
 		rounds, before.goroutines, after.goroutines, before.heap>>10, after.heap>>10)
 
-	get, err := p.conn(p.target(&exchanges[21])).Send(p.adapt(&exchanges[21]), patience)
-	require.NoError(t, err)
+	get := p.send(&exchanges[21])
 	require.Equal(t, "ERR_OK", get.Error, "the record is served as before")
 	require.Equal(t, "ERR_OK", p.query("temp").Err.Errno)
 	require.Less(t, after.goroutines, before.goroutines+50, "goroutines are left behind")
