@@ -245,8 +245,14 @@ func TestLinearizableDuringSplit(t *testing.T) {
 	for i, count := range []int{4, 8, 16} {
 		f.eventually("some load", func() error { return more(load, 500*(i+1)) })
 		f.split()
-		leaders := f.view.Leaders(f.ctx)
-		require.NotEmpty(t, leaders)
+		var leaders []chaos.Leader
+		f.eventually("a leader", func() error {
+			leaders = f.view.Leaders(f.ctx)
+			if len(leaders) == 0 {
+				return errors.New("none has answered")
+			}
+			return nil
+		})
 		victim := leaders[i%len(leaders)].Server
 		if i == 2 {
 			f.pause(p, victim, count/2)
