@@ -29,12 +29,6 @@ func TestLeaseWithUnequalTimeouts(t *testing.T) {
 	const patient = "replica1"
 	s.Configure(patient, "ARION_RAFT_ELECTION_TICKS=50")
 	s.must(s.Restart(patient))
-	s.await("the lead of "+patient, func() error {
-		if l := s.leader(); l.Server != patient {
-			return errors.Join(errors.New(l.Server+" leads"), s.view.Transfer(t.Context(), l, s.replica(patient).ReplicaID))
-		}
-		return nil
-	})
 
 	pool := rpc.NewPool(rpc.PoolOptions{})
 	defer pool.Close()
@@ -50,9 +44,15 @@ func TestLeaseWithUnequalTimeouts(t *testing.T) {
 		return call(s.leader().Server, frame.RPCPut, &rrdb.UpdateRequest{Key: record, Value: &base.Blob{Data: []byte(value)}}, &rrdb.UpdateResponse{})
 	}
 	s.await("the first write", func() error { return put("old") })
-	for range 2 { // the first read begins the lease
-		s.await("a read", func() error { return call(patient, frame.RPCGet, record, &rrdb.ReadResponse{}) })
-	}
+	read := func() error { return call(patient, frame.RPCGet, record, &rrdb.ReadResponse{}) }
+	s.await("a lease of "+patient, func() error {
+		l := s.leader()
+		if l.Server != patient {
+			err := s.view.Transfer(t.Context(), l, s.replica(patient).ReplicaID)
+			return errors.Join(errors.New(l.Server+" leads"), err)
+		}
+		return errors.Join(read(), read()) // the first read begins the lease
+	})
 
 	for _, other := range s.others(patient) {
 		s.must(s.CutOneWay(patient, other), s.CutOneWay(other, patient))

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // System is a cluster under test.
@@ -130,6 +131,9 @@ func (v View) Agreement(ctx context.Context, replicasPerShard int) error {
 			return fmt.Errorf("%w: %s says %s", errNotYet, name, text)
 		}
 		for _, d := range lines {
+			if d.Error == shard.ErrClosed.Error() {
+				continue // it was removed while the server read the others
+			}
 			if byShard[d.Shard] == nil {
 				byShard[d.Shard] = map[string]digest{}
 			}
