@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/env"
 )
 
 const patience = 30 * time.Second
@@ -49,10 +50,15 @@ func (v *view) term(node int64, table, partition int32, replica int64) int64 {
 
 func open(t *testing.T, id, boot int64, role arion.NodeRole, seeds []string, key []byte) (*Gossip, *view) {
 	t.Helper()
+	return openOn(t, env.Env{}, id, boot, role, seeds, key)
+}
+
+func openOn(t *testing.T, e env.Env, id, boot int64, role arion.NodeRole, seeds []string, key []byte) (*Gossip, *view) {
+	t.Helper()
 	v := &view{reports: map[int64]map[replicaKey]*arion.ReplicaReport{}, alive: map[int64]bool{}}
 	g, err := Open(Options{
 		Endpoint: &arion.NodeEndpoint{NodeID: id, Boot: boot, Role: role, RPCAddress: fmt.Sprintf("127.0.0.1:%d", id)},
-		BindAddr: "127.0.0.1:0", Seeds: seeds, Cluster: "test", Keys: always(key),
+		BindAddr: "127.0.0.1:0", Seeds: seeds, Cluster: "test", Keys: always(key), Env: e,
 		Registerer: prometheus.NewRegistry(), OnMember: v.onMember, OnReport: v.onReport,
 	})
 	require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,7 +17,9 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // message is what a stream carries: a label and memberlist's bytes.
@@ -78,15 +81,19 @@ func FuzzStrangers(f *testing.F) {
 }
 
 // A node that joins tells of everything, however much it is.
-func TestStatesOfAnySize(t *testing.T) {
+func TestStatesOfAnySize(t *testing.T) { memnet.Run(t, testStatesOfAnySize) }
+
+func testStatesOfAnySize(t *testing.T, network *memnet.Network) {
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist's timers run out
+	host := env.Env{Network: network.Host(netip.MustParseAddr("127.0.0.1"))}
 	for _, n := range []int{0, 5, 100, 3000, 40_000} {
-		g, _ := open(t, 1, 1, arion.NodeRole_REPLICA, nil, nil)
+		g, _ := openOn(t, host, 1, 1, arion.NodeRole_REPLICA, nil, nil)
 		all := make([]*arion.ReplicaReport, n)
 		for i := range all {
 			all[i] = report(1, int32(i), 1, 1, 1)
 		}
 		g.SetReports(all)
-		other, v := open(t, 2, 1, arion.NodeRole_META, nil, nil)
+		other, v := openOn(t, host, 2, 1, arion.NodeRole_META, nil, nil)
 		_, err := g.list.Join([]string{other.Addr()})
 		require.NoError(t, err)
 		eventually(t, "it has joined", func() bool {

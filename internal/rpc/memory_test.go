@@ -68,8 +68,11 @@ func TestDeafPeers(t *testing.T) {
 
 // Peers that begin large requests and stop hold memory for a moment only.
 func TestHalfSentRequests(t *testing.T) {
+	simulate(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 16<<20, time.Second }, testHalfSentRequests)
+}
+
+func testHalfSentRequests(t *testing.T, r *rig) {
 	const peers = 20
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 16<<20, time.Second })
 	b := request(rpcEcho, 1, text(strings.Repeat("x", 4<<20)))
 	r.crowd(t, peers, b[:1<<20])
 	r.within(t, peers, "all are cut off", func() bool {
@@ -83,7 +86,10 @@ func TestHalfSentRequests(t *testing.T) {
 
 // Buffers of connections are paid for, and given up by those that rest.
 func TestRestingBuffers(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, time.Second })
+	simulate(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, time.Second }, testRestingBuffers)
+}
+
+func testRestingBuffers(t *testing.T, r *rig) {
 	burst := []byte(strings.Repeat(string(request(rpcEcho, 1, text("x"))), 1000))
 	var peers []*peer
 	for range 30 {
