@@ -195,10 +195,11 @@ http_ready() {
 }
 
 # A server that has ended may be the reason why another is not ready, so all are looked at.
+# This does not use pid_of, since the command line is empty for a moment while setsid starts the program.
 fail_if_ended() {
   local name
   for name in "$@"; do
-    pid_of "$name" >/dev/null || {
+    [[ $(process_state "$(cat "$dir/$name.pid")") == [^ZX] ]] || {
       tail -n 5 "$dir/$name.log" >&2
       fail "$name ended while starting, see $dir/$name.log"
     }
@@ -285,8 +286,9 @@ cmd_kill() {
 cmd_restart() {
   local pid
   if pid=$(pid_of "$1"); then
-    kill -CONT "$pid"
-    kill -TERM "$pid"
+    # It may have ended since then.
+    kill -CONT "$pid" 2>/dev/null || true
+    kill -TERM "$pid" 2>/dev/null || true
     wait_gone "$1" || signal KILL "$1"
     wait_gone "$1" || fail "$1 is still there"
   fi
