@@ -2,10 +2,16 @@ package rocks
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
@@ -74,4 +80,63 @@ func TestReplacedTablesAreHeldUntilTheirIteratorCloses(t *testing.T) {
 	require.Equal(t, before.SizeBytes, s.Stats().HeldBytes)
 	it.Close()
 	require.Zero(t, s.Stats().HeldBytes)
+}
+
+// tableBytesIn is the size of the table files in a directory, whether or not the database knows them.
+func tableBytesIn(dir string) (bytes uint64) {
+	for _, path := range durable.Glob(dir, "*.sst") {
+		if info, err := os.Stat(path); err == nil { // otherwise it has just been deleted
+			bytes += uint64(info.Size())
+		}
+	}
+	return bytes
+}
+
+func awaitOnlyLiveTables(t *testing.T, s *store) {
+	t.Helper()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		require.Equal(t, int(s.Stats().SizeBytes), int(tableBytesIn(s.dir)))
+	}, 20*time.Second, time.Millisecond)
+}
+
+// compactUntilOutput cancels a compaction once it has written something. It returns nil if that came too late.
+func compactUntilOutput(ctx context.Context, s *store, o engine.CompactOptions) error {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	before := tableBytesIn(s.dir)
+	watcher.Go(func() {
+		defer cancel()
+		for ctx.Err() == nil && tableBytesIn(s.dir) <= before {
+			time.Sleep(100 * time.Microsecond)
+		}
+	})
+	return s.Compact(ctx, o)
+}
+
+func TestCancelledCompactionLeavesNoOutput(t *testing.T) {
+	for _, gradual := range []bool{false, true} {
+		cfg := DefaultConfig()
+		cfg.TableBytes = 64 << 10
+		s := open(t, newOpener(t, cfg), t.TempDir())
+		require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
+		var err error
+		for err == nil {
+			fill(t, s, 50_000, 0)
+			require.NoError(t, s.Flush())
+			err = compactUntilOutput(t.Context(), s, engine.CompactOptions{Gradual: gradual})
+		}
+		require.ErrorIs(t, err, context.Canceled)
+		awaitOnlyLiveTables(t, s)
+	}
+}
+
+// A job that fails cannot delete its output while an older job runs, which might own those files.
+func TestAbandonedOutputGoesWhenAnotherJobEnds(t *testing.T) {
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "000001.sst"), []byte("unfinished"), 0o600))
+	fill(t, s, 10, 0)
+	require.NoError(t, s.Flush())
+	awaitOnlyLiveTables(t, s)
 }

@@ -79,6 +79,9 @@ static void SetCompactions(Options& o) {
   o.periodic_compaction_seconds = 0;
   o.ttl = 0;
   o.compaction_readahead_size = 512 << 10;  // for each input, of which a job may have twenty
+  // A job leaves its output behind if it is cancelled, or if it fails beside an older job. RocksDB finds such files
+  // only by listing the directory, by default every six hours. With 0 it does so after each flush and compaction.
+  o.delete_obsolete_files_period_micros = 0;
 }
 
 // One writer per database and no log: the write path is kept in its plainest
