@@ -272,6 +272,9 @@ type CompactOptions struct {
 	// Gradual rewrites few files at a time, and gives their space back before it goes on. That
 	// needs no more free space than the largest file, but takes longer and leaves smaller files.
 	Gradual bool
+	// AwaitSnapshots first lets the snapshots from before the last write end, since the compaction would keep the
+	// deleted records that they see. The wait is bounded.
+	AwaitSnapshots bool
 }
 
 // Tuner is an Engine whose settings can change while it runs. The engine that

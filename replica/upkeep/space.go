@@ -89,6 +89,7 @@ func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o
 	if o.To == nil {
 		o.To = engine.LogPrefix // index entries and bookkeeping go with their records; a feed has no garbage within
 	}
+	o.AwaitSnapshots = true // nothing would repeat a compaction that has kept deleted records for a slow read
 	_, available := r.Disk.Space()
 	var err error
 	if o.Gradual = r.storedBytes() > available-w.o.LogDisk.LowWater(); o.Gradual {

@@ -49,6 +49,11 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 	case <-ctx.Done():
 		return errCancelled
 	}
+	if o.AwaitSnapshots {
+		if err := s.awaitSnapshots(ctx); err != nil {
+			return err
+		}
+	}
 	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil && !o.Gradual { // a gradual one is for a full disk
 		return err
 	}
@@ -64,6 +69,25 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 		return nil
 	}
 	return s.compactor.order(ctx, o.From, o.To, o.Bottom != setting.BottomSkip)
+}
+
+// awaitSnapshots waits until every open snapshot sees the writes so far. A snapshot lasts for one request. If one
+// hangs, the compaction goes ahead, since a full disk needs whatever it can free.
+func (s *store) awaitSnapshots(ctx context.Context) error {
+	const patience, poll = 30 * time.Second, 10 * time.Millisecond
+	last := C.arion_last_sequence(s.c)
+	for began := time.Now(); time.Since(began) < patience; {
+		oldest := C.arion_oldest_snapshot(s.c)
+		if oldest == 0 || oldest >= last {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return errCancelled
+		case <-time.After(poll):
+		}
+	}
+	return nil
 }
 
 // compactRange leaves the work to RocksDB, which merges one level after the other into the next.

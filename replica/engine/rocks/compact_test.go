@@ -140,3 +140,36 @@ func TestAbandonedOutputGoesWhenAnotherJobEnds(t *testing.T) {
 	require.NoError(t, s.Flush())
 	awaitOnlyLiveTables(t, s)
 }
+
+func TestCompactionAwaitsTheSnapshotsThatSeeDeletedRecords(t *testing.T) {
+	for _, gradual := range []bool{false, true} {
+		s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+		require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
+		fill(t, s, 5000, 0)
+		require.NoError(t, s.Flush())
+		before := s.Stats().SizeBytes
+		older, err := s.NewSnapshot(engine.SnapshotOptions{})
+		require.NoError(t, err)
+		var b engine.Batch
+		b.DeleteRange(key.AllSlots.Bounds())
+		require.NoError(t, s.Apply(&b))
+		newer, err := s.NewSnapshot(engine.SnapshotOptions{})
+		require.NoError(t, err)
+
+		o := engine.CompactOptions{Gradual: gradual}
+		require.NoError(t, s.Compact(t.Context(), o))
+		require.Greater(t, s.Stats().SizeBytes, before/2, "the snapshot keeps the records")
+
+		o.AwaitSnapshots = true
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		require.ErrorIs(t, s.Compact(ctx, o), context.DeadlineExceeded)
+		cancel()
+
+		time.AfterFunc(50*time.Millisecond, older.Close)
+		ctx, cancel = context.WithTimeout(t.Context(), 25*time.Second)
+		require.NoError(t, s.Compact(ctx, o), "the newer snapshot is not awaited")
+		cancel()
+		require.Less(t, s.Stats().SizeBytes, before/10)
+		newer.Close()
+	}
+}

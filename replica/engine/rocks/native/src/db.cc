@@ -194,6 +194,12 @@ uint64_t arion_active_memtable_deletes(arion_db* d) {
 
 uint64_t arion_running_compactions(arion_db* d) { return IntProperty(d->db.get(), DB::Properties::kNumRunningCompactions); }
 
+uint64_t arion_last_sequence(arion_db* d) { return d->db->GetLatestSequenceNumber(); }
+
+uint64_t arion_oldest_snapshot(arion_db* d) {
+  return IntProperty(d->db.get(), DB::Properties::kOldestSnapshotSequence);
+}
+
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len) {
   const rocksdb::Range range(View(from, from_len), View(to, to_len));
   uint64_t size = 0;

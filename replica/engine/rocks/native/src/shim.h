@@ -195,6 +195,10 @@ arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const
 // Merges all tables into the last level with little free space; see piecewise.cc.
 arion_result arion_compact_piecewise(arion_db* d, uint64_t piece_bytes, arion_flag* cancel);
 uint64_t arion_running_compactions(arion_db* d);
+// The sequence number of the last write.
+uint64_t arion_last_sequence(arion_db* d);
+// The sequence number of the oldest open snapshot, or 0 if there is none.
+uint64_t arion_oldest_snapshot(arion_db* d);
 arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes);
 
 // These two hand over n bytes in *out, which the caller frees; see encode.h. The first has number, level,
