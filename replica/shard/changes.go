@@ -29,12 +29,14 @@ import (
 type kept struct {
 	history, base, cut, from uint64 // see apply.State
 	bytes                    uint64
+	// storedFrom is from as the engine has it; see retractChanges. A compaction frees only the changes before it.
+	storedFrom uint64
 }
 
 // publishChanges makes the feed's bounds in st visible to consumers. st must have been stored.
 func (m *machine) publishChanges(st apply.State) {
 	m.timers.Store(st.Timers)
-	now := kept{st.History, st.Base, st.Cut, st.ChangesFrom, st.ChangesBytes}
+	now := kept{st.History, st.Base, st.Cut, st.ChangesFrom, st.ChangesBytes, st.ChangesFrom}
 	if old := m.kept.Load(); old == nil || *old != now {
 		m.kept.Store(&now)
 	}

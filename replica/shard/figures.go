@@ -66,7 +66,7 @@ func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	if !same || stats.SizeBytes != f.stats.SizeBytes {
 		f.own = ownBytes(h.Engine, stats.SizeBytes, slots)
 	}
-	indexes, feedFrom := p.Indexes(), p.machine.kept.Load().from
+	indexes, feedFrom := p.Indexes(), p.machine.kept.Load().storedFrom
 	hasTimers := p.machine.timers.Load().Run()
 	sameState := indexes == f.indexes && feedFrom == f.feedFrom && hasTimers == f.hasTimers
 	if !same || stats.SizeBytes != f.stats.SizeBytes || !sameState {

@@ -67,3 +67,22 @@ func TestAPassThatAWriteAwaitsGoesByTheMajorityAndTakesNoReserve(t *testing.T) {
 	require.ErrorIs(t, refusal, kv.ErrNoSpace)
 	require.Len(t, s.proposer.waiting.take(func(*waiter) bool { return true }), 1, "the other hash key is not concerned")
 }
+
+// A compaction that came before the delete would free nothing, and would not be repeated.
+func TestChangesCountAsForgottenOnlyOnceTheirDeleteIsStored(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	s.write(fieldsOf("h"))
+	ended := s.machine.applier.State()
+	from := ended.ChangesFrom
+	require.NotZero(t, from)
+	ended.ChangesFrom = 0
+	s.machine.retractChanges(ended)
+	s.RenewFigures()
+	require.Equal(t, from, s.figures.feedFrom)
+
+	s.KeepChanges(false)
+	s.write(fieldsOf("h"))
+	s.RenewFigures()
+	require.Zero(t, s.figures.feedFrom)
+}
