@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,6 +25,8 @@ const lowWater = 16 << 20
 type smallRig struct {
 	*rig
 	dir string
+	// stored is what the files took at the last reopen. In a running server, a merge may hold a second copy of them.
+	stored int64
 }
 
 func newSmallRig(t *testing.T, replicas int, settings ...func(*config.Config)) *smallRig {
@@ -37,7 +40,16 @@ func newSmallRig(t *testing.T, replicas int, settings ...func(*config.Config)) *
 			cfg.Replica.DataDirs, cfg.Replica.DiskLowWater = config.PathsOf(dir), lowWater
 		}
 	}
-	return &smallRig{newRig(t, cluster.Start(t, cluster.Options{Replicas: replicas, Log: quiet(), Change: change})), dir}
+	r := newRig(t, cluster.Start(t, cluster.Options{Replicas: replicas, Log: quiet(), Change: change}))
+	// A load that timed out and was repeated would be in the feed twice.
+	r.table = r.Connect(client.WithTimeouts(client.Timeouts{Read: time.Minute, Write: time.Minute})).Table("t")
+	return &smallRig{rig: r, dir: dir}
+}
+
+func (r *smallRig) capacity() int64 {
+	capacity, _, err := fsys.Space(r.dir)
+	require.NoError(r.t, err)
+	return capacity
 }
 
 func (r *smallRig) free() int64 {
@@ -54,6 +66,7 @@ func (r *smallRig) run(line string) {
 // reopen has the engines write their files, and the server begin with the present settings.
 func (r *smallRig) reopen() {
 	r.Stop(server)
+	r.stored = r.capacity() - r.free()
 	r.Restart(server)
 	r.await("a=4")
 }
@@ -79,9 +92,16 @@ func (r *smallRig) says(text string, words ...string) {
 	})
 }
 
-// becomesFull fills the disk up, and expects doctor to name what else takes it.
+// becomesFull shrinks the disk of a reopened server, and expects doctor to name what takes it.
 func (r *smallRig) becomesFull(cause string) {
-	fillVolume(r.t, r.dir, lowWater*3/4)
+	size := fmt.Sprint("size=", r.stored+lowWater*3/4)
+	r.Eventually("the disk shrinks, once no merge needs the space", func() error {
+		err := syscall.Mount("tmpfs", r.dir, "tmpfs", syscall.MS_REMOUNT, size)
+		if err == nil && r.free() < lowWater/4 {
+			return errors.New("a merge that began on the larger disk holds the reserve")
+		}
+		return err
+	})
 	r.await("a=4,full")
 	require.ErrorIs(r.t, r.table.Set(r.t.Context(), []byte("refused"), nil, nil), client.ErrDiskFull)
 	r.doctorSays(cause)
@@ -158,13 +178,11 @@ func TestRemovedStateGivesItsSpaceBack(t *testing.T) {
 			c.grow(r)
 			r.reopen()
 			r.write(4, 10)
-			before := r.free()
 			if c.cause != "" {
 				r.becomesFull(c.cause)
-				before = lowWater * 3 / 4
 			}
 			r.run(c.remedy)
-			r.regains(before + 8<<20)
+			r.regains(r.capacity() - r.stored + 8<<20)
 		})
 	}
 }
