@@ -101,7 +101,7 @@ func (s *Store) kick() {
 func (s *Store) attest() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.dirty) == 0 && (s.attested >= s.dataEnd || s.synced < s.dataEnd) {
+	if len(s.dirty) == 0 && (s.attested >= s.dataEnd || s.synced.Load() < s.dataEnd) {
 		return s.err
 	}
 	err := s.keeperRoomAndRelock()

@@ -175,7 +175,8 @@ func (s *Store) open() error {
 // the next Open starts over.
 func (s *Store) create() error {
 	s.end = 8 // 0 means no position
-	s.written, s.synced = s.end, s.end
+	s.written = s.end
+	s.synced.Store(s.end)
 	g, err := s.makeSegment(1, s.segmentSize(1))
 	if err != nil {
 		return fmt.Errorf("create raft log: %w", err)
@@ -280,7 +281,8 @@ func (s *Store) recover() error {
 	if err := s.scanAll(); err != nil {
 		return s.survey(err)
 	}
-	s.written, s.synced = s.end, s.end
+	s.written = s.end
+	s.synced.Store(s.end)
 	return s.checkReplicas()
 }
 

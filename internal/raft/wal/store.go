@@ -53,10 +53,11 @@ type Store struct {
 	start     int    // of the record being made, in buf
 	// Positions: of the end of all records, of what is in the file, of what is
 	// durable. written ≤ end, synced ≤ written; all in cur.
-	end, written, synced uint64
-	flushing             bool
-	torn                 uint64 // behind what a crash left there, at open
-	outdated             bool   // the manifest had an older format, at open
+	end, written uint64
+	synced       atomic.Uint64 // changed under mu; Durable reads it without
+	flushing     bool
+	torn         uint64 // behind what a crash left there, at open
+	outdated     bool   // the manifest had an older format, at open
 	// dirty lists the replicas whose commit or compacted index has changed in memory only. Their
 	// state is appended to the next record. Losing it in a crash is harmless: raft learns the
 	// commit index again, and compacted entries merely reappear.
@@ -347,11 +348,9 @@ func (s *Store) LastIndex(shard, id uint64) (index uint64, known bool) {
 
 // Durable is the position up to which the log is durable. Positions count bytes of
 // records since the log was made and are never used again.
-func (s *Store) Durable() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.synced
-}
+//
+// It does not block. Status requests ask for it, and a change of segment holds the mutex across two syncs.
+func (s *Store) Durable() uint64 { return s.synced.Load() }
 
 // RemoveEntriesTo drops the entries up to and including index. It does not wait for the disk, so they
 // may come back after a crash.

@@ -141,8 +141,8 @@ func (s *Store) endLocked() {
 // finishLocked seals the current record, even if it has no items. The header alone is useful, since
 // it records how far the log was synced; see attest.
 func (s *Store) finishLocked() {
-	endRecord(s.buf, s.start, s.cur.seq, s.end, s.synced)
-	s.attested = s.synced
+	endRecord(s.buf, s.start, s.cur.seq, s.end, s.synced.Load())
+	s.attested = s.synced.Load()
 	s.end += uint64(len(s.buf) - s.start)
 }
 
@@ -188,7 +188,7 @@ func (s *Store) entriesLocked(r *replica, entries []proto.Entry, kind uint16) er
 // syncAndRelock returns when the log is durable up to pos. The first of several
 // callers writes and syncs for all of them.
 func (s *Store) syncAndRelock(pos uint64) error {
-	for s.err == nil && s.synced < pos {
+	for s.err == nil && s.synced.Load() < pos {
 		if s.flushing {
 			s.cond.Wait()
 			continue
@@ -203,7 +203,7 @@ func (s *Store) syncAndRelock(pos uint64) error {
 func (s *Store) Sync() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err != nil || s.synced >= s.written {
+	if s.err != nil || s.synced.Load() >= s.written {
 		return s.err
 	}
 	seg, end := s.cur, s.written
@@ -215,7 +215,7 @@ func (s *Store) Sync() error {
 	if err != nil {
 		return s.fail(err)
 	}
-	s.synced = max(s.synced, end) // a change of segment may have been faster
+	s.synced.Store(max(s.synced.Load(), end)) // a change of segment may have been faster
 	s.cond.Broadcast()
 	return nil
 }
@@ -266,7 +266,7 @@ func (s *Store) flushAndRelock(sync bool) {
 	if err != nil {
 		s.fail(err)
 	} else if s.written = end; sync {
-		s.synced = end
+		s.synced.Store(end)
 	}
 	s.cond.Broadcast()
 }
@@ -305,7 +305,8 @@ func (s *Store) switchLocked() error {
 	if err := s.writeOut(s.cur, s.buf, s.written, true); err != nil {
 		return err
 	}
-	s.buf, s.written, s.synced = s.buf[:0], s.end, s.end
+	s.buf, s.written = s.buf[:0], s.end
+	s.synced.Store(s.end)
 	s.cur.end = s.end
 	s.cur, s.next = s.next, nil
 	s.cur.base = s.end
@@ -333,7 +334,8 @@ func (s *Store) checkpointLocked() error {
 	if err := s.writeOut(s.cur, s.buf, s.written, true); err != nil {
 		return err
 	}
-	s.buf, s.written, s.synced = s.buf[:0], s.end, s.end
+	s.buf, s.written = s.buf[:0], s.end
+	s.synced.Store(s.end)
 	return nil
 }
 

@@ -181,3 +181,24 @@ func TestChangeOfSegmentWaitsForTheFlushUnderWay(t *testing.T) {
 		entriesOf(t, s, 2, 1, 1)
 	})
 }
+
+func TestDurableDoesNotWaitForAChangeOfSegment(t *testing.T) {
+	d := &hookedDisk{memDisk: newMemDisk()}
+	s, err := openTiny(d)
+	require.NoError(t, err)
+	s.want = 1
+	require.NoError(t, s.prepare())
+	require.NoError(t, s.SaveRaftState([]proto.Update{putOf(1, 1, 1, 10)}))
+	var duringSyncs []uint64
+	d.before = func(op string) error {
+		if op == "sync" {
+			duringSyncs = append(duringSyncs, s.Durable()) // taking the mutex would be a deadlock
+		}
+		return nil
+	}
+	before := s.Durable()
+	require.NoError(t, s.SaveRaftState([]proto.Update{putOf(2, 1, 1, 5000)}))
+	require.EqualValues(t, 2, s.cur.seq)
+	require.Equal(t, []uint64{before, before}, duringSyncs[:2])
+	require.Greater(t, s.Durable(), before)
+}
