@@ -9,9 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // Everything the doctor looks for is found where it is, and not elsewhere, with
@@ -154,19 +156,22 @@ func nextCommandsExist(t *testing.T, text string) {
 
 // Of three meta servers one may be gone; with two gone the doctor still says so.
 func TestDoctorSeesTheMetaQuorum(t *testing.T) {
-	cluster := fakekv.Start(t, fakekv.Options{Metas: 3})
-	cluster.CreateTable("temp", 8)
-	st := newStageOn(t, cluster)
-	newWorld(cluster)
-	st.session.Timeout = 2 * time.Second
-	require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-	require.Contains(t, st.out.String(), "nothing found")
-	cluster.Meta(2).Stop()
-	require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-	require.Contains(t, st.out.String(), "warning: meta "+cluster.Metas()[2]+": it does not answer")
-	require.Contains(t, st.out.String(), "2 of 3 meta servers are at work, 2 are needed")
-	cluster.Meta(1).Stop()
-	require.Equal(t, command.ExitFailed, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-	require.Contains(t, st.out.String(), "critical: cluster: the meta servers have no majority")
-	require.Contains(t, st.out.String(), "1 of 3 meta servers are at work, 2 are needed")
+	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+		cluster := fakekv.Start(t, fakekv.Options{Metas: 3, Listen: network.Listen})
+		cluster.CreateTable("temp", 8)
+		st := newStageOn(t, cluster)
+		st.session.ClientOptions = []client.Option{client.WithDialer(network.Dial)}
+		newWorld(cluster)
+		st.session.Timeout = 2 * time.Second
+		require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
+		require.Contains(t, st.out.String(), "nothing found")
+		cluster.Meta(2).Stop()
+		require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
+		require.Contains(t, st.out.String(), "warning: meta "+cluster.Metas()[2]+": it does not answer")
+		require.Contains(t, st.out.String(), "2 of 3 meta servers are at work, 2 are needed")
+		cluster.Meta(1).Stop()
+		require.Equal(t, command.ExitFailed, st.run(t, "doctor --watch_for 1ms"), st.out.String())
+		require.Contains(t, st.out.String(), "critical: cluster: the meta servers have no majority")
+		require.Contains(t, st.out.String(), "1 of 3 meta servers are at work, 2 are needed")
+	})
 }

@@ -24,11 +24,11 @@ type NodeDisks struct {
 	Err   error // why it has not told
 }
 
-// Disks asks the living replica servers for their disks, each for at most ProbeTimeout. If only is not
+// Disks asks the living replica servers for their disks, each as ProbeTimeout describes. If only is not
 // empty it asks that node alone, and fails unless it answers.
 func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	nodes, err := a.ListNodes(ctx)
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	asked := slices.DeleteFunc(living(nodes), func(addr string) bool { return only != "" && addr != only })
 	all := inParallel(asked, func(addr string) NodeDisks {
@@ -63,7 +63,7 @@ func (a *Admin) DiskReplicas(ctx context.Context, only string) ([]DiskReplica, e
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	var answering []string
 	for _, n := range nodes {

@@ -33,8 +33,12 @@ const (
 //
 // Servers that do not answer are findings, as long as one meta server does. Each snapshot may wait
 // ProbeTimeout for a silent meta server and again for a silent node. A meta server that has just begun to
-// lead is given some seconds to learn which nodes are alive, and so is the new shard of a split to elect its leader.
+// lead is given some seconds to learn which nodes are alive, and so is a shard to elect its leader.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	queries := make(chan querySurvey, 1)
+	go func() { queries <- a.surveyQueries(ctx) }()
 	began := time.Now()
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
 	now := before // all that can be known if the nodes cannot be listed
@@ -48,14 +52,17 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 		return nil, nil, err
 	}
 	a.findHotKeys(ctx, now)
-	a.findQueries(ctx, now)
+	if now.Nodes != nil { // otherwise the survey may be waiting for the meta servers
+		survey := <-queries
+		now.Queries, now.IndexUses = survey.costs, survey.uses
+	}
 	return ops.Findings(before, now), now, nil
 }
 
 // findHotKeys adds the hash keys that overload their tables to now. Without the right to see keys it
 // adds nothing.
 func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	hot := slices.DeleteFunc(ops.Overloads(now), func(o ops.Overload) bool { return o.KeyShare == 0 })
 	keys := inParallel(hot, func(o ops.Overload) string {
@@ -82,14 +89,15 @@ func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 // reportedSnapshot is a fullSnapshot that waits until the meta leader can judge nodes and shards, as far as
 // ctx leaves time for that.
 func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
-	const patience, pause = 6 * time.Second, 500 * time.Millisecond
+	const pause = 500 * time.Millisecond
+	patience := 3 * a.probeTimeout(ctx)
 	last := time.Now().Add(patience)
 	if end, ok := ctx.Deadline(); ok && time.Until(end) < patience+2*ProbeTimeout {
 		last = end.Add(-2 * ProbeTimeout)
 	}
 	for {
 		now, err := a.fullSnapshot(ctx)
-		tooEarly := now.Unreported != "" || lacksLeaderDuringSplit(now)
+		tooEarly := now.Unreported != "" || isElecting(now) || lacksLeaderDuringSplit(now)
 		if err != nil || !tooEarly || time.Until(last) < pause {
 			return now, err
 		}
@@ -97,6 +105,20 @@ func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 			return now, err
 		}
 	}
+}
+
+// isElecting reports whether a shard lacks a leader although a majority of its replicas is at work. Stuck is read after
+// Shards, so a shard that lacks one only in Shards has elected it in between.
+func isElecting(now *Snapshot) bool {
+	if len(now.Stuck) == 0 && now.StuckErr == nil {
+		return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool { return s.Leaderless() && isListed(now, s) })
+	}
+	return slices.ContainsFunc(now.Stuck, func(s ops.Stuck) bool { return strings.HasSuffix(s.Reason, ops.Electing) })
+}
+
+// isListed reports whether the table of a shard is available, unlike one that is being created or restored.
+func isListed(now *Snapshot, s ops.Shard) bool {
+	return slices.ContainsFunc(now.Tables, func(t ops.Table) bool { return s.Of(t.ID) })
 }
 
 // lacksLeaderDuringSplit reports whether a shard without a leader may only be the new shard of a split.
@@ -140,12 +162,12 @@ func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
 }
 
 // snapshotWithMetas queries the meta servers and then the nodes. Even with an error, the result describes the
-// meta servers. If they have no quorum, further calls might hang and are limited to ProbeTimeout.
+// meta servers. If they have no quorum, further calls might hang and are limited to probeTimeout.
 func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, error) {
 	metas := &Snapshot{At: time.Now(), Metas: a.askMetas(ctx)}
 	if metas.QuorumLost() {
 		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, ProbeTimeout)
+		ctx, cancel = context.WithTimeout(ctx, a.probeTimeout(ctx))
 		defer cancel()
 	}
 	now, err := a.Snapshot(ctx, want)
@@ -169,12 +191,16 @@ func answers(metas []*ops.Server) bool {
 // askMetas asks each meta server by itself, so that the dead ones are known even when
 // they are the majority.
 func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
-	short, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	short, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	return inParallel(a.VotingMetas(short), func(addr string) *ops.Server {
-		ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 		defer cancel()
-		info, err := a.RemoteCommand(ctx, addr, "server-info")
+		var info string
+		err := a.despiteSilence(ctx, func() (err error) {
+			info, err = a.RemoteCommand(ctx, addr, "server-info")
+			return err
+		})
 		if err != nil {
 			return &ops.Server{Addr: addr, Err: err}
 		}

@@ -162,6 +162,83 @@ func TestDoctorWaitsForTheNewShardOfASplit(t *testing.T) {
 	}
 }
 
+func TestDoctorWaitsForAnElection(t *testing.T) {
+	for name, tc := range map[string]struct {
+		reason       string // empty if the shard has a leader again when the reason is asked for
+		lasts, waits time.Duration
+	}{
+		"that ends":           {ops.Electing, 3 * time.Second, 3 * time.Second},
+		"that has just ended": {"", time.Millisecond, 500 * time.Millisecond},
+		"not for ever":        {ops.Electing, time.Hour, 6 * time.Second},
+		"only if it can end":  {"it serves again when 2 are back", time.Hour, 0},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			setState := func(shard, reason string) {
+				answerEach(fake, map[string]string{"shard.list": "header\n1.0 0000-ffff 4 0 " + shard})
+				reply := &wire.DddDiagnoseResponse{Err: base.ErrorCodeOf(code.OK)}
+				if reason != "" {
+					config := &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1}, Primary: &base.RPCAddress{}}
+					reply.Partitions = []*wire.DddPartitionInfo{{Config: config, Reason: reason}}
+				}
+				fake.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: reply})
+			}
+			setState("- - no leader", tc.reason)
+			election := time.AfterFunc(tc.lasts-time.Microsecond, func() { setState("a:1 - serves", "") })
+			defer election.Stop()
+			begin := time.Now()
+			findings, _, err := c.Doctor(t.Context(), 0)
+			require.NoError(t, err)
+			require.Equal(t, tc.waits, time.Since(begin))
+			require.Equal(t, tc.lasts > tc.waits, strings.Contains(fmt.Sprint(findings), "no leader"), findings)
+		})
+	}
+}
+
+func TestTheWaitForASilentNodeGrowsWithTheTimeout(t *testing.T) {
+	for name, tc := range map[string]struct{ timeout, deadline, waits time.Duration }{
+		"by default":        {0, time.Hour, ProbeTimeout},
+		"a short timeout":   {time.Second, time.Hour, ProbeTimeout},
+		"a long timeout":    {time.Minute, time.Hour, 12 * time.Second},
+		"a job's timeout":   {time.Hour, time.Hour, 15 * time.Second},
+		"an early deadline": {time.Minute, 3 * time.Second, ProbeTimeout},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			fake.Node(0).Pause()
+			ctx, cancel := context.WithTimeout(t.Context(), tc.deadline)
+			defer cancel()
+			begin := time.Now()
+			_, err := c.With(Options{Timeout: tc.timeout}).Snapshot(ctx, Detail{})
+			require.NoError(t, err)
+			require.Equal(t, tc.waits, time.Since(begin))
+		})
+	}
+}
+
+func TestDoctorNamesACostlyQueryDespiteASlowNode(t *testing.T) {
+	const costs = `[{"table_id":1,"filter":"n = ?","calls":5,"examined":10000,"cost_ns":1}]`
+	for name, tc := range map[string]struct {
+		timeout, pause, within time.Duration
+		nodesHeard             int
+	}{
+		"a slow node":                 {0, 3 * time.Second, 2 * ProbeTimeout, 3},
+		"a paused node":               {0, time.Hour, 2 * ProbeTimeout, 2},
+		"a slower node and more time": {time.Minute, 5 * time.Second, 12 * time.Second, 3},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			answerEach(fake, map[string]string{hotQueriesCommand: costs})
+			fake.Node(0).Pause()
+			pause := time.AfterFunc(tc.pause, fake.Node(0).Resume)
+			defer pause.Stop()
+			begin := time.Now()
+			findings, now, err := c.With(Options{Timeout: tc.timeout}).Doctor(t.Context(), 0)
+			require.NoError(t, err)
+			require.LessOrEqual(t, time.Since(begin), tc.within)
+			require.Contains(t, fmt.Sprint(findings), fmt.Sprintf("n = ?: %d calls", 5*tc.nodesHeard))
+			require.Equal(t, tc.nodesHeard == 3, now.IndexUses != nil, "the silent node may be reading an index")
+		})
+	}
+}
+
 func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 	table := Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
 		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},

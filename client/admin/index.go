@@ -210,7 +210,7 @@ func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
 }
 
 func (a *Admin) probeIndex(ctx context.Context, object string) *Job {
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	j, err := a.indexJob(ctx, object)
 	dropped := errors.Is(err, client.ErrNoIndex) || errors.Is(err, client.ErrTableNotFound)

@@ -143,9 +143,9 @@ func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 	}
 	slices.Sort(nodes)
 	nodes = slices.DeleteFunc(slices.Compact(nodes), func(addr string) bool { return addr == "" })
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
-	for _, answer := range a.Broadcast(ctx, nodes, ops.WaitingCompactionsCommand) {
+	for _, answer := range a.survey(ctx, nodes, ops.WaitingCompactionsCommand) {
 		if why := ops.WaitingCompaction(answer.Text, shards); why != "" {
 			return "on " + answer.Addr + ", " + why
 		}

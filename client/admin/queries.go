@@ -14,31 +14,51 @@ type (
 	IndexUse = ops.IndexUse
 )
 
+const (
+	hotQueriesCommand = "replica.hot-queries"
+	indexUseCommand   = "replica.index-use"
+)
+
 // HotQueries returns the kinds of query that the living replica servers have run since they started, the costliest
 // first. It fails if one of them does not answer.
 func (a *Admin) HotQueries(ctx context.Context) ([]QueryCost, error) {
-	reports, err := gather[QueryCost](ctx, a, "replica.hot-queries", nil)
+	reports, err := gather[QueryCost](ctx, a, hotQueriesCommand, nil)
 	return ops.RankQueries(reports, nil), err
 }
 
 // IndexUses returns the use of the indexes of all tables of model records. Like HotQueries, it asks all living servers.
 func (a *Admin) IndexUses(ctx context.Context) ([]IndexUse, error) {
-	reports, err := gather[IndexUse](ctx, a, "replica.index-use", nil)
+	reports, err := gather[IndexUse](ctx, a, indexUseCommand, nil)
 	if err != nil {
 		return nil, err
 	}
 	return ops.SumIndexUses(reports), nil
 }
 
-// findQueries adds the queries and the use of indexes to now. Older servers, and users who may not ask, add nothing.
-func (a *Admin) findQueries(ctx context.Context, now *Snapshot) {
-	if len(now.Nodes) == 0 || slices.ContainsFunc(now.Nodes, func(n *ops.Node) bool { return n.Err != nil }) {
-		return // a silent node would be waited for again
+// querySurvey is what the nodes have told Doctor about queries.
+type querySurvey struct {
+	costs []QueryCost // on the nodes that have answered
+	uses  []IndexUse  // nil unless all have, since any node may be the one that reads an index
+}
+
+// surveyQueries runs beside both snapshots of Doctor, and waits as long as they do together. So a node that a costly
+// query keeps too busy for a snapshot can still name that query, and a silent node costs no further time.
+// Older servers, and users who may not ask, yield nothing.
+func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
+	nodes, err := a.ListNodes(ctx)
+	if err != nil {
+		return querySurvey{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*a.probeTimeout(ctx))
 	defer cancel()
-	now.Queries, _ = a.HotQueries(ctx)
-	if !slices.ContainsFunc(now.Nodes, func(n *ops.Node) bool { return !n.Alive }) {
-		now.IndexUses, _ = a.IndexUses(ctx)
+	answers := inParallel([]string{hotQueriesCommand, indexUseCommand}, func(command string) []Answer {
+		return a.survey(ctx, living(nodes), command)
+	})
+	costs, _ := decodeAvailable[[]QueryCost](answers[0])
+	uses, _ := decodeAvailable[[]IndexUse](answers[1])
+	found := querySurvey{costs: ops.RankQueries(slices.Concat(costs...), nil)}
+	if len(uses) == len(nodes) {
+		found.uses = ops.SumIndexUses(slices.Concat(uses...))
 	}
+	return found
 }

@@ -106,7 +106,7 @@ func (a *Admin) queryNode(ctx context.Context, listed Node, want Detail) *ops.No
 	if !n.Alive {
 		return n
 	}
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	begin := time.Now()
 	state, err := a.NodeState(ctx, n.Addr)

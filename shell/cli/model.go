@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 )
@@ -76,7 +77,7 @@ func OnModel(model string, lists ...[]Verb) []Verb {
 
 const (
 	// modelTimeout bounds the lookup of a model. It precedes the command and does not count towards
-	// its timeout, so it is the delay that unreachable meta servers add to a get.
+	// its timeout, so it is the delay that unreachable meta servers add to a get by default.
 	modelTimeout = time.Second
 	// modelLife is how long the answer is used: somebody else may give the name to another table.
 	modelLife = 10 * time.Second
@@ -94,7 +95,11 @@ func (s *Session) ModelOf(ctx context.Context, table string) string {
 	if table == "" || time.Since(known.asked) < modelLife {
 		return known.name
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
+	limit := min(modelTimeout, s.Timeout)
+	if known.name == "" { // without an answer, the verb of the wrong model may be chosen
+		limit = patience.For(ctx, s.Timeout, limit)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if values, err := s.SettingsOf(ctx, table); err == nil {
 		known.name = ModelNames[values.Model]

@@ -76,7 +76,11 @@ var rules = []rule{
 		in: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"backup", "client"},
 		instead: "this package alone reads stores of backups, so that other programs do not compile a client of S3",
 	}, {
-		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
+		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
+		allows: []string{
+			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
+			"internal/mux", "internal/patience", "internal/plural",
+		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
@@ -86,7 +90,11 @@ var rules = []rule{
 		},
 		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/cursor, internal/mux, internal/retry, internal/socket and internal/wait only, so that users can import it without the servers",
 	}, {
-		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
+		in: []string{"shell"}, forbids: []string{ours},
+		allows: []string{
+			"auth", "shell", "client", "config", "idl", "kv", "ops",
+			"internal/durable", "internal/patience", "internal/plural", "internal/textfile",
+		},
 		instead: "shell speaks to servers through client only",
 	}, {
 		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "auth/acl", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
@@ -137,8 +138,8 @@ func runList(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		used := usageOf(ctx, a, t.ID)
-		ctx, cancel := context.WithTimeout(ctx, admin.ProbeTimeout)
+		used := usageOf(ctx, c, a, t.ID)
+		ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
 		defer cancel()
 		c.Columns("index", "paths", "prefix", "state", "percent", "bytes", "reads")
 		var warnings []string

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
@@ -16,6 +17,7 @@ import (
 )
 
 // factTimeout bounds the search for one fact of table show, which is often run because something does not answer.
+// A long timeout extends it.
 const factTimeout = time.Second
 
 // showTable describes a table. The formats that scripts read by position keep to the facts of the catalog.
@@ -37,13 +39,13 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	p.Add("created", cli.OptionalTime(t.Created))
 	p.Add("model", t.Model())
 	if c.MayAddColumns() {
-		shards, size := shardsOf(ctx, a, t)
+		shards, size := shardsOf(ctx, c, a, t)
 		p.Add("shards", shards)
 		p.Add("size_bytes", size)
 		p.Add("settings", settingsOf(t))
 		p.Add("indexes", indexesOf(t))
-		p.Add("groups", groupsOf(ctx, a, t))
-		p.Add("last_backup", lastBackupOf(ctx, a, t))
+		p.Add("groups", groupsOf(ctx, c, a, t))
+		p.Add("last_backup", lastBackupOf(ctx, c, a, t))
 	}
 	defer mentionTroubles(ctx, c, a, t)
 	return p.Done()
@@ -54,8 +56,8 @@ func unknown(err error) cli.Listing { return cli.Listing{Lines: []string{"unknow
 
 // shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are unknown
 // if the servers do not tell, or the user may not ask.
-func shardsOf(ctx context.Context, a *admin.Admin, t admin.Table) (count, size any) {
-	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+func shardsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (count, size any) {
+	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	shards, err := a.Shards(ctx, t.Name)
 	if err != nil {
@@ -112,12 +114,12 @@ func indexesOf(t admin.Table) cli.Listing {
 	return all.listing()
 }
 
-func groupsOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
+func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
 	var all items
 	if values, _ := setting.Parse(t.Envs); values.Changes.Keep == 0 {
 		return all.listing()
 	}
-	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	groups, err := a.Client().Table(t.Name).Groups(ctx)
 	if err != nil {
@@ -131,8 +133,8 @@ func groupsOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 }
 
 // lastBackupOf has an item for each plan that covers the table, and has failed or has run since the table's creation.
-func lastBackupOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
-	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
+	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -81,7 +82,8 @@ func awaitBuilds(ctx context.Context, c *cli.Run) error {
 }
 
 func buildsOf(ctx context.Context, c *cli.Run, table string) (builds []admin.Job) {
-	_ = c.AdministerFor(ctx, admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error { // see awaitBuilds
+	limit := patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout)
+	_ = c.AdministerFor(ctx, limit, func(ctx context.Context, a *admin.Admin) error { // see awaitBuilds
 		all, err := a.Indexes(ctx, table)
 		for _, x := range all {
 			job, _ := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object)
