@@ -156,6 +156,9 @@ func (c *Cluster) Shell(ctx context.Context, words ...string) (stdout, stderr st
 		Metas: c.Metas(), ClientOptions: c.ClientOptions(), Timeout: command.DefaultTimeout, Yes: true,
 		Printer: &render.Printer{Out: &out, Err: &errs},
 	}
+	if c.world == nil {
+		s.Timeout = time.Minute // in real time, a busy machine must not make servers look silent
+	}
 	defer s.Close()
 	line := make([]parse.Word, len(words))
 	for i, word := range words {

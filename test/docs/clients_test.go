@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -39,6 +40,7 @@ func pytest(t *testing.T, selection string) {
 		"ARION_BIN=" + cluster.Binary(t), "PYTHONDONTWRITEBYTECODE=1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
 		fmt.Sprintf("ARION_TEST_PORTS=%d-%d", onebox, onebox+servers-1),
 		fmt.Sprint("ARION_CLUSTER_PORT=", ports.Reserve(t, servers)),
+		launch.SmallDisk,
 	}
 	t.Log(outputOf(t, root+"clients/python", env, systemPython(),
 		"-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", t.TempDir(), "tests", "-k", selection))

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/launch"
 )
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
@@ -29,13 +30,14 @@ func TestCommandsOfPagesSucceed(t *testing.T) {
 		{"guides/tables.md", "", `"2 lamps"`},
 		{"start/shell-tour.md", "", `"user1" : "name" => "Ada Lovelace"`},
 	} {
-		script := page.before
+		script := launch.BashArion + page.before
 		for _, block := range shellBlock.FindAllStringSubmatch(read(t, root+"docs/"+page.name), -1) {
 			script += block[1]
 		}
 		bash := exec.CommandContext(t.Context(), "bash", "-ec", strings.ReplaceAll(script, "127.0.0.1:34804", c.Addr("replica4")))
 		bash.Dir = t.TempDir()
 		bash.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + bash.Dir, "ARION_META=" + c.MetaList(), "ARION_TIMEOUT=1m"}
+		bash.Env = append(bash.Env, "PROGRAM="+filepath.Join(bin, "arion"))
 		out, err := bash.CombinedOutput()
 		require.NoError(t, err, "%s:\n%s", page.name, out)
 		require.Contains(t, string(out), page.prints, page.name)

@@ -74,7 +74,7 @@ func newScriptBox(t *testing.T, program string) *scriptBox {
 	launch.Ready(t, onebox)
 	b.env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + b.dir, "TMPDIR=" + b.dir, "PROGRAM=" + program, "ARION_TIMEOUT=1m",
-		fmt.Sprint("ARION_META=127.0.0.1:", port), fmt.Sprint("REPLICA=127.0.0.1:", port+1),
+		fmt.Sprint("ARION_META=127.0.0.1:", port), fmt.Sprint("REPLICA=127.0.0.1:", port+1), "PROGRAM_FLAGS=-o json",
 	}
 	return b
 }
@@ -83,7 +83,7 @@ func newScriptBox(t *testing.T, program string) *scriptBox {
 func (b *scriptBox) run(command string, limit time.Duration) (_ scriptStep, output string) {
 	ctx, cancel := context.WithTimeout(b.t.Context(), limit)
 	defer cancel()
-	bash := exec.CommandContext(ctx, "bash", "-c", `arion() { "$PROGRAM" -o json "$@"; }; `+command)
+	bash := exec.CommandContext(ctx, "bash", "-c", launch.BashArion+command)
 	bash.Dir, bash.Env = b.dir, b.env
 	bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	bash.Cancel = func() error { return syscall.Kill(-bash.Process.Pid, syscall.SIGKILL) }
