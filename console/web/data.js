@@ -1,5 +1,5 @@
 // Browse the records of a table, look at one, and edit it.
-import {html, useEffect, useState} from './lib/preact.js';
+import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {addressOf, keyFromText, keyToText, remember} from './address.js';
 import {run, runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
@@ -74,9 +74,12 @@ function Records({table, model, keyOrder, cluster, query}) {
   const documents = !!found && model === models.records && mostlyDocuments(found.rows);
   const inColumns = documents && layout === 'Columns';
   const List = byIndex ? Sequence : model.group ? Groups : Tree;
+  const searches = useRef(0);
   const search = before => {
+    const number = ++searches.current;
+    const isLatest = () => number === searches.current; // a slow search may end after the one that replaced it
     setProblem('');
-    find(table, model, before).then(setFound, e => setProblem(e.message));
+    find(table, model, before).then(result => isLatest() && setFound(result), e => isLatest() && setProblem(e.message));
   };
   useEffect(() => search({filter}), []);
   const choose = (r, searched = found?.filter ?? filter) => {

@@ -66,3 +66,35 @@ func TestQueryByFilterAndIndex(t *testing.T) {
 	s.accessible()
 	s.keep("indexes")
 }
+
+// holdNextAnswer keeps the answer to the page's next scan back, until the page calls release.
+const holdNextAnswer = `{
+	const original = fetch;
+	window.fetch = async (url, options) => {
+		if (!options?.body?.includes('--limit')) return original(url, options);
+		window.fetch = original;
+		const answer = await original(url, options);
+		const text = await answer.text();
+		await new Promise(resolve => { window.release = resolve; });
+		return Object.assign(answer, {text: async () => text, json: async () => JSON.parse(text)});
+	};
+	true
+}`
+
+func TestALateAnswerDoesNotReplaceANewerSearch(t *testing.T) {
+	s := newStage(t)
+	s.table("log")
+	s.run("log", "multi_set ada 2021 a 2022 b")
+	s.run("log", "set alan 2023 c")
+	s.open("data/log")
+	s.shows("3 records")
+	evaluate[bool](s, holdNextAnswer)
+	s.press("Search")
+	s.do(chromedp.Poll[chromedp.Void]("!!window.release"))
+	s.filter("Hash key is", "ada")
+	s.press("Search")
+	s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("alan")`))
+	evaluate[bool](s, "release(), requestAnimationFrame(() => setTimeout(() => { window.drawn = true; })), true")
+	s.do(chromedp.Poll[chromedp.Void]("!!window.drawn"))
+	require.Equal(t, "2021 2022", s.listed())
+}
