@@ -27,7 +27,11 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/memdisk"
 )
 
 // patience bounds the wait for something to show on a page.
@@ -44,6 +48,14 @@ type stage struct {
 }
 
 var oneMeta = cluster.Options{Metas: 1, Replicas: 3}
+
+// inMemory is oneMeta on disks of its own, so that a lack of space on the machine does not show among the findings.
+func inMemory(t *testing.T) cluster.Options {
+	o := oneMeta
+	o.Opener = func(string) engine.Opener { return mem.Opener{} }
+	o.Change = func(_ string, c *config.Config) { t.Cleanup(fsys.Mount(c.Node.Dir, memdisk.New(c.Node.Dir, 0))) }
+	return o
+}
 
 func newStage(t *testing.T) *stage { return stageOf(t, oneMeta, "") }
 
@@ -73,6 +85,7 @@ func stageOf(t *testing.T, o cluster.Options, authority string, options ...clien
 	}
 	s := serve(t, o, authority, options...)
 	flags := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Flag("ignore-certificate-errors", true))
+	flags = append(flags, chromedp.WSURLReadTimeout(2*time.Minute)) // its first start on a busy machine is slow
 	allocated, endAll := chromedp.NewExecAllocator(context.Background(), flags...)
 	t.Cleanup(endAll)
 	browser, end := chromedp.NewContext(allocated)
@@ -162,8 +175,10 @@ func (s *stage) keep(name string) {
 	}
 }
 
-func (s *stage) table(name string) {
-	_, err := admin.New(s.client).CreateTable(s.Context(), name, admin.CreateOptions{})
+func (s *stage) table(name string) { s.tableWith(name, admin.CreateOptions{}) }
+
+func (s *stage) tableWith(name string, o admin.CreateOptions) {
+	_, err := admin.New(s.client).CreateTable(s.Context(), name, o)
 	require.NoError(s, err)
 	require.NoError(s, admin.New(s.client).WaitReady(s.Context(), name))
 }
@@ -234,8 +249,9 @@ func TestHotKey(t *testing.T) {
 
 // Who opens the console when a node has died reads that first, and what to do.
 func TestDeadNode(t *testing.T) {
-	s := newStage(t)
-	s.table("users")
+	s := stageOf(t, inMemory(t), "")
+	neverSlow := admin.CreateOptions{Envs: map[string]string{"replica.slow_query_threshold": "60000"}}
+	s.tableWith("users", neverSlow)
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), nil, nil))
 	dead := s.cluster.Replicas()[0]
 	s.cluster.Stop(dead)
