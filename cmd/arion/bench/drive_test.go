@@ -18,7 +18,7 @@ func TestWorkloads(t *testing.T) {
 	cluster.CreateTable("temp", 4)
 	o := Defaults()
 	o.Metas, o.Table, o.Records, o.InFlight, o.Connections = cluster.Metas(), "temp", 500, 16, 2
-	o.Verify, o.Value, o.Duration = true, Sizes{checkedHeader, 100}, 50*time.Millisecond
+	o.Verify, o.Value, o.Duration = true, Sizes{checkedHeader, 100}, time.Minute
 	o.ServerPIDs, o.FsyncDir = []int{os.Getpid()}, t.TempDir()
 	run := func(change func(*Options)) *Report {
 		o := o
@@ -37,20 +37,26 @@ func TestWorkloads(t *testing.T) {
 	require.Positive(t, loaded.Environment.SyncP50)
 	o.FsyncDir = "" // the probe takes longer than a run
 	for _, name := range WorkloadNames() {
-		r := run(func(o *Options) { o.Workload = name })
+		r := run(func(o *Options) { o.Workload, o.Operations = name, 100 })
 		switch name {
 		case "incr", "load", "ycsb-d", "ycsb-e": // may ask for what is not there
 		default:
 			require.Zero(t, r.Missing, name)
 		}
 	}
-	r := run(func(o *Options) { o.Workload, o.Operations, o.Duration = "set", 77, time.Minute })
+	r := run(func(o *Options) { o.Workload, o.Operations = "set", 77 })
 	require.Equal(t, int64(77), r.Operations)
+	r = run(func(o *Options) { o.Rate, o.Operations = 500, 20 })
+	require.Equal(t, int64(20), r.Operations)
+}
+
+func TestARunAtARateShowsItsProgress(t *testing.T) {
 	var progress bytes.Buffer
-	r = run(func(o *Options) {
-		o.Workload, o.Rate, o.Duration, o.Progress = "mixed", 500, 1100*time.Millisecond, &progress
+	r := simulate(t, "mixed", func(o *Options, _ *fakekv.Cluster) {
+		o.Rate, o.InFlight = 500, 16
+		o.Duration, o.Progress = 1099*time.Millisecond, &progress
 	})
-	require.LessOrEqual(t, r.Operations, int64(610), "the rate is a bound; a busy machine may stay below")
+	require.Equal(t, int64(550), r.Operations)
 	require.Contains(t, progress.String(), "errors 0")
 	require.NotEmpty(t, r.Timeline, "a run of more than a second has one")
 }
