@@ -8,6 +8,8 @@ from contextlib import suppress
 
 import pytest
 
+import arion
+
 pytest_plugins = ["arion.testing"]
 
 
@@ -34,6 +36,12 @@ class Proxy(socketserver.ThreadingTCPServer):
                 if not reply:
                     return
                 client.sendall(reply)
+
+    def connect(self) -> arion.Client:
+        """Return a client that abandons no slow attempt, so that `meddle` alone decides which replies are lost."""
+        client = arion.connect(self.address)
+        client._cluster.patience = client._cluster.timeout
+        return client
 
     def lose_first_replies(self) -> None:
         seen = set()
@@ -72,7 +80,7 @@ Shell = Callable[..., str]
 def shell_for(replica: str, *flags: str) -> Shell:
     """Return a function that runs a command. The meta server has the port before the first replica server's."""
     meta = f"127.0.0.1:{int(replica.split(':')[1]) - 1}"
-    program = [os.environ["ARION_BIN"], "--meta", meta, *flags]
+    program = [os.environ["ARION_BIN"], "--meta", meta, "--timeout", "1m", *flags]
     return lambda *words, stdin="": subprocess.check_output([*program, *words], input=stdin, text=True)
 
 

@@ -18,7 +18,7 @@ from arion import Client, Table
 
 
 def test_writes_count_once_when_replies_are_lost(arion_table: Table, proxy: Proxy) -> None:
-    t = arion.connect(proxy.address).table(arion_table.name)
+    t = proxy.connect().table(arion_table.name)
     proxy.lose_first_replies()
     assert t.incr("h", "n") == 1
     assert t.batch().incr("h", "n").incr("h", "n").execute() == [2, 3]
@@ -40,13 +40,13 @@ def test_a_batch_settles_an_operation_in_doubt(arion_table: Table, proxy: Proxy)
     results = [{"status": 200, "value": "1"}, {"status": 504, "code": "outcome_unknown", "error": ""}]
     doubt = reply_of(207, {"results": results})
     proxy.meddle = lambda request, reply: doubt if b"/batch" in request and b"&retry" not in request else reply
-    t = arion.connect(proxy.address).table(arion_table.name)
+    t = proxy.connect().table(arion_table.name)
     assert t.batch().incr("h", "a").incr("h", "b", 5).execute() == [1, 5]
     assert arion_table.multi_get("h", ["a", "b"]) == {"a": 1, "b": 5}
 
 
 def test_a_retry_leaves_out_what_was_reported_as_refused(arion_table: Table, proxy: Proxy) -> None:
-    t = arion.connect(proxy.address).table(arion_table.name)
+    t = proxy.connect().table(arion_table.name)
     t.incr("h", "n")
     results = [{"code": code, "error": ""} for code in ("no_space", "outcome_unknown")]
     increments = []
@@ -63,7 +63,7 @@ def test_a_retry_leaves_out_what_was_reported_as_refused(arion_table: Table, pro
 
 
 def test_a_refusal_after_a_lost_reply_leaves_the_outcome_unknown(arion_table: Table, proxy: Proxy) -> None:
-    t = arion.connect(proxy.address).table(arion_table.name)
+    t = proxy.connect().table(arion_table.name)
     t.incr("h", "n")
     replies = iter([b"", reply_of(507, {"code": "no_space", "error": ""})] * 2)
     proxy.meddle = lambda request, reply: next(replies, reply)
@@ -97,7 +97,7 @@ def test_dead_silent_and_old_servers_are_passed_over(
         with pytest.raises(arion.Unavailable):
             asyncio.run(arion.aio.connect(bad, timeout=0.2).table("t").get("h", "n"))
     with pytest.raises(arion.NotSupported, match="too old"):
-        arion.connect(proxy.address).table("t").incr("h", "n")
+        proxy.connect().table("t").incr("h", "n")
 
 
 def test_a_wrong_clock_is_corrected(arion_table: Table) -> None:
@@ -110,7 +110,7 @@ def test_calls_stay_with_one_table_across_a_swap(arion_client: Client, proxy: Pr
     for name in "left", "right":
         arion_client.create_table(name)
         arion_client.table(name).batch().set("h", "a", name).set("h", "b", name).execute()
-    left = arion.connect(proxy.address).table("left")
+    left = proxy.connect().table("left")
     cursor = left.scan(limit=1).page().cursor
 
     def copy(tx: arion.Transaction) -> None:
@@ -139,7 +139,7 @@ def test_calls_stay_with_one_table_across_a_swap(arion_client: Client, proxy: Pr
 
 
 def test_forked_children_have_their_own_connections_and_ids(arion_table: Table, proxy: Proxy) -> None:
-    db = arion.connect(proxy.address)
+    db = proxy.connect()
     t = db.table(arion_table.name)
     proxy.lose_first_replies()  # A retry would find the outcome of another process under a shared id.
     t.incr("h", "parent")
@@ -229,7 +229,7 @@ def test_a_limit_holds_through_lost_replies_and_other_writers(arion_table: Table
         return b"" if b"/batch" in request and b"&retry" not in request else reply
 
     proxy.meddle = meddle
-    query = arion.connect(proxy.address).table(arion_table.name).query("n < 5", hash_key="h", limit=3)
+    query = proxy.connect().table(arion_table.name).query("n < 5", hash_key="h", limit=3)
     assert query.update("n += 1") == arion.Tally(changed=2, skipped=1)
     assert [record["n"] for record in arion_table.range("h")] == [1, 7, 1, 0, 0]
 
@@ -306,6 +306,6 @@ def test_a_change_that_a_full_disk_stops_tells_its_counts(arion_table: Table, pr
     stopped = reply_of(207, counts | {"stopped": True, "code": "no_space", "error": ""})
     proxy.meddle = lambda request, reply: stopped if b"/query/update" in request else reply
     with pytest.raises(arion.PartialError, match="stopped after 7") as caught:
-        arion.connect(proxy.address).table(arion_table.name).query("n = 0", scan=True).update("n += 1")
+        proxy.connect().table(arion_table.name).query("n = 0", scan=True).update("n += 1")
     assert caught.value.result == arion.Tally(changed=7, skipped=1, failed=2)
     assert isinstance(caught.value.__cause__, arion.DiskFull)
