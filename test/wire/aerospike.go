@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
@@ -18,6 +19,9 @@ import (
 
 // answerTimeout bounds the wait for one frame.
 const answerTimeout = 20 * time.Second
+
+// requestTimeoutMS is the timeout that requests state. Without one, a server waits only a second for a leader.
+const requestTimeoutMS = 15_000
 
 // Aerospike is a connection like that of an Aerospike client. It fails the test when the server
 // does not keep to the protocol.
@@ -72,6 +76,7 @@ func (c *Aerospike) Ask(command string) string {
 
 // Call sends a message and returns those that answer it: one, or all up to the marked last.
 func (c *Aerospike) Call(m aerospike.Message, fields, ops []byte) (answers []aerospike.Message) {
+	m.Timeout = cmp.Or(m.Timeout, requestTimeoutMS)
 	frame := append(append(m.AppendHeader(aerospike.AppendFrameHeader(nil, aerospike.TypeMessage)), fields...), ops...)
 	aerospike.EndFrame(frame, 0)
 	c.Send(frame)

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"os"
@@ -84,6 +85,10 @@ func (c *Aerospike) play(t *testing.T, request aerospikeFrame, want []aerospikeF
 	}
 	frame, err := hex.DecodeString(request.Hex)
 	require.NoError(t, err)
+	if aerospike.Type(frame[1]) == aerospike.TypeMessage {
+		const timeoutOffset = aerospike.FrameHeaderLen + 14
+		binary.BigEndian.PutUint32(frame[timeoutOffset:], requestTimeoutMS) // the recorded clients waited a second
+	}
 	c.Send(frame)
 	var wanted, got []byte
 	for _, w := range want { // as many frames as the real server has sent
