@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -258,14 +260,25 @@ func TestCallHeldPastItsDeadlineIsNotApplied(t *testing.T) {
 	})
 }
 
+// shed reports whether the leader has refused a call because its queue was slow, as it must after the machine has
+// stalled for a second. A full connection has the same class of error, and only the text tells them apart.
+func shed(c *route.Call) bool {
+	return c.Err != nil && strings.Contains(c.Err.Error(), overload.ErrOverloaded.Error())
+}
+
 func TestPipelinedCalls(t *testing.T) {
 	bothWays(t, gatetest.Options{Shards: 2}, func(t *testing.T, p pair) {
 		var done sync.WaitGroup
 		calls := make([]*route.Call, 3000) // more than one connection takes at a time
 		run := func() {
-			done.Add(len(calls))
-			p.origin.Router.Start(calls...)
-			done.Wait()
+			left := slices.Clone(calls)
+			p.origin.Await("the leader admits all calls", func() bool {
+				done.Add(len(left))
+				p.origin.Router.Start(left...)
+				done.Wait()
+				left = slices.DeleteFunc(left, func(c *route.Call) bool { return !shed(c) })
+				return len(left) == 0
+			})
 		}
 		for i := range calls {
 			calls[i] = gatetest.PutCall("root", strconv.Itoa(i), strconv.Itoa(i))
