@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,14 +29,16 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memdisk"
 )
 
-// patience bounds the wait for something to show on a page.
-const patience = 30 * time.Second
+// patience bounds the wait for something to show on a page. A page pauses five times as long as its last request
+// took, so a single one that runs into its timeout costs from half a minute to a minute.
+const patience = 2 * time.Minute
 
 // stage is a cluster with a browser in front of its console.
 type stage struct {
@@ -85,7 +88,7 @@ func stageOf(t *testing.T, o cluster.Options, authority string, options ...clien
 	}
 	s := serve(t, o, authority, options...)
 	flags := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Flag("ignore-certificate-errors", true))
-	flags = append(flags, chromedp.WSURLReadTimeout(2*time.Minute)) // its first start on a busy machine is slow
+	flags = append(flags, chromedp.WSURLReadTimeout(patience)) // its first start on a busy machine is slow
 	allocated, endAll := chromedp.NewExecAllocator(context.Background(), flags...)
 	t.Cleanup(endAll)
 	browser, end := chromedp.NewContext(allocated)
@@ -119,8 +122,9 @@ func (s *stage) do(actions ...chromedp.Action[chromedp.Void]) {
 	ctx, cancel := context.WithTimeout(s.browser, patience)
 	defer cancel()
 	if err := chromedp.Do(ctx, actions...); err != nil {
+		s.Error(err)
 		s.keep("failure")
-		require.NoError(s, err)
+		s.Fatal("the page shows ", evaluate[string](s, `location.hash + '\n' + document.body.innerText`))
 	}
 }
 
@@ -132,7 +136,14 @@ func (s *stage) open(page string) {
 // shows waits until the page has a text somewhere.
 func (s *stage) shows(text string) {
 	s.Helper()
-	s.do(chromedp.Poll[chromedp.Void](fmt.Sprintf("document.body.innerText.includes(%q)", text), chromedp.WithPollingTimeout(patience)))
+	s.until(fmt.Sprintf("document.body.innerText.includes(%q)", text))
+}
+
+// until waits for an expression to become true. A test in every frame would take processor time from the servers.
+func (s *stage) until(expression string) {
+	s.Helper()
+	s.do(chromedp.Poll[chromedp.Void](expression,
+		chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(patience)))
 }
 
 // press clicks the button with a text.
@@ -207,7 +218,7 @@ func TestPages(t *testing.T) {
 			theme string
 		}{{390, "light"}, {800, "dark"}, {1400, "light"}} {
 			s.do(chromedp.EmulateViewport(look.width, 900), prefer(look.theme))
-			s.do(chromedp.Poll[chromedp.Void]("document.getAnimations().length === 0"))
+			s.until("document.getAnimations().length === 0")
 			name := fmt.Sprintf("%s-%d", strings.NewReplacer("/", "-", ":", "-").Replace("page/"+page.at), look.width)
 			require.Empty(t, evaluate[string](s, tooWide), "%s is wider than its window", name)
 			s.accessible()
@@ -224,7 +235,7 @@ func (s *stage) accessible() {
 	}
 	evaluate[bool](s, `window.violations = null; axe.run({resultTypes: ['violations']}).then(r => {
 		violations = r.violations.map(v => location.hash + ' ' + v.id + ': ' + v.nodes[0].html + v.nodes[0].failureSummary) }); true`)
-	s.do(chromedp.Poll[chromedp.Void]("violations !== null"))
+	s.until("violations !== null")
 	assert.Empty(s, evaluate[[]string](s, "violations"))
 }
 
@@ -241,6 +252,13 @@ func TestHotKey(t *testing.T) {
 		_, err := s.client.Table("users").Get(t.Context(), []byte("celebrity"), nil)
 		require.ErrorIs(t, err, client.ErrNotFound)
 	}
+	var reader sync.WaitGroup
+	t.Cleanup(reader.Wait)
+	reader.Go(func() { // a key is hot only for seconds, and the page may take longer
+		for wait.Sleep(t.Context(), 10*time.Millisecond) {
+			_, _ = s.client.Table("users").Get(t.Context(), []byte("celebrity"), nil)
+		}
+	})
 	s.open("heat/users")
 	s.shows("took 100 % of the requests")
 	s.shows("celebrity")

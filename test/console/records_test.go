@@ -84,7 +84,7 @@ func TestBrowseRecords(t *testing.T) {
 	s.shows("minutes left")
 	s.shows("no TTL")
 	s.do(chromedp.Click(`//button[@aria-label="Only this: alan"]`))
-	s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("Lovelace")`))
+	s.until(`!document.body.innerText.includes("Lovelace")`)
 	s.do(chromedp.Click(`//button[@aria-pressed][contains(., "Turing")]`))
 	s.press("curl")
 	s.shows("?hash_key=alan&sort_key=name")
@@ -101,7 +101,7 @@ func TestBrowseRecords(t *testing.T) {
 		s.accessible()
 		s.keep("tree-" + order)
 		s.do(chromedp.Click(`//button[@aria-label="List its keys: /jobs/"]`))
-		s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("/locks/")`))
+		s.until(`!document.body.innerText.includes("/locks/")`)
 		s.shows(map[string]string{"hierarchical": "/jobs/ 2 records listed", "natural": "/jobs/ 3 records listed"}[order])
 	}
 }
@@ -116,7 +116,7 @@ func TestSettingForms(t *testing.T) {
 	save := func(stored string) {
 		s.press("Save …")
 		s.press("Confirm")
-		s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("Save …")`))
+		s.until(`!document.body.innerText.includes("Save …")`)
 		require.Contains(t, s.run("", "envs get users"), stored)
 	}
 	enter("default_ttl", "36")
