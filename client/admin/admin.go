@@ -183,8 +183,8 @@ func (a *Admin) meta(ctx context.Context, c operation, arg client.Message, reply
 	return c.wrap(a.c.MetaCall(ctx, c.rpc, arg, reply, c.repeatable, func() error { return outcomeOf(reply) }))
 }
 
-// askNode makes a call on the server at addr, see despiteSilence. It is for calls that change no stored
-// state, and never reports an unknown outcome.
+// askNode makes a call on the server at addr, see despiteSilence. It is for calls that change nothing,
+// and never reports an unknown outcome.
 func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg client.Message, reply response) error {
 	err := a.despiteSilence(ctx, func() error { return a.c.NodeCall(ctx, addr, rpc, arg, reply) })
 	if err == nil {

@@ -28,6 +28,9 @@ func (a *Admin) probeTimeout(ctx context.Context) time.Duration {
 // client gives up a silent connection within two seconds, whatever the timeout, so as to find a shard's new leader.
 // But no other server can answer a question about this one.
 func (a *Admin) despiteSilence(ctx context.Context, call func() error) error {
+	if _, ok := ctx.Deadline(); !ok {
+		return call() // the client's own timeout applies, and would begin anew with each attempt
+	}
 	const pause = 100 * time.Millisecond
 	last := time.Now().Add(2 * a.probeTimeout(context.WithoutCancel(ctx))) // ctx may already be cut to probeTimeout
 	err := call()

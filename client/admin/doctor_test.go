@@ -214,6 +214,34 @@ func TestTheWaitForASilentNodeGrowsWithTheTimeout(t *testing.T) {
 	}
 }
 
+func TestASilentNodeCostsNoMoreThanTheTimeoutOfTheClient(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+		fake := fakekv.Start(t, fakekv.Options{Listen: network.Listen})
+		timeouts := client.Timeouts{Meta: 300 * time.Millisecond}
+		a, err := Open(t.Context(), fake.Metas(), client.WithDialer(network.Dial), client.WithTimeouts(timeouts))
+		require.NoError(t, err)
+		defer a.Close()
+		fake.Node(0).Pause()
+		begin := time.Now()
+		_, err = a.NodeState(t.Context(), fake.Node(0).Addr())
+		require.Equal(t, timeouts.Meta, time.Since(begin))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+}
+
+func TestTheStartOfADetectionIsNotRepeated(t *testing.T) {
+	onFake(t, "on a slow node", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		fake.Node(0).Pause()
+		time.AfterFunc(3*time.Second, fake.Node(0).Resume)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := c.DetectHotkey(ctx, fake.Node(0).Addr(), PartitionID{Table: 1}, false, HotkeyStart)
+		<-ctx.Done()
+		require.LessOrEqual(t, fake.Count(frame.RPCDetectHotkey), 1)
+		require.True(t, isSilence(err), err)
+	})
+}
+
 func TestDoctorNamesACostlyQueryDespiteASlowNode(t *testing.T) {
 	const costs = `[{"table_id":1,"filter":"n = ?","calls":5,"examined":10000,"cost_ns":1}]`
 	for name, tc := range map[string]struct {

@@ -111,8 +111,11 @@ func (a *Admin) DetectHotkey(ctx context.Context, addr string, p PartitionID, wr
 		arg.Type = wire.HotkeyType_WRITE
 	}
 	reply := wire.NewDetectHotkeyResponse()
-	err := a.askNode(ctx, "detect-hotkey", addr, frame.RPCDetectHotkey, arg, reply)
-	return reply.GetHotkeyResult_(), err
+	err := a.c.NodeCall(ctx, addr, frame.RPCDetectHotkey, arg, reply) // only once, since a second start is refused
+	if err == nil {
+		err = outcomeOf(reply)
+	}
+	return reply.GetHotkeyResult_(), operation{op: "detect-hotkey", target: addr, repeatable: true}.wrap(err)
 }
 
 // Stuck is a partition that cannot choose a leader by itself.
