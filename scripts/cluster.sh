@@ -250,12 +250,24 @@ cmd_add() {
   echo "$name $(address_of "$name")"
 }
 
+# signal_if_running SIGNAL NAME. The server may end by itself at any moment.
+signal_if_running() {
+  local pid
+  if pid=$(pid_of "$2"); then kill "-$1" "$pid" 2>/dev/null || true; fi
+}
+
+# The meta servers stop last, since a replica server tells them where its log has ended.
 cmd_stop() {
-  local name pid
-  for name in $(names); do
-    if pid=$(pid_of "$name"); then kill -CONT "$pid" && kill -TERM "$pid"; fi
-  done
-  for name in $(names); do
+  local name
+  for name in $(names); do signal_if_running CONT "$name"; done
+  stop_role replica
+  stop_role meta
+}
+
+stop_role() {
+  local name
+  for name in $(names | grep "^$1"); do signal_if_running TERM "$name"; done
+  for name in $(names | grep "^$1"); do
     if ! wait_gone "$name"; then
       echo "$name did not stop within ${stop_timeout}s, killed" >&2
       cmd_kill "$name"
@@ -284,11 +296,9 @@ cmd_kill() {
 }
 
 cmd_restart() {
-  local pid
-  if pid=$(pid_of "$1"); then
-    # It may have ended since then.
-    kill -CONT "$pid" 2>/dev/null || true
-    kill -TERM "$pid" 2>/dev/null || true
+  if pid_of "$1" >/dev/null; then
+    signal_if_running CONT "$1"
+    signal_if_running TERM "$1"
     wait_gone "$1" || signal KILL "$1"
     wait_gone "$1" || fail "$1 is still there"
   fi

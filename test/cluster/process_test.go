@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -38,4 +39,15 @@ func TestEndedServerHoldsNeitherPortNorDirectory(t *testing.T) {
 	}
 	p.must("stop")
 	requireReleased()
+}
+
+func TestMetaServersStopLast(t *testing.T) {
+	p := StartProcesses(t, ProcessOptions{Replicas: 1})
+	p.must("stop")
+	lastLogged := func(name string) time.Time {
+		info, err := os.Stat(filepath.Join(p.Dir, name+".log"))
+		require.NoError(t, err)
+		return info.ModTime()
+	}
+	require.GreaterOrEqual(t, lastLogged("meta1"), lastLogged("replica1"))
 }
