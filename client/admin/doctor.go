@@ -38,7 +38,11 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	queries := make(chan querySurvey, 1)
-	go func() { queries <- a.surveyQueries(ctx) }()
+	go func() {
+		// Queries that begin during a long watch count too. If ctx ends, the survey is empty.
+		_ = sleep(ctx, max(watch-ProbeTimeout, 0))
+		queries <- a.surveyQueries(ctx)
+	}()
 	began := time.Now()
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
 	now := before // all that can be known if the nodes cannot be listed

@@ -267,6 +267,17 @@ func TestDoctorNamesACostlyQueryDespiteASlowNode(t *testing.T) {
 	}
 }
 
+func TestDoctorNamesAQueryThatBeginsWhileItWatches(t *testing.T) {
+	const costs = `[{"table_id":1,"filter":"n = ?","calls":5,"examined":10000,"cost_ns":1}]`
+	onFake(t, "for a minute", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		answerEach(fake, nil)
+		time.AfterFunc(50*time.Second, func() { answerEach(fake, map[string]string{hotQueriesCommand: costs}) })
+		findings, _, err := c.Doctor(t.Context(), time.Minute)
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(findings), "n = ?: 15 calls")
+	})
+}
+
 func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 	table := Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
 		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},

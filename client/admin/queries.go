@@ -41,7 +41,7 @@ type querySurvey struct {
 	uses  []IndexUse  // nil unless all have, since any node may be the one that reads an index
 }
 
-// surveyQueries runs beside both snapshots of Doctor, and waits as long as they do together. So a node that a costly
+// surveyQueries runs beside the snapshots of Doctor, and waits as long as both do together. So a node that a costly
 // query keeps too busy for a snapshot can still name that query, and a silent node costs no further time.
 // Older servers, and users who may not ask, yield nothing.
 func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
