@@ -18,7 +18,8 @@ func TestWorkloads(t *testing.T) {
 	cluster.CreateTable("temp", 4)
 	o := Defaults()
 	o.Metas, o.Table, o.Records, o.InFlight, o.Connections = cluster.Metas(), "temp", 500, 16, 2
-	o.Verify, o.Value, o.Duration = true, Sizes{checkedHeader, 100}, time.Minute
+	o.Verify, o.Value = true, Sizes{checkedHeader, 100}
+	o.Duration = time.Minute
 	o.ServerPIDs, o.FsyncDir = []int{os.Getpid()}, t.TempDir()
 	run := func(change func(*Options)) *Report {
 		o := o
