@@ -358,7 +358,9 @@ func TestWhichMetaServerIsIdle(t *testing.T) {
 	} {
 		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerStatus(fake, tc.states...)
-			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, tc.page) })
+			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) {
+				_, _ = fmt.Fprint(w, tc.page)
+			})
 			require.Equal(t, tc.want, c.idle(t.Context(), c.o.Metas[0]))
 		})
 	}
@@ -369,7 +371,9 @@ func TestNodesAreAskedOnlyForWhatIsWanted(t *testing.T) {
 	for _, want := range []Detail{{}, {Disks: true}, {Metrics: true}} {
 		onFake(t, fmt.Sprintf("%+v", want), func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerStatus(fake)
-			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "up 1") })
+			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) {
+				_, _ = fmt.Fprint(w, "up 1")
+			})
 			nodes, err := c.NodeReports(t.Context(), want)
 			require.NoError(t, err)
 			require.Equal(t, want.Disks, fake.Count(frame.RPCQueryDiskInfo) > 0)

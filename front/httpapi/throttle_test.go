@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 
@@ -35,7 +36,7 @@ func TestScansUnderAQuotaOnBytesAreAdmittedWhereTheyRead(t *testing.T) {
 	s.as("root").ok("PUT records/a/b", "v")
 	admittedAt := func(user string) (slot uint32) {
 		r := &request{Handler: s.handler, who: gatetest.User(user), table: gatetest.TableName}
-		r.http = httptest.NewRequest("GET", "/", nil)
+		r.http = httptest.NewRequest(http.MethodGet, "/", nil)
 		require.NoError(t, r.onOneTable(t.Context(), func(d *route.Description) error {
 			reader := r.newShardReader(d, &selection{})
 			table := reader.queryTable()
