@@ -22,7 +22,7 @@ TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
 TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)))
-# The race detector leaves no idle time, so it gets one package per processor.
+# Under the race detector, more than one package per processor can delay a request by seconds.
 RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 2 ? $(TEST_JOBS) - 2 : 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
