@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,8 +47,9 @@ type stage struct {
 	cluster *cluster.Cluster
 	client  *client.Client
 	browser context.Context
-	pages   string // address of the console
-	axe     string // the script
+	pages   string       // address of the console
+	axe     string       // the script
+	aborts  atomic.Int32 // see watchAborts
 }
 
 var oneMeta = cluster.Options{Metas: 1, Replicas: 3}
@@ -95,7 +97,7 @@ func stageOf(t *testing.T, o cluster.Options, authority string, options ...clien
 	t.Cleanup(end)
 	s.browser, s.axe = browser, string(axe)
 	require.NoError(t, chromedp.Do(browser), "the browser starts")
-	s.do(s.watchScripts, chromedp.EmulateViewport(1400, 900))
+	s.do(s.watchScripts, s.watchAborts, chromedp.EmulateViewport(1400, 900))
 	return s
 }
 
@@ -126,11 +128,6 @@ func (s *stage) do(actions ...chromedp.Action[chromedp.Void]) {
 		s.keep("failure")
 		s.Fatal("the page shows ", evaluate[string](s, `location.hash + '\n' + document.body.innerText`))
 	}
-}
-
-// open goes to a page of the console.
-func (s *stage) open(page string) {
-	s.do(chromedp.Navigate(s.pages + "?" + fmt.Sprint(time.Now().UnixNano()) + "#/" + page))
 }
 
 // shows waits until the page has a text somewhere.
