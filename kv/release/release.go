@@ -104,10 +104,22 @@ const (
 	UnhashedUpdates Feature = 10
 	// FollowedWrites lets a server tell the leader that further writes of a batch follow a forwarded one.
 	FollowedWrites Feature = 10
+	// CountedEntries counts the entries of indexes in the budgets of writes, deletes and background steps.
+	CountedEntries Feature = 11
+	// OwnConditions lets the condition of a write in a transaction see the transaction's earlier writes.
+	OwnConditions Feature = 11
+	// ElementWise has tests for null and grouped aggregates look at each element of an array.
+	ElementWise Feature = 11
+	// SyncedSteps has the steps of a transaction across shards synced at once, also with raft.sync_interval.
+	SyncedSteps Feature = 11
+	// CheckedChanges ties a change of the catalog to the tables for which it was authorized.
+	CheckedChanges Feature = 11
+	// HealedArchives has a repeating plan make an extra backup after a gap in its archive.
+	HealedArchives Feature = 11
 )
 
 // Latest is the highest level of this build.
-const Latest = 10
+const Latest = 11
 
 // In reports whether a cluster at a level has the feature.
 func (f Feature) In(level int32) bool { return level >= int32(f) }
