@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/test/memdisk"
 )
 
 func TestReplaceFile(t *testing.T) {
@@ -56,4 +59,47 @@ func TestMkdirAllSyncsTheParentOfEachNewDirectory(t *testing.T) {
 	require.ErrorIs(t, mkdirAll("x/y", 0o700, func(string) error { return syscall.EIO }), syscall.EIO)
 	require.NoError(t, os.WriteFile("file", nil, 0o600))
 	require.ErrorIs(t, MkdirAll("file", 0o700), syscall.ENOTDIR)
+}
+
+func TestFilesOutlastAPowerFailure(t *testing.T) {
+	for name, write := range map[string]func(path string) error{
+		"ReplaceFile": func(path string) error { return ReplaceFile(path, []byte("new")) },
+		"WriteFile":   func(path string) error { return WriteFile(path, []byte("new"), 0o644) },
+		"Commit": func(path string) error {
+			f, err := fsys.Create(path)
+			require.NoError(t, err)
+			_, err = f.Write([]byte("new"))
+			require.NoError(t, err)
+			return Commit(f, path)
+		},
+	} {
+		for seed := range uint64(20) {
+			dir := t.TempDir()
+			disk, path := memdisk.New(dir, seed), filepath.Join(dir, "a", "f")
+			t.Cleanup(fsys.Mount(dir, disk))
+			require.NoError(t, MkdirAll(filepath.Dir(path), 0o700))
+			require.NoError(t, write(path), name)
+			disk.PowerOff()
+			disk.Resume()
+			got, err := fsys.ReadFile(path)
+			require.NoError(t, err, name)
+			require.Equal(t, "new", string(got), name)
+		}
+	}
+}
+
+func TestFailedWriteFileLeavesNothing(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "f")
+	require.NoError(t, os.Mkdir(path, 0o700))
+	require.ErrorContains(t, WriteFile(path, nil, 0o600), path)
+	require.Equal(t, []string{path}, Glob(dir, "*"))
+}
+
+func TestCommitOnlyClosesAPipe(t *testing.T) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	require.NoError(t, Commit(w, w.Name()))
+	require.ErrorIs(t, w.Close(), os.ErrClosed)
+	require.NoError(t, r.Close())
 }
