@@ -110,9 +110,9 @@ const (
 	OwnConditions Feature = 11
 	// ElementWise has tests for null and grouped aggregates look at each element of an array.
 	ElementWise Feature = 11
-	// SyncedSteps has the steps of a transaction across shards synced at once, also with raft.sync_interval.
-	SyncedSteps Feature = 11
-	// CheckedChanges ties a change of the catalog to the tables for which it was authorized.
+	// HiddenParameters lets a select say which steps of its paths were parameters.
+	HiddenParameters Feature = 11
+	// CheckedChanges has every meta leader authorize what a call changes in a table.
 	CheckedChanges Feature = 11
 	// HealedArchives has a repeating plan make an extra backup after a gap in its archive.
 	HealedArchives Feature = 11
