@@ -1,0 +1,86 @@
+// Package regex compiles regular expressions as Go 1.26 does, with Unicode 15.0, whichever Go compiles the program.
+// The same patterns are valid, match the same texts, and have programs of the same size.
+//
+// Package regexp does the work, but never gets to use what later versions of Unicode have changed. Named classes reach
+// it spelled out, and letters that have gained another case reach it in disguise.
+package regex
+
+import (
+	"regexp"
+	"regexp/syntax"
+	"strings"
+
+	"github.com/arionkv/arion/kv/unicode15"
+)
+
+// MaxLen is the length of the longest pattern in bytes.
+const MaxLen = 1024
+
+// Parsed is a valid pattern.
+type Parsed struct {
+	// Program tells the cost of compiling and of matching.
+	Program *syntax.Prog
+	tree    *syntax.Regexp
+}
+
+// beyondASCII finds whatever may name a code point that is not ASCII.
+var beyondASCII = regexp.MustCompile(`[^\x00-\x7f]|\\[pPx0-7]`)
+
+// Parse parses a pattern. The flags include UnicodeGroups only together with PerlX and ClassNL, and never Literal.
+func Parse(source string, flags syntax.Flags) (*Parsed, error) {
+	if len(source) > MaxLen {
+		return nil, &syntax.Error{Code: syntax.ErrLarge, Expr: source}
+	}
+	tree, err := syntax.Parse(source, flags)
+	if err == nil && beyondASCII.MatchString(source) {
+		tree, err = parseRewritten(source, flags)
+	}
+	if err != nil {
+		return nil, err
+	}
+	program, err := syntax.Compile(tree.Simplify())
+	return &Parsed{Program: program, tree: tree}, err
+}
+
+func parseRewritten(source string, flags syntax.Flags) (*syntax.Regexp, error) {
+	w := rewriter{rest: source, flags: flags, disguise: disguiseFor(source)}
+	rewritten, err := w.rewrite()
+	if err != nil {
+		return nil, err
+	}
+	tree, err := syntax.Parse(rewritten, flags)
+	if err == nil {
+		w.disguise.remove(tree)
+	}
+	return tree, err
+}
+
+// Compile returns the matcher. Its method Expand must get its templates from Template.
+func (p *Parsed) Compile() (*regexp.Regexp, error) { return regexp.Compile(p.tree.String()) }
+
+// Template rewrites a template of Regexp.Expand so that the letters of Unicode 15.0 decide where its names end.
+func Template(template string) string {
+	var out strings.Builder
+	for {
+		before, after, found := strings.Cut(template, "$")
+		out.WriteString(before)
+		if !found {
+			return out.String()
+		}
+		inner, braced := strings.CutPrefix(after, "{")
+		rest := strings.TrimLeftFunc(inner, isInName)
+		name, closed := inner[:len(inner)-len(rest)], true
+		if braced {
+			rest, closed = strings.CutPrefix(rest, "}")
+		}
+		if name != "" && closed {
+			out.WriteString("${" + name + "}")
+			template = rest
+		} else {
+			out.WriteString("$$")
+			template = strings.TrimPrefix(after, "$")
+		}
+	}
+}
+
+func isInName(r rune) bool { return r == '_' || unicode15.IsLetter(r) || unicode15.IsDigit(r) }

@@ -1,0 +1,205 @@
+package regex
+
+import (
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/arionkv/arion/kv/unicode15"
+)
+
+// The tokens of a pattern. They need to be right only for valid patterns.
+var (
+	groupStart   = regexp.MustCompile(`^\((\?[imsU-]*[:)])?`)
+	quotation    = regexp.MustCompile(`^(?s)\\Q.*?(\\E|$)`)
+	namedClass   = regexp.MustCompile(`^\\[pP](\{[^}]*\}|.)`)
+	bracketStart = regexp.MustCompile(`^\[\^?`)
+	asciiClass   = regexp.MustCompile(`^(\[:\^?[a-z]+:\]|\\[dDsSwW])`)
+	character    = regexp.MustCompile(`^(?s)(\\x\{[^}]*\}|\\x..|\\[0-7]{1,3}|\\?.)`)
+	bracedEscape = regexp.MustCompile(`\\x\{[[:xdigit:]]+\}`)
+)
+
+// rewriter spells out the named classes of a valid pattern, and disguises its newly cased letters.
+type rewriter struct {
+	rest     string
+	flags    syntax.Flags   // at the start of rest; only FoldCase is kept up to date
+	outer    []syntax.Flags // of the enclosing groups
+	disguise disguise
+	err      error
+}
+
+func (w *rewriter) rewrite() (string, error) {
+	var out strings.Builder
+	for w.rest != "" {
+		out.WriteString(w.next())
+	}
+	return out.String(), w.err
+}
+
+func (w *rewriter) at(token *regexp.Regexp) bool { return token.MatchString(w.rest) }
+
+func (w *rewriter) take(token *regexp.Regexp) string {
+	text := token.FindString(w.rest)
+	w.rest = w.rest[len(text):]
+	return text
+}
+
+func (w *rewriter) ignoresCase() bool { return w.flags&syntax.FoldCase != 0 }
+
+// next takes one element of the pattern, and returns its replacement.
+func (w *rewriter) next() string {
+	switch {
+	case w.at(groupStart):
+		return w.enter(w.take(groupStart))
+	case w.at(quotation):
+		return strings.Map(w.disguise.exchange, w.take(quotation))
+	case w.at(namedClass):
+		return w.exactly(w.named())
+	case w.at(bracketStart):
+		return w.bracket()
+	}
+	token := w.take(character)
+	if token == ")" && len(w.outer) > 0 {
+		w.flags, w.outer = w.outer[len(w.outer)-1], w.outer[:len(w.outer)-1]
+	}
+	if r := escapedRune(token); w.disguise.exchange(r) != r {
+		return string(w.disguise.exchange(r))
+	}
+	return token
+}
+
+// enter follows the flags through "(", "(?flags:" or "(?flags)".
+func (w *rewriter) enter(token string) string {
+	if !strings.HasSuffix(token, ")") {
+		w.outer = append(w.outer, w.flags)
+	}
+	set, cleared, _ := strings.Cut(token, "-")
+	if strings.Contains(cleared, "i") {
+		w.flags &^= syntax.FoldCase
+	} else if strings.Contains(set, "i") {
+		w.flags |= syntax.FoldCase
+	}
+	return token
+}
+
+// named takes a class such as \pL or \P{^Greek}, and returns its code points in disguise.
+func (w *rewriter) named() unicode15.Set {
+	token := w.take(namedClass)
+	name, negated := strings.CutPrefix(strings.Trim(token[len(`\p`):], "{}"), "^")
+	set, known := unicode15.Class(name, w.ignoresCase())
+	if !known {
+		w.err = &syntax.Error{Code: syntax.ErrInvalidCharRange, Expr: token}
+	}
+	if negated != (token[1] == 'P') {
+		set = set.Complement()
+	}
+	return w.disguise.exchangeSet(set)
+}
+
+// bracket takes a class in brackets, and returns its replacement.
+func (w *rewriter) bracket() string {
+	start := w.take(bracketStart)
+	var asciiClasses string
+	var ranges unicode15.Set
+	var named []unicode15.Set
+	for first := true; w.rest != "" && (first || w.rest[0] != ']'); first = false {
+		switch {
+		case w.at(asciiClass):
+			asciiClasses += w.take(asciiClass)
+		case w.at(namedClass):
+			named = append(named, w.named())
+		default:
+			ranges = ranges.Union(w.characterRange())
+		}
+	}
+	w.rest = strings.TrimPrefix(w.rest, "]")
+	items := asciiClasses + spell(w.disguise.exchangeSet(ranges))
+	if len(named) == 0 {
+		return start + items + "]"
+	}
+	set := w.evaluate(items)
+	for _, class := range named {
+		set = set.Union(class)
+	}
+	if start == "[^" {
+		set = set.Complement()
+	}
+	return w.exactly(set)
+}
+
+// characterRange takes one character within brackets, or two with a hyphen between them.
+func (w *rewriter) characterRange() unicode15.Set {
+	first := escapedRune(w.take(character))
+	last := first
+	if len(w.rest) > 1 && w.rest[0] == '-' && w.rest[1] != ']' {
+		w.rest = w.rest[1:]
+		last = escapedRune(w.take(character))
+	}
+	return unicode15.Set{first, last + 1}
+}
+
+// evaluate returns the code points that the items of a class match under the current flags.
+func (w *rewriter) evaluate(items string) unicode15.Set {
+	if items == "" {
+		return nil
+	}
+	tree, err := syntax.Parse("["+items+"]", w.flags)
+	if err != nil {
+		w.err = err
+		return nil
+	}
+	switch tree.Op {
+	case syntax.OpAnyChar:
+		return unicode15.Set{}.Complement()
+	case syntax.OpAnyCharNotNL:
+		return single('\n').Complement()
+	case syntax.OpLiteral:
+		if tree.Flags&syntax.FoldCase != 0 { // the parser's form for a letter in its two cases
+			return single(tree.Rune[0]).Union(single(unicode.SimpleFold(tree.Rune[0])))
+		}
+		return single(tree.Rune[0])
+	}
+	return setOfRanges(tree.Rune)
+}
+
+func single(r rune) unicode15.Set { return unicode15.Set{r, r + 1} }
+
+// exactly returns a class to which the parser adds no other cases.
+func (w *rewriter) exactly(set unicode15.Set) string {
+	class := "[" + spell(set) + "]"
+	if len(set) == 0 {
+		class = `[^\s\S]`
+	}
+	if w.ignoresCase() {
+		return "(?-i)" + class + "(?i)"
+	}
+	return class
+}
+
+// spell returns a set as the items of a class.
+func spell(set unicode15.Set) string {
+	var items []byte
+	for bounds := range slices.Chunk(set, 2) {
+		items = strconv.AppendInt(append(items, `\x{`...), int64(bounds[0]), 16)
+		items = strconv.AppendInt(append(items, `}-\x{`...), int64(bounds[1]-1), 16)
+		items = append(items, '}')
+	}
+	return string(items)
+}
+
+// escapedRune returns the code point of a character or of its escape, and -1 for any other escape, such as \b.
+func escapedRune(token string) rune {
+	if token[0] != '\\' {
+		r, _ := utf8.DecodeRuneInString(token)
+		return r
+	}
+	tree, err := syntax.Parse(token, syntax.POSIX)
+	if err != nil {
+		return -1
+	}
+	return tree.Rune[0]
+}
