@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
+	"strings"
 	"unicode/utf8"
+
+	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // Provider is an OpenID Connect provider whose tokens prove users. The zero Provider is none.
@@ -24,10 +26,6 @@ const (
 	ExternalUser  = "oidc:"
 	ExternalGroup = "group:"
 )
-
-// externalForm leaves the length to ValidExternal. A counted repetition would copy the large class
-// for each place, at the start of every program that imports the client.
-var externalForm = regexp.MustCompile(`^(?:oidc|group):([^\pC]+)$`)
 
 // maxExternal bounds the characters of a name after its prefix.
 const maxExternal = 200
@@ -50,6 +48,9 @@ func (p Provider) validate() error {
 
 // ValidExternal reports whether name is that of a provider's user or group, with its prefix.
 func ValidExternal(name string) bool {
-	parts := externalForm.FindStringSubmatch(name)
-	return parts != nil && utf8.RuneCountInString(parts[1]) <= maxExternal
+	if !strings.HasPrefix(name, ExternalUser) && !strings.HasPrefix(name, ExternalGroup) {
+		return false
+	}
+	_, rest, _ := strings.Cut(name, ":")
+	return rest != "" && utf8.RuneCountInString(rest) <= maxExternal && !strings.ContainsFunc(rest, unicode15.IsOther)
 }

@@ -1,7 +1,6 @@
 package bins
 
 import (
-	"encoding/json"
 	"math"
 	"slices"
 )
@@ -48,42 +47,6 @@ type place struct {
 }
 
 const earthRadiusMeters = 6_371_000
-
-// newPlace parses a GeoJSON Point, Polygon or MultiPolygon, or Aerospike's AeroCircle, optionally
-// wrapped in a Feature. It returns nil for anything else. Positions are [longitude, latitude] in
-// degrees. Rings need not repeat their first corner, and are not checked for crossing themselves.
-func newPlace(text []byte) *place {
-	type geometry struct {
-		Type        string
-		Coordinates json.RawMessage
-	}
-	var shape struct {
-		geometry
-		Geometry geometry // of a "Feature"
-	}
-	if json.Unmarshal(text, &shape) != nil {
-		return nil
-	}
-	if shape.Type == "Feature" {
-		shape.geometry = shape.Geometry
-	}
-	var point []float64
-	var polygons [][][][]float64
-	read := func(into any) bool { return json.Unmarshal(shape.Coordinates, into) == nil }
-	switch radius := -1.0; {
-	case shape.Type == "Point" && read(&point):
-		return newCircle(point, 0)
-	case shape.Type == "AeroCircle" && read(&[]any{&point, &radius}):
-		return newCircle(point, radius)
-	case shape.Type == "Polygon":
-		if polygons = make([][][][]float64, 1); read(&polygons[0]) {
-			return newPolygons(polygons)
-		}
-	case shape.Type == "MultiPolygon" && read(&polygons) && len(polygons) > 0:
-		return newPolygons(polygons)
-	}
-	return nil
-}
 
 func newCircle(center []float64, radius float64) *place {
 	if !onEarth(center) || radius < 0 {

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"strings"
+
+	"github.com/arionkv/arion/kv/unicode15/regex"
 )
 
 // matches compiles a match against a POSIX regular expression. Package regexp takes time
@@ -31,7 +33,7 @@ func matches(c *compiler, a *arguments) expression {
 
 // maxPattern is the length of the longest pattern. A pattern that repeats much can be
 // compiled to many more steps than it has letters.
-const maxPattern = 1024
+const maxPattern = regex.MaxLen
 
 // posix compiles a pattern with regcomp-style flags. steps is the size of the program, which bounds
 // the work per byte of text. re is nil if the pattern is invalid or too costly.
@@ -60,30 +62,25 @@ func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps 
 // case folding such a class in package syntax takes milliseconds.
 var wideClass = regexp.MustCompile(`\[:?\^|\\[DPSWp]|-(\\x\{|[^\x00-\x{7ff}])`)
 
-// compileRegexp compiles a pattern and charges the work to left. It goes through package syntax
-// first, since package regexp neither accepts parser flags nor reveals the size of the program. re
-// is nil if the pattern is invalid or the budget runs out.
+// compileRegexp compiles a pattern and charges the work to left.
+// re is nil if the pattern is invalid or the budget runs out.
 func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp.Regexp, steps int) {
 	if len(pattern) > maxPattern || !left.spend(perElement*len(pattern)+perWideClass*len(wideClass.FindAllStringIndex(pattern, -1))) {
 		return nil, 0
 	}
-	tree, err := syntax.Parse(pattern, flags)
+	parsed, err := regex.Parse(pattern, flags)
 	if err != nil {
 		return nil, 0
 	}
-	program, err := syntax.Compile(tree.Simplify())
-	if err != nil {
-		return nil, 0
-	}
-	for _, step := range program.Inst {
+	for _, step := range parsed.Program.Inst {
 		if !left.spend(4*perElement + 4*perNewByte*len(step.Rune)) {
 			return nil, 0
 		}
 	}
-	if re, err = regexp.Compile(tree.String()); err != nil {
+	if re, err = parsed.Compile(); err != nil {
 		return nil, 0
 	}
-	return re, len(program.Inst)
+	return re, len(parsed.Program.Inst)
 }
 
 // basicToExtended translates a POSIX basic regular expression to extended syntax. In basic syntax,

@@ -6,10 +6,9 @@ import (
 	"regexp/syntax"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
+	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // Operations on text. Positions count code points, negative ones from the end, and are cut to
@@ -60,8 +59,8 @@ var textReads = [...]func(c *textCall) value{
 	8:  (*textCall).toFloat,
 	9:  func(c *textCall) value { return integer(int64(len(c.text))) },
 	10: (*textCall).isNumeric,
-	11: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode.IsLower)) },
-	12: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode.IsUpper)) },
+	11: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode15.IsLower)) },
+	12: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode15.IsUpper)) },
 	13: func(c *textCall) value { return value{ParticleBytes, []byte(c.text)} },
 	14: (*textCall).split,
 	15: (*textCall).fromBase64,
@@ -127,13 +126,13 @@ func (c *textCall) span() (from, to int) {
 
 // canonically compares without regard to whether accents are composed with their letters.
 func canonically(test func(text, part string) bool) func(*textCall) value {
-	return func(c *textCall) value { return boolean(test(norm.NFC.String(c.text), norm.NFC.String(c.args.text()))) }
+	return func(c *textCall) value { return boolean(test(unicode15.NFC(c.text), unicode15.NFC(c.args.text()))) }
 }
 
 // spelled returns the form of part that occurs in the text: as given, NFC or NFD. The text itself
 // is not normalized, so positions in it stay valid.
 func (c *textCall) spelled(part string) string {
-	for _, form := range [...]string{part, norm.NFC.String(part), norm.NFD.String(part)} {
+	for _, form := range [...]string{part, unicode15.NFC(part), unicode15.NFD(part)} {
 		if strings.Contains(c.text, form) {
 			return form
 		}

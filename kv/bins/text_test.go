@@ -4,11 +4,8 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/text/cases"
-	"golang.org/x/text/unicode/norm"
 )
 
 // textCases are a text, an operation, and its result, the text afterwards, or its code.
@@ -105,10 +102,18 @@ func TestMakingText(t *testing.T) {
 	}
 }
 
-// TestUnicodeVersion fails when new tables come with Go. Replicas of two releases would then store
-// different text for the same entry, so the change needs a new version of the log's format.
-func TestUnicodeVersion(t *testing.T) {
-	require.Equal(t, []string{"15.0.0", "15.0.0", "15.0.0"}, []string{unicode.Version, cases.UnicodeVersion, norm.Version})
+// Unicode 16 gives ɤ an upper case, and Go 1.27 accepts further names of scripts.
+func TestTextIsTheSameForEveryCompiler(t *testing.T) {
+	c := textCall{text: "aɤ", left: new(maxWork)}
+	require.Equal(t, "Aɤ", textChanges[56].run(&c))
+	re, _ := c.regexp("(?i)ɤ", 0)
+	require.False(t, re.MatchString("\ua7cb"))
+	re, _ = c.regexp(`\p{Old_Italic}`, 0)
+	require.Nil(t, re)
+
+	before := *c.left
+	c.regexp(`\pL`, 0)
+	require.EqualValues(t, perWideClass+15*perElement+4*perNewByte*1318, before-*c.left)
 }
 
 // Positions count code points, wherever they lie.

@@ -3,12 +3,10 @@ package bins
 import (
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/cases"
-	"golang.org/x/text/language"
-	"golang.org/x/text/unicode/norm"
+	"github.com/arionkv/arion/kv/unicode15"
+	"github.com/arionkv/arion/kv/unicode15/regex"
 )
 
 // textChange is an operation that changes text. It reads its arguments up to the write flags.
@@ -25,13 +23,13 @@ var textChanges = map[int64]textChange{
 	53: {false, func(c *textCall) string { from, to := c.span(); return c.text[:from] + c.text[to:] }},
 	54: {false, func(c *textCall) string { return c.replace(1) }},
 	55: {false, func(c *textCall) string { return c.replace(farAway) }},
-	56: {false, func(c *textCall) string { return cases.Upper(language.Und).String(c.text) }},
-	57: {false, func(c *textCall) string { return cases.Lower(language.Und).String(c.text) }},
-	58: {false, func(c *textCall) string { return cases.Fold().String(c.text) }},
-	59: {false, func(c *textCall) string { return norm.NFC.String(c.text) }},
-	60: {false, func(c *textCall) string { return strings.TrimLeftFunc(c.text, unicode.IsSpace) }},
-	61: {false, func(c *textCall) string { return strings.TrimRightFunc(c.text, unicode.IsSpace) }},
-	62: {false, func(c *textCall) string { return strings.TrimSpace(c.text) }},
+	56: {false, func(c *textCall) string { return unicode15.Upper(c.text) }},
+	57: {false, func(c *textCall) string { return unicode15.Lower(c.text) }},
+	58: {false, func(c *textCall) string { return unicode15.Fold(c.text) }},
+	59: {false, func(c *textCall) string { return unicode15.NFC(c.text) }},
+	60: {false, func(c *textCall) string { return strings.TrimLeftFunc(c.text, unicode15.IsSpace) }},
+	61: {false, func(c *textCall) string { return strings.TrimRightFunc(c.text, unicode15.IsSpace) }},
+	62: {false, func(c *textCall) string { return strings.TrimFunc(c.text, unicode15.IsSpace) }},
 	63: {true, func(c *textCall) string { return c.padding() + c.text }},
 	64: {true, func(c *textCall) string { return c.text + c.padding() }},
 	65: {true, func(c *textCall) string { return c.repeated(c.text, c.args.place()) }},
@@ -141,11 +139,12 @@ func (c *textCall) replaceMatches() string {
 	}
 	var out []byte
 	template, done := goTemplate(with), 0
+	frozen := regex.Template(template)
 	for _, m := range re.FindAllStringSubmatchIndex(c.text, most) {
 		if !c.spend(each) || !c.require(len(out)+strings.Count(template, "$")*(m[1]-m[0]) <= headroom*c.args.maxBytes, TooBig) {
 			return ""
 		}
-		out, done = re.ExpandString(append(out, c.text[done:m[0]]...), template, c.text, m), m[1]
+		out, done = re.ExpandString(append(out, c.text[done:m[0]]...), frozen, c.text, m), m[1]
 	}
 	return string(out) + c.text[done:]
 }

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // parser has what the grammars share: words, paths and constants. It keeps its first error, and then acts as if the
@@ -38,7 +39,7 @@ func isReserved(word string) bool {
 // leadingName returns the name that a text begins with, if any.
 func leadingName(text string) string {
 	for i, r := range text {
-		if r != '_' && !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r)) {
+		if r != '_' && !unicode15.IsLetter(r) && (i == 0 || !unicode15.IsDigit(r)) {
 			return text[:i]
 		}
 	}

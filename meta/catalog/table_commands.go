@@ -5,12 +5,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // The status of a table changes as follows. TableReady, AbandonTable and PurgeTables are proposed
@@ -197,7 +197,8 @@ func refuseName(name string) Result {
 // validText reports whether text is 1 to MaxNameLen bytes of UTF-8 without control characters.
 // Table names have no further restriction, because Pegasus allows spaces and punctuation in them.
 func validText(text string) bool {
-	return text != "" && len(text) <= MaxNameLen && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
+	return text != "" && len(text) <= MaxNameLen && utf8.ValidString(text) &&
+		!strings.ContainsFunc(text, unicode15.IsControl)
 }
 
 // TableReady ends the creation or recall of a table: every shard serves.

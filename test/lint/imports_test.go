@@ -42,10 +42,11 @@ var rules = []rule{
 		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv", "internal/cursor"},
 		instead: "kv is the language that all parts share; hand in what is needed as plain values",
 	}, {
-		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl", "kv/release"},
+		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl", "kv/release", "kv/unicode15"},
 		instead: "auth says who may do what, for servers and clients alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"auth/acl", "auth/cert", "auth/secrets"}, forbids: []string{ours}, allows: []string{"auth/cert", "auth/secrets", "kv/release"},
+		in: []string{"auth/acl", "auth/cert", "auth/secrets"}, forbids: []string{ours},
+		allows:  []string{"auth/cert", "auth/secrets", "kv/release", "kv/unicode15"},
 		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
 	}, {
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
