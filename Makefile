@@ -122,7 +122,13 @@ test: build setup-test ## run the tests of every package once, with clusters, a 
 	@scripts/test.sh first $(TEST_FLAGS)
 
 .PHONY: test-deep
-test-deep: lint purego test-race ## run the linters, the race detector, the long fault runs, and the tests that need large installations
+test-deep: lint purego test-other-go test-race ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
+
+.PHONY: test-other-go
+test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
+	scripts/with-go.sh other go build -trimpath ./cmd/...
+	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) ./auth/acl ./kv/bins ./kv/expr ./kv/setting ./kv/unicode15/... ./meta/catalog
+	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
 
 .PHONY: test-race
 test-race: setup-test setup-console
@@ -167,7 +173,7 @@ test-migration: build ## build commit 849759f, and copy a stopped and a killed c
 	go test -trimpath $(INVARIANTS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 # The release from which `make test-upgrade` starts.
-LAST_RELEASE ?= 292bae56
+LAST_RELEASE ?= e1ef9cf4
 
 .PHONY: test-upgrade
 test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize

@@ -7,9 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-go_wanted=1.26
-# What is fetched where the system's Go is too old.
-go_fetched=1.26.8
+source scripts/versions.sh
+go_wanted=${go_oldest%.*}
 # The oldest that replica/engine/rocks is written for.
 rocksdb_wanted=7.8
 # As in lua.Release.
@@ -119,14 +118,14 @@ fetch_go() {
   local platform sum json dir
   platform=$(cd / && go env GOHOSTOS)-$(cd / && go env GOHOSTARCH)
   case $platform in
-    linux-amd64) sum='h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM=' ;;
-    linux-arm64) sum='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc=' ;;
+    linux-amd64) sum=$go_oldest_sum_amd64 ;;
+    linux-arm64) sum=$go_oldest_sum_arm64 ;;
     *) return 0 ;; # it is then listed as missing
   esac
-  echo "fetching Go $go_fetched"
+  echo "fetching Go $go_oldest"
   json=$(cd / && GO111MODULE=on GOFLAGS='' GOTOOLCHAIN=local \
-    go mod download -json "golang.org/toolchain@v0.0.1-go$go_fetched.$platform") || fail "Go $go_fetched cannot be fetched: $json"
-  [[ $json == *"\"Sum\": \"$sum\""* ]] || fail "what was fetched is not Go $go_fetched: its sum is another one" "$json"
+    go mod download -json "golang.org/toolchain@v0.0.1-go$go_oldest.$platform") || fail "Go $go_oldest cannot be fetched: $json"
+  [[ $json == *"\"Sum\": \"$sum\""* ]] || fail "what was fetched is not Go $go_oldest: its sum is another one" "$json"
   dir=$(sed -n 's/.*"Dir": "\(.*\)".*/\1/p' <<<"$json")
   rm -rf .build/go.tmp .build/go
   mkdir -p .build
@@ -137,13 +136,28 @@ fetch_go() {
   hash -r
 }
 
+go_is_tested() { at_least "$(go_series)" "${go_newest%.*}"; }
+
+# take_tested_go has a Go that is too new fetch the newest tested one, and links that as .build/go. If it cannot, it
+# prints the reason and returns 1.
+take_tested_go() {
+  local root
+  GOTOOLCHAIN=go$go_newest go version 2>&1 && root=$(GOTOOLCHAIN=go$go_newest go env GOROOT) || return 1
+  mkdir -p .build && rm -rf .build/go && ln -s "$root" .build/go || return 1
+  hash -r
+  if go_is_tested && [[ -z ${GOROOT:-} ]]; then return; fi
+  rm .build/go
+  echo 'GOTOOLCHAIN or GOROOT selects the newer Go: unset it.'
+  return 1
+}
+
 # need PART says in words what is needed, for whoever has to install it.
 need() {
   case $1 in
     tools) echo 'git, make, and compilers for C and C++20 (GCC 10 or newer; on macOS: xcode-select --install)' ;;
     rocksdb) echo "RocksDB $rocksdb_wanted or newer, headers and library (headers found: $(rocksdb_version))" ;;
     lua) echo 'Lua 5.4, headers and library' ;;
-    go) echo "Go $go_wanted or newer: install it from https://go.dev/dl/ (unpack to /usr/local/go)" ;;
+    go) echo "Go $go_wanted to ${go_newest%.*}: install it from https://go.dev/dl/ (unpack to /usr/local/go)" ;;
   esac
 }
 
@@ -176,6 +190,16 @@ if ((${#lacks[@]})); then
   why="$manager does not provide all that the build needs"
   [[ $manager != none ]] || why='this system has none of apt, dnf and Homebrew, so nothing was installed'
   fail "$why; missing:" "${lacks[@]}" 'docs/start/install.md tells how to use libraries in other directories.'
+fi
+
+if ! go_is_tested; then
+  untested="Go $(go_series) is newer than the compilers that Arion is tested with"
+  if reason=$(take_tested_go); then
+    echo "$untested, so the build takes Go $go_newest."
+  else
+    printf 'warning: %s\n%s\n%s\n' "$untested, and Go $go_newest cannot be used instead:" "$reason" \
+      "The build goes on, and may fail. Put Go $go_newest first on the PATH, or run make test before you use the program." >&2
+  fi
 fi
 
 # An older Lua builds too, and the server then warns of it.

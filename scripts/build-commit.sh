@@ -15,6 +15,7 @@ if [[ ! -x $program ]]; then
   trap 'rm -rf "$source"' EXIT
   git archive "$commit" | tar -x -C "$source"
   tags=$(sed -n 's/^TAGS *:= *//p' "$source/Makefile")
-  (cd "$source" && go build -trimpath -buildvcs=false -tags "$tags" -o "$program" ./cmd/arion) >&2
+  # Releases before 0.13.0 compile only with the oldest tested Go.
+  scripts/with-go.sh oldest go -C "$source" build -trimpath -buildvcs=false -tags "$tags" -o "$program" ./cmd/arion >&2
 fi
 echo "$program"

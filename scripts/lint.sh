@@ -34,8 +34,8 @@ root=$PWD
 for module in "${!packages[@]}"; do
   read -ra dirs <<<"${packages[$module]}"
   if [[ $module == . ]]; then workspace=$root/go.work; else workspace=off; fi
-  # trimpath: as in make build, or everything would be compiled once more.
-  (cd "$module" && GOWORK=$workspace GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
+  # trimpath: as in make build, or everything would be compiled once more. The linter cannot read a newer Go.
+  (cd "$module" && GOWORK=$workspace GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/with-go.sh" oldest "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
 done
 
 mapfile -t python < <(since A '*.py')

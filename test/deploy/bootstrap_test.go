@@ -26,6 +26,10 @@ esac`
 // system runs the set-up twice on a made-up system that has Go, a compiler and these further
 // programs. It returns what each run has printed, and whether the last has succeeded.
 func system(t *testing.T, kernel, rocksdb string, managers ...string) (first, second string, ok bool) {
+	return systemWithGo(t, fakeGo, kernel, rocksdb, managers...)
+}
+
+func systemWithGo(t *testing.T, fakeGo, kernel, rocksdb string, managers ...string) (first, second string, ok bool) {
 	dir := t.TempDir()
 	programs := map[string]string{"uname": "echo " + kernel, "sudo": `"$@"`, "go": fakeGo, "git": "", "make": "", "gcc": "", "clang": "", "g++": fakeCompiler, "clang++": fakeCompiler}
 	for _, name := range managers {
@@ -34,7 +38,7 @@ func system(t *testing.T, kernel, rocksdb string, managers ...string) (first, se
 	for name, script := range programs {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o700))
 	}
-	for _, name := range []string{"cat", "dirname", "env", "grep", "ln", "mkdir", "sed", "sort", "tee", "tr"} {
+	for _, name := range []string{"cat", "dirname", "env", "grep", "ln", "mkdir", "rm", "sed", "sort", "tee", "tr"} {
 		path, err := exec.LookPath(name)
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(path, filepath.Join(dir, name)))
@@ -75,4 +79,25 @@ func TestSetUpNamesWhatItCannotInstall(t *testing.T) {
 	said, _, ok = system(t, "Linux", "9 . 1")
 	require.False(t, ok)
 	require.Regexp(t, `(?s)nothing was installed.*RocksDB 7.8.*Lua 5.4`, said)
+}
+
+func TestSetUpReplacesAnUntestedGo(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(root, "bin"), 0o700))
+	run := func(fetching, fetchedSays string) (first, second string) {
+		require.NoError(t, os.WriteFile(filepath.Join(root, "bin/go"), []byte("#!/bin/sh\necho "+fetchedSays), 0o700))
+		newer := `if [ -z "$GOTOOLCHAIN" ]; then echo go1.99rc1; else ` + fetching + "; fi"
+		first, second, ok := systemWithGo(t, newer, "Linux", "7 . 8", "apt-get")
+		require.True(t, ok, first)
+		return first, second
+	}
+	first, second := run("echo "+root, "go1.27.9")
+	require.Regexp(t, "Go 1.99 is newer .* so the build takes Go 1", first)
+	require.Empty(t, second)
+
+	first, _ = run("echo no network >&2; exit 1", "")
+	require.Regexp(t, "warning: Go 1.99 is newer .* cannot be used instead:\nno network", first)
+
+	first, _ = run("echo "+root, "go1.99.0")
+	require.Contains(t, first, "GOTOOLCHAIN or GOROOT selects the newer Go")
 }
