@@ -25,6 +25,7 @@ const (
 // connection can go on with other requests.
 func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 	go func() {
+		defer req.Rescue()
 		ctx, cancel := context.WithTimeout(context.Background(), min(time.Duration(arg.WaitMs)*time.Millisecond, maxWait))
 		defer cancel()
 		pieceBytes := 0

@@ -21,6 +21,7 @@ func (f *Front) consumers(req *rpc.Request, arg *arion.ConsumersRequest) {
 		call.Do = "" // which is refused once the caller's rights are checked
 	}
 	go func() {
+		defer req.Rescue()
 		var encoded []byte
 		reply, err := changefeed.Coordinate(context.Background(), f.gate, call)
 		if err == nil {

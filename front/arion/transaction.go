@@ -63,6 +63,7 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 
 // coordinate answers a request with the verdict of run, which blocks until the request's deadline at most.
 func coordinate(req *rpc.Request, table string, writes bool, run func(context.Context, route.Client) (kv.Verdict, error)) {
+	defer req.Rescue()
 	patience := maxPatience
 	if deadline := req.Deadline(); !deadline.IsZero() {
 		patience = min(patience, time.Until(deadline))

@@ -55,6 +55,7 @@ func (c *recordRequest) startForward(r gate.Request, t *route.Description) {
 	until := time.Now().Add(patience)
 	task := func() {
 		defer c.End()
+		defer c.Rescue()
 		if err := c.forward(r, t, until); err != nil {
 			c.failHop(err)
 		}

@@ -49,6 +49,7 @@ func (c *recordRequest) detach(task func(*recordRequest)) {
 	next := c.records.newCall(c.Request, c.kind)
 	go func() {
 		defer next.End()
+		defer next.Rescue()
 		task(next)
 	}()
 }

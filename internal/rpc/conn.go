@@ -234,7 +234,7 @@ func (c *conn) takeFrame(n int) *frameBuf {
 }
 
 func (c *conn) call(r *Request) {
-	defer c.rescue(r)
+	defer r.Rescue()
 	r.route.handler(r)
 }
 

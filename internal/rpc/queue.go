@@ -61,15 +61,15 @@ func (c *conn) readsLocked() bool {
 
 // run does work for r. If it panics before r has ended, r fails.
 func (c *conn) run(r *Request, work func()) {
-	defer c.rescue(r)
+	defer r.Rescue()
 	work()
 }
 
-// rescue recovers from a handler's panic and fails r if it is still unanswered. It must be deferred
-// directly.
-func (c *conn) rescue(r *Request) {
+// Rescue recovers from a handler's panic and fails r if it is still unanswered. A handler that goes on
+// in another goroutine must defer it there, directly.
+func (r *Request) Rescue() {
 	if v := recover(); v != nil {
-		c.srv.panicked(r.route.name, v)
+		r.conn.srv.panicked(r.route.name, v)
 		if !r.ended.Load() {
 			r.Fail(code.Unknown)
 		}

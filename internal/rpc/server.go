@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/socket"
 )
 
@@ -51,9 +51,11 @@ func NewServer(o Options) *Server {
 }
 
 // NewPort returns the listener of a meta or replica server. It tries framed RPC first, then
-// o.Fronts, and last HTTP if o.HTTP is set.
+// o.Fronts, and last HTTP if o.HTTP is set. Its log and metrics get the contained panics of the whole process.
 func NewPort(o Options) *listen.Server {
-	return NewServer(o).listen()
+	s := NewServer(o)
+	panics.ReportTo(func(where string, p *panics.Panic) { s.panicked(where, p) })
+	return s.listen()
 }
 
 func (s *Server) listen() *listen.Server {
@@ -142,13 +144,10 @@ func (s *Server) inFlight() int {
 // that serves others.
 //
 // failure is either the result of recover, passed from the deferred function while the stack still
-// shows the panic, or a caught.
+// shows the panic, or a *panics.Panic.
 func (s *Server) panicked(where string, failure any) {
 	s.metrics.panics.Inc()
-	stack := debug.Stack()
-	if c, ok := failure.(caught); ok {
-		failure, stack = c.value, c.stack
-	}
-	log := s.opts.Log.WithFields(logrus.Fields{"rpc": where, "panic": fmt.Sprint(failure), "stack": string(stack)})
+	p := panics.Of(failure)
+	log := s.opts.Log.WithFields(logrus.Fields{"rpc": where, "panic": fmt.Sprint(p.Value), "stack": string(p.Stack)})
 	s.throttle.Log(log, logrus.ErrorLevel, "panic "+where, "panic while serving a request")
 }

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // Replies are made on any goroutine, also on the one that applies a shard's log. So answering
@@ -120,18 +120,12 @@ func (c *conn) release(r *Request) {
 	r.buf.release()
 }
 
-// caught is a panic with the place it came from.
-type caught struct {
-	value any
-	stack []byte
-}
-
 // appendReply encodes a reply. A result that panics while it is encoded, which
 // takes a nil pointer in a struct, is replaced by a frame error.
 func appendReply(dst []byte, h *frame.Header, result code.Code, m frame.Message) (out []byte, failure any) {
 	defer func() {
 		if v := recover(); v != nil {
-			failure = caught{v, debug.Stack()}
+			failure = panics.Of(v)
 			out = frame.AppendReply(dst, h, code.Unknown.String(), nil)
 		}
 	}()

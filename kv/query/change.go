@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 )
@@ -199,7 +200,7 @@ func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Co
 	writing, cancel := withGrace(ctx)
 	defer cancel()
 	w := &writeQueue{tally: t, keys: keys}
-	var workers sync.WaitGroup
+	var workers panics.WaitGroup
 	for range min(len(keys), maxWrites) {
 		workers.Go(func() {
 			for k, ok := w.take(ctx); ok; k, ok = w.take(ctx) {

@@ -5,8 +5,8 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/fieldindex"
 )
@@ -69,7 +69,7 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 		q := requests[i] // Ask may change its copy
 		answers[i], errs[i] = r.table.Ask(ctx, &q)
 	}
-	var others sync.WaitGroup
+	var others panics.WaitGroup
 	for i := 1; i < len(streams); i++ {
 		others.Go(func() { ask(i) })
 	}

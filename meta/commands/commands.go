@@ -83,6 +83,7 @@ func (s *Server) accept(req *rpc.Request) {
 		return
 	}
 	if !s.Go(func(ctx context.Context) {
+		defer req.Rescue()
 		answer := s.call(dispatch.WithPatience(events.WithActor(ctx, s.ActorOf(req)), &req.Header), q, f)
 		e.Err = remotecmd.Outcome(answer)
 		s.Guard.Audit(req.Who(), e)

@@ -124,6 +124,7 @@ func (d *Dispatcher) Here(ctx context.Context, serve func(context.Context, *cata
 func (d *Dispatcher) ServeForwarded(req *rpc.Request, timeout time.Duration, serve func(context.Context, *catalog.State) error, reply func(error) frame.Message) {
 	actor := EnvelopeOf(req).Actor // only servers may call this RPC, so it can be believed
 	if !d.Go(func(ctx context.Context) {
+		defer req.Rescue()
 		ctx, cancel := context.WithTimeout(events.WithActor(ctx, actor), timeout)
 		defer cancel()
 		if err := d.Here(ctx, serve); errors.Is(err, api.ErrNotLeader) {

@@ -27,6 +27,7 @@ const probeTimeout = 10 * time.Second
 // Otherwise it starts the copy of a shard or reports its progress. For a step of a cut see cutStep.
 func (s *Service) backup(req *rpc.Request, arg *arion.BackupRequest) {
 	go func() {
+		defer req.Rescue()
 		resp := &arion.BackupResponse{Err: base.ErrorCodeOf(code.OK), Manifest: []byte{}}
 		if err := s.answerBackup(arg, resp); err != nil {
 			c := kvcode.CodeOf(err)

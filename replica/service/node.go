@@ -61,6 +61,7 @@ func (s *Service) status(req *rpc.Request, q *arion.StatusRequest) {
 // holdings reads a lot, so it gets a goroutine of its own.
 func (s *Service) holdings(req *rpc.Request) {
 	go func() {
+		defer req.Rescue()
 		r, err := s.o.Host.Holdings()
 		if err != nil {
 			r = &arion.HoldingsResponse{Err: base.ErrorCodeOf(kvcode.CodeOf(err)), Node: s.o.Endpoint, Obeyed: &arion.CatalogPosition{}}
@@ -73,6 +74,7 @@ func (s *Service) holdings(req *rpc.Request) {
 // leader bounds how many of them there are.
 func (s *Service) changeMember(req *rpc.Request, arg *arion.ChangeMemberRequest) {
 	go func() {
+		defer req.Rescue()
 		ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 		defer cancel()
 		resp := &arion.ChangeMemberResponse{Err: base.ErrorCodeOf(code.OK)}
@@ -94,6 +96,7 @@ func (s *Service) remoteCommand(req *rpc.Request, cmd *admin.Command) {
 		return
 	}
 	go func() {
+		defer req.Rescue()
 		answer := s.o.Commands.Call(cmd.Cmd, cmd.Arguments)
 		e.Err = remotecmd.Outcome(answer)
 		s.o.Guard.Audit(req.Who(), e)

@@ -98,6 +98,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	if err := s.refusal(req.Who(), needs.Calls[m.name], q); err != nil {
 		send(s.finish(m, m.newReply(), &code.Error{Code: s.denial(), Hint: err.Error()}))
 	} else if !s.Go(func(ctx context.Context) {
+		defer req.Rescue()
 		ctx, cancel := context.WithTimeout(events.WithActor(ctx, s.ActorOf(req)), m.timeout)
 		defer cancel()
 		send(s.answer(dispatch.WithPatience(ctx, &req.Header), m, q))
