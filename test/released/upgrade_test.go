@@ -35,6 +35,8 @@ func TestRollingUpgrade(t *testing.T) {
 	shell := func(script string) string {
 		return operator.run("shell", "--meta", strings.Join(p.Metas(), ","), "--yes", "--timeout", "1m", "-e", script)
 	}
+	const textsID = 1
+	shell("create texts --model bins")
 	shell("create counters -p 8 -e storage.shards=4")
 	c := cluster.Connect(t, p.Metas())
 	load := startCounting(t, c.Table("counters"), p)
@@ -73,6 +75,8 @@ func TestRollingUpgrade(t *testing.T) {
 		restart(name, *lastRelease)
 		if name == "replica2" { // the old server has to read the entries, snapshots and splits of the new ones
 			shell("shard split counters.0; job wait split:counters.0")
+			operator.changeTexts(c)
+			operator.requireEqualReplicas(c, p, textsID)
 		}
 		restart(name, present)
 	}
