@@ -16,7 +16,6 @@ import (
 // TestMetasRebuilt: all meta servers lose their disks. What docs/operating/recovery.md says brings the tables back as they were, from what
 // the replica servers know: while they run, and when they were restarted and one of them comes later.
 func TestMetasRebuilt(t *testing.T) {
-	onlyLong(t)
 	t.Run("one", func(t *testing.T) { metasRebuilt(t, 1, false) })
 	t.Run("three, servers restarted", func(t *testing.T) { metasRebuilt(t, 3, true) })
 }
