@@ -122,7 +122,7 @@ test: build setup-test ## run the tests of every package once, with clusters, a 
 	@scripts/test.sh first $(TEST_FLAGS)
 
 .PHONY: test-deep
-test-deep: lint purego test-other-go test-race ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
+test-deep: lint purego test-other-go test-drivers test-race ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
 
 .PHONY: test-other-go
 test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
@@ -130,16 +130,20 @@ test-other-go: setup ## with the other tested Go, compile the program, and check
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) ./auth/acl ./kv/bins ./kv/expr ./kv/setting ./kv/unicode15/... ./meta/catalog
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
 
+.PHONY: test-drivers
+test-drivers: setup-test
+	@scripts/tool.sh helm version --short
+	@scripts/test.sh drivers $(TEST_FLAGS)
+
 .PHONY: test-race
 test-race: setup-test setup-console
 	@scripts/bootstrap.sh nftables
 	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
-	@scripts/tool.sh helm version --short
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-all
-test-all: test test-race
+test-all: test test-drivers test-race
 
 .PHONY: test-quick
 test-quick: setup ## run the tests that need no cluster, without the race detector and the linters

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Runs the tests for `make test` (first), `make test-deep` (deep), `make test-quick` (quick) and `make check` (short,
+# Runs the tests for `make test` (first), `make test-deep` (deep, drivers), `make test-quick` (quick) and `make check` (short,
 # which takes packages too).
 #
-#   test.sh first|deep|quick|short [FLAG]...      the flags go to go test
+#   test.sh first|deep|drivers|quick|short [FLAG]...      the flags go to go test
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -64,7 +64,8 @@ run_tier() {
   echo 'Building the program with the checks of its invariants.'
   ARION_BIN=$(build_program)
   export ARION_BIN
-  packages=$({ printf '%s\n' "${waiting[@]}" && plan "$1"; } | awk '!seen[$0]++')
+  packages=$(plan "$1")
+  packages=$({ printf '%s\n' "${waiting[@]}" | grep -xF "$packages"; echo "$packages"; } | awk '!seen[$0]++')
   skipped=$(plan "$1-skip")
   echo "Testing $(wc -l <<<"$packages") packages. Each prints a line when it is done."
   # shellcheck disable=SC2086 # one word for each package
@@ -80,13 +81,14 @@ case $mode in
     export GORACE=atexit_sleep_ms=0
     run_tier race "$@" -race "${uninstrumented[@]}"
     ;;
+  drivers) run_tier drivers "$@" ;;
   quick)
     # shellcheck disable=SC2046 # one word for each package
     run quick "$@" -short $(go list work | grep -vE "$slow")
     ;;
   short) run short -short "$@" ;;
   *)
-    echo "usage: test.sh first|deep|quick|short [FLAG]..." >&2
+    echo "usage: test.sh first|deep|drivers|quick|short [FLAG]..." >&2
     exit 2
     ;;
 esac

@@ -5,6 +5,8 @@
 //	go run ./test/plan first-skip    a pattern of the tests that it leaves to make test-deep
 //	go run ./test/plan race          the packages that make test-deep tests with the race detector
 //	go run ./test/plan race-skip     a pattern of the tests that it does not repeat
+//	go run ./test/plan drivers       the packages that make test-deep tests without the detector
+//	go run ./test/plan drivers-skip  a pattern of their tests that make test has run
 //	go run ./test/plan program       the packages that start the program's servers, as processes or within the test
 package main
 
@@ -22,6 +24,7 @@ func main() {
 		log.Fatal(err)
 	}
 	first, skip := tree.firstTier()
+	driving, driversSkip := tree.driverTier()
 	switch strings.Join(os.Args[1:], " ") {
 	case "first":
 		printPackages(first)
@@ -31,10 +34,14 @@ func main() {
 		printPackages(tree.withDetector())
 	case "race-skip":
 		fmt.Println(patternOf(notRepeated))
+	case "drivers":
+		printPackages(driving)
+	case "drivers-skip":
+		fmt.Println(driversSkip)
 	case "program":
 		printPackages(tree.withProgram())
 	default:
-		log.Fatal("usage: plan first|first-skip|race|race-skip|program")
+		log.Fatal("usage: plan first|first-skip|race|race-skip|drivers|drivers-skip|program")
 	}
 }
 

@@ -31,14 +31,32 @@ var deepTests = map[string]selection{
 // notRepeated are long tests of `make test` that `make test-deep` does not run again.
 var notRepeated = []string{
 	// These work in child processes, which the race detector does not watch.
-	"TestPythonPackage", "TestReleasedGoAPI", "TestScriptsOfReleasesEndAlike",
+	"TestPythonPackage", "TestGoExamplesRun", "TestDamagedFiles", "TestOneboxKilled",
 	// These are about sizes, and the detector takes minutes over their bytes. Smaller writes take the same paths.
 	"TestWriteThatExceedsAFrameIsConsumed", "TestWriteThatExceedsAFrameIsDuplicatedAndArchived",
-	// TestEveryFixtureRestores includes this one.
-	"TestStoredDataOpens",
 	// These apply long logs in order. Only index builds are concurrent in apply, and other tests have those.
 	"TestCorpusReplays", "TestCorpusReplaysInLongerRuns", "TestDuplicatesEndEqual",
 	"TestLazyStepsDoWhatEagerOnesDo", "TestLazyWritesDoWhatEagerOnesDo",
+}
+
+// drivers are the directories, with all below them, whose tests drive other processes. The race detector would watch
+// only their harnesses, so `make test-deep` runs just their deep tests, and without the detector.
+var drivers = []string{"test/bench", "test/compat", "test/helm", "test/released"}
+
+func isDriver(dir string) bool {
+	return slices.ContainsFunc(drivers, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
+}
+
+// driverTier returns the drivers that have deep tests, and a pattern of their other tests for go test -skip.
+func (t tree) driverTier() (dirs []string, skip string) {
+	var skipped []string
+	for _, dir := range slices.Sorted(maps.Keys(deepTests)) {
+		if isDriver(dir) {
+			dirs = append(dirs, dir)
+			skipped = append(skipped, slices.DeleteFunc(slices.Clone(t[dir].testNames), deepTests[dir].has)...)
+		}
+	}
+	return dirs, patternOf(skipped)
 }
 
 // patternOf returns a pattern for go test -skip.

@@ -14,6 +14,7 @@ func TestEveryTestRunsInItsTier(t *testing.T) {
 	first, pattern := all.firstTier()
 	skip := regexp.MustCompile(pattern)
 	race := all.withDetector()
+	driving, driversSkip := all.driverTier()
 	for dir, p := range all {
 		for _, test := range p.testNames {
 			runsFirst := slices.Contains(first, dir) && !skip.MatchString(test)
@@ -22,6 +23,11 @@ func TestEveryTestRunsInItsTier(t *testing.T) {
 				continue
 			}
 			require.False(t, runsFirst, test)
+			if isDriver(dir) {
+				require.Contains(t, driving, dir)
+				require.NotRegexp(t, driversSkip, test, "both targets would skip it")
+				continue
+			}
 			require.NotContains(t, notRepeated, test, "both targets would skip it")
 			require.Contains(t, race, dir, "make test-deep would not run %s", test)
 			require.NotContains(t, p.raceTaggedTests, test, "the detector's build may lack it")

@@ -138,7 +138,7 @@ func startsGoroutine(file *ast.File) bool {
 func (t tree) withDetector() (race []string) {
 	for _, dir := range slices.Sorted(maps.Keys(t)) {
 		p := t[dir]
-		if !p.hasTests {
+		if !p.hasTests || isDriver(dir) {
 			continue
 		}
 		concurrent := p.source.starts || p.tests.starts
