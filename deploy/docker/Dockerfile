@@ -9,12 +9,14 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN scripts/build-static.sh && mkdir /data
+RUN scripts/build-static.sh && mkdir /data /skeleton && mkdir -m 1777 /skeleton/tmp
 
 FROM scratch
 COPY --from=build /src/bin/static/arion /usr/bin/arion
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /data /data
+# The shell needs /tmp for workbooks and for standard input.
+COPY --from=build /skeleton /
 USER 65532
 ENV PATH=/usr/bin
 VOLUME /data

@@ -10,7 +10,8 @@ name: arion
 
 x-server: &server
   image: arion
-  build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
+  # meta1 builds the image for all.
+  pull_policy: never
   restart: unless-stopped
   # Leaders move to other servers before one stops.
   stop_grace_period: 1m
@@ -23,6 +24,7 @@ x-settings: &settings
 services:
   meta1:
     <<: *server
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
     command: [meta]
     environment: {<<: *settings, ARION_RPC_LISTEN: "172.30.34.11:34601"}
     networks: {arion: {ipv4_address: 172.30.34.11}}

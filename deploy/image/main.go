@@ -69,8 +69,7 @@ func write(out, name string, files []string) error {
 	if err != nil {
 		return err
 	}
-	named := layout.WithAnnotations(map[string]string{"org.opencontainers.image.ref.name": name, "io.containerd.image.name": name})
-	if err := index.AppendImage(image, named); err != nil {
+	if err := addNamed(index, image, name); err != nil {
 		return err
 	}
 	f, err := os.Create(out)
