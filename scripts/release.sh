@@ -23,4 +23,4 @@ make released
 [[ -z $(git status --porcelain) ]] || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
 make test test-deep test-migration test-console test-package test-helm test-install cross
 printf 'Arion %s\n%s\n' "$version" "$notes" >bin/packages/NOTES.md
-echo "To release: git tag -s v$version -F bin/packages/NOTES.md, push the tag, and publish bin/packages."
+echo "To release: git tag --cleanup=verbatim -s v$version -F bin/packages/NOTES.md, push the tag, and publish bin/packages."
