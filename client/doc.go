@@ -11,12 +11,32 @@
 // key, which orders the records of one hash key. What is done under one hash key
 // in one call is atomic. [Table.Transaction] and [Table.Transact] are atomic across hash keys.
 //
+// # From tasks to calls
+//
+//   - Read several records of one hash key: [Table.MultiGet] by sort keys, or [Table.MultiGetRange] by a [Range] with
+//     a [Filter]. Both return [Records].
+//   - Count the records of a hash key: [Table.SortKeyCount].
+//   - Read a range of any size: [Table.Scan]. Divide a table among workers: [Table.UnorderedScanners]. A [Scanner]
+//     yields each record as a [Row].
+//   - Read or write one record: [Table.Get], [Table.Set], [Table.SetTTL], [Table.Incr] and [Table.Del].
+//   - Write several records of one hash key atomically: [Table.MultiSet], [Table.MultiDel] and [Table.DelRange].
+//   - Read or write many hash keys, each by itself: [Table.BatchGet], and [Table.BatchSet] with an [Entry] for each.
+//   - Write on a condition: [Table.CheckAndSet] or [Table.Txn] for one hash key, and [Table.Transact] for several.
+//   - Find records by the fields of their JSON: [Table.Query] for a page, and [Table.QueryAll] for each [Match].
+//     [Table.Aggregate] counts and sums them.
+//   - Change fields: [Table.Update]. Change all that match a filter: [Table.UpdateWhere] and [Table.DeleteWhere].
+//   - Follow changes: [Table.Changes] alone, or [Table.Consume] in a group of workers.
+//
+// # Failures
+//
 // Calls that fail in ways that pass (a leader moves, a server is busy, a
 // connection breaks) are repeated within their deadline. Each write is applied at most
 // once, and a retry returns the first outcome. If the deadline ends before that,
 // IsUnknownOutcome is true of the error. See [RetryPolicy] for other servers.
 //
-// docs/reference/go-client.md is the guide. Package typed has string keys and typed values. Tests of programs
+// # Further reading
+//
+// docs/guides/go.md is the guide. Package typed has string keys and typed values. Tests of programs
 // that use this package find a real cluster in test/onebox, and a fake one in test/fakekv.
 //
 // The methods of [Table] that begin with Duplicate are for Arion's own servers and tools. Programs need none.
