@@ -17,6 +17,8 @@ const (
 	formUpdate = 3
 	// formExtended is added if, and only if, the expression needs release.Arrays.
 	formExtended = 3
+	// formElementWise is the first byte of a filter that needs release.ElementWise.
+	formElementWise = 7
 )
 
 // The flags in the byte of an operator.
@@ -42,14 +44,19 @@ func firstByte(form byte, extended bool) byte {
 	return form
 }
 
-func begin(form byte, extended bool) []byte {
-	return append(make([]byte, 0, 64), firstByte(form, extended))
+func (n *node) firstByte() byte {
+	if n.elementWise() {
+		return formElementWise
+	}
+	return firstByte(formFilter, n.extended())
 }
 
-func encodeFilter(top *node) []byte { return top.appendTo(begin(formFilter, top.extended())) }
+func begin(first byte) []byte { return append(make([]byte, 0, 64), first) }
+
+func encodeFilter(top *node) []byte { return top.appendTo(begin(top.firstByte())) }
 
 func encodePaths(list []path) []byte {
-	dst := appendCount(begin(formPaths, extendedPaths(list)), len(list))
+	dst := appendCount(begin(firstByte(formPaths, extendedPaths(list))), len(list))
 	for i := range list {
 		dst = list[i].appendTo(dst)
 	}
@@ -57,7 +64,7 @@ func encodePaths(list []path) []byte {
 }
 
 func encodeUpdate(actions []action) []byte {
-	dst := appendCount(begin(formUpdate, extendedActions(actions)), len(actions))
+	dst := appendCount(begin(firstByte(formUpdate, extendedActions(actions))), len(actions))
 	for _, a := range actions {
 		dst = appendBlock(a.path.appendTo(append(dst, byte(a.verb))), a.operand)
 	}
@@ -108,7 +115,7 @@ func DecodeFilter(encoded []byte) (*Filter, error) {
 	}
 	d := newDecoder(encoded, MaxBytes)
 	top := d.node(0)
-	if err := d.finish(formFilter, top.extended()); err != nil {
+	if err := d.finish(top.firstByte()); err != nil {
 		return nil, err
 	}
 	return newFilter(top, d.all)
@@ -124,7 +131,7 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 	for i := range list {
 		list[i] = d.path()
 	}
-	if err := d.finish(formPaths, extendedPaths(list)); err != nil {
+	if err := d.finish(firstByte(formPaths, extendedPaths(list))); err != nil {
 		return nil, err
 	}
 	return newPaths(list, d.all), nil
@@ -138,7 +145,7 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 		actions[i] = action{verb: verb(d.count(int(verbSet), int(endOfVerbs-1))), path: d.path(), operand: d.Field()}
 		d.fail(actions[i].check())
 	}
-	if err := d.finish(formUpdate, extendedActions(actions)); err != nil {
+	if err := d.finish(firstByte(formUpdate, extendedActions(actions))); err != nil {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: d.all}, nil
@@ -179,8 +186,8 @@ func (d *decoder) require(ok bool) bool {
 }
 
 // finish also checks that the first byte fits the content, since servers tell the release level by that byte.
-func (d *decoder) finish(form byte, extended bool) error {
-	d.require(d.form == firstByte(form, extended))
+func (d *decoder) finish(first byte) error {
+	d.require(d.form == first)
 	return d.Finish()
 }
 
@@ -215,7 +222,7 @@ func (d *decoder) node(depth int) node {
 	case !d.require(opAnd <= n.op && n.op < endOfOps && depth < MaxTerms):
 		return n
 	case first&flagOther != 0:
-		d.require(!n.op.joins() && n.op != opIn && n.op != opExists && n.op != opBetween)
+		d.require(!n.op.joins() && n.op != opIn && n.op != opExists && n.op < opBetween)
 		n.path, n.other = d.path(), new(d.path())
 		d.require(n.other.plain())
 	case n.op.joins():
@@ -228,8 +235,9 @@ func (d *decoder) node(depth int) node {
 	case n.op == opBetween:
 		n.path, n.constants = d.path(), d.constants(2, 2)
 		d.require(d.OK() && n.path.wildcards() > 0 && n.constants[0].kind == n.constants[1].kind)
-	case n.op == opExists:
+	case n.op == opExists, n.op.testsNull():
 		n.path, n.constants = d.path(), d.constants(0, 0)
+		d.require(n.op == opExists || n.path.wildcards() > 0)
 	default:
 		n.path, n.constants = d.path(), d.constants(1, 1)
 	}

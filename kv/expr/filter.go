@@ -31,14 +31,20 @@ const (
 	opEndsWith
 	// opBetween is only for paths with [*], where one element has to meet both bounds. Other paths take two tests.
 	opBetween
+	// opNull and opNotNull are only for paths with [*]. Each holds for some element, so neither negates the other.
+	opNull
+	opNotNull
 	endOfOps
 )
 
 var opNames = [endOfOps]string{
 	"", "and", "or", "=", "<", "<=", ">", ">=", "in", "exists", "begins_with", "contains", "ends_with", "between",
+	"is null", "is not null",
 }
 
 func (o op) joins() bool { return o == opAnd || o == opOr }
+
+func (o op) testsNull() bool { return o == opNull || o == opNotNull }
 
 func (o op) orders() bool { return opLess <= o && o <= opGreaterOrEqual }
 
@@ -194,6 +200,8 @@ func (n *node) appendText(dst []byte, nested, masked bool) []byte {
 		return fmt.Appendf(dst, "exists(%s)", n.path.appendText(nil))
 	case opBeginsWith, opContains, opEndsWith:
 		return fmt.Appendf(dst, "%s(%s, %s)", name, n.path.appendText(nil), n.operandText(masked))
+	case opNull, opNotNull:
+		return fmt.Appendf(n.path.appendText(dst), " %s", name)
 	case opIn:
 		return fmt.Appendf(n.path.appendText(dst), " in (%s)", n.operandText(masked))
 	}

@@ -68,6 +68,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(filterOf(f, seedFilter).Encoded())
 	f.Add(updateOf(f, seedUpdate).Encoded())
 	f.Add(filterOf(f, seedArrayFilter).Encoded())
+	f.Add(filterOf(f, `items[*].n is null or not tags[*] is not null`).Encoded())
 	f.Add(updateOf(f, seedArrayUpdate).Encoded())
 	f.Add(pathsOf(f, "nocase(items[*].sku)").Encoded())
 	f.Add(pathsOf(f, "items[0].n", "$sort_key").Encoded())

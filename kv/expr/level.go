@@ -8,7 +8,10 @@ import (
 
 // EncodedLevel returns the release level that a cluster needs for an encoded filter, list of paths or update.
 func EncodedLevel(encoded []byte) int32 {
-	if at(encoded, 0) > formUpdate {
+	switch first := at(encoded, 0); {
+	case first == formElementWise:
+		return release.ElementWise.Level()
+	case first > formUpdate:
 		return release.Arrays.Level()
 	}
 	return release.Queries.Level()
@@ -30,6 +33,15 @@ func (n *node) extended() bool {
 		}
 	}
 	return n.op > opContains || !n.path.plain()
+}
+
+func (n *node) elementWise() bool {
+	for i := range n.parts {
+		if n.parts[i].elementWise() {
+			return true
+		}
+	}
+	return n.op.testsNull()
 }
 
 func extendedPaths(list []path) bool {

@@ -31,7 +31,7 @@ func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 
 type matcher struct {
 	// found says that a test has been satisfied by something within the document. Other tests would come out the same
-	// without it, since no test holds for a missing path.
+	// without it, since every test needs a value or an element.
 	found       bool
 	left, right textBuffer
 }
@@ -73,11 +73,24 @@ func (m *matcher) test(n *node, r *Row, doc []byte) bool {
 	case n.other != nil:
 		a := n.path.read(r, doc, m.left[:0])
 		return a.kind != kindMissing && m.relates(n, a, n.otherPath().read(r, doc, m.right[:0]).as(a.kind))
+	case n.op == opNull:
+		return !r.Absent && m.hasNull(&n.path, doc)
 	case n.path.wildcards() == 0:
 		return m.accepts(n, n.path.read(r, doc, m.left[:0]))
 	}
 	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), n.path.steps, func(i, limit int) bool {
 		return !m.accepts(n, n.path.function.applyAt(doc[:limit], i, m.left[:0]))
+	})
+}
+
+// hasNull reports whether the path is missing or null within some element of its innermost array.
+func (m *matcher) hasNull(p *path, doc []byte) bool {
+	outer := throughLastWildcard(p.steps)
+	return !eachStart(doc, skipSpace(doc, 0), p.steps[:outer], func(i, limit int) bool {
+		for _, s := range p.steps[outer:] {
+			_, i = s.find(doc[:limit], i)
+		}
+		return p.function.applyAt(doc[:limit], i, m.left[:0]).kind > kindNull
 	})
 }
 
@@ -88,6 +101,8 @@ func (m *matcher) accepts(n *node, a value) bool {
 		return false
 	case n.op == opExists:
 		return true
+	case n.op == opNotNull:
+		return a.kind != kindNull
 	case n.op == opIn:
 		return among(a, n.constants)
 	case n.op == opBetween:

@@ -45,6 +45,48 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 	return n
 }
 
+// OtherSpans returns up to most alternatives to the spans of Narrow, each of which also holds a key of every matching
+// row. They exist if the filter requires several elements of an indexed array.
+func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span) {
+	if f == nil || p.multivalued == 0 {
+		return nil
+	}
+	array := &p.list[FirstMultivalued(p)]
+	var ofArray, rest []node
+	conditions := f.top.conditions()
+	for i := range conditions {
+		if _, ok := conditions[i].bounds(array, false, indexIntervals); ok {
+			ofArray = append(ofArray, conditions[i])
+		} else {
+			rest = append(rest, conditions[i])
+		}
+	}
+	if len(ofArray) < 2 {
+		return nil
+	}
+	own := f.Narrow(p, hashKey).Spans
+	same := func(a, b Span) bool { return a.Within(b) && b.Within(a) }
+	for i := 0; i < len(ofArray) && len(others) < most; i++ {
+		wider := Filter{top: node{op: opAnd, parts: slices.Concat(rest, ofArray[i:i+1])}}
+		n := wider.Narrow(p, hashKey)
+		if n.Used > 0 && !slices.EqualFunc(n.Spans, own, same) {
+			others = append(others, n.Spans)
+		}
+	}
+	return others
+}
+
+// conditions returns the parts that "and" joins, at any depth.
+func (n *node) conditions() (all []node) {
+	if n.op != opAnd || n.negated {
+		return []node{*n}
+	}
+	for i := range n.parts {
+		all = append(all, n.parts[i].conditions()...)
+	}
+	return all
+}
+
 func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed bool) {
 	if f != nil {
 		set, narrowed = f.top.bounds(p, false, indexIntervals)

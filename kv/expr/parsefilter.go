@@ -19,6 +19,10 @@ import "slices"
 //	operand = value | path that starts with "$"
 func ParseFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
+	return p.filter()
+}
+
+func (p *parser) filter() (*Filter, error) {
 	top := p.joined(opOr, 0)
 	if err := p.finish(`"and", "or" or the end`); err != nil {
 		return nil, err

@@ -21,6 +21,8 @@ type parser struct {
 	field []step
 	tally tally
 	err   error
+
+	quotedNames bool // see ParseSQLFilter
 }
 
 func newParser(text string, args []any) parser {
@@ -143,7 +145,7 @@ func (p *parser) path() (out path) {
 	switch word := p.word(); {
 	case p.peek() == '$':
 		out.root = p.root()
-	case word == "":
+	case word == "" && !p.atQuotedName():
 		p.expected(`a path, such as status, items[0].price or $value["first name"]`)
 	case isReserved(word):
 		p.failAt(start, "expected a path; a member with this reserved name is $value.%s", word)
@@ -177,6 +179,9 @@ func (p *parser) root() root {
 }
 
 func (p *parser) member() step {
+	if p.atQuotedName() {
+		return step{string(p.quoted()), byName}
+	}
 	name := p.word()
 	if p.advance(len(name)); name == "" {
 		p.expected("the name of a member")

@@ -22,7 +22,7 @@ type interval struct {
 func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set []interval, narrowed bool) {
 	negated = negated != n.negated
 	if !n.op.joins() {
-		if negated || !n.path.equal(p) { // a negated test holds for a missing path
+		if negated || n.op == opNull || !n.path.equal(p) { // the first two hold for a missing path
 			return nil, false
 		}
 		return unite(ofTest(n)), true
@@ -67,7 +67,7 @@ var presentKeys = Span{keysOf(kindNull).From, keysOf(kindObject).To}
 
 // unbounded reports whether the values that pass a test may lie anywhere in their order.
 func (n *node) unbounded() bool {
-	return n.op == opExists || n.op == opContains || n.op == opEndsWith || n.other != nil
+	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.other != nil
 }
 
 // rawIntervals returns the texts that may pass a test.

@@ -4,6 +4,26 @@ import "fmt"
 
 // This file translates habits from SQL into the language's own tests and actions.
 
+// ParseSQLFilter is ParseFilter, except that a path may have names in double quotes, as in "unit price" > 5.
+func ParseSQLFilter(text string, args ...any) (*Filter, error) {
+	p := newParser(text, args)
+	p.quotedNames = true
+	return p.filter()
+}
+
+// CanonicalSQLPath reads a path that may have names in double quotes, and returns its spelling for ParsePaths.
+func CanonicalSQLPath(text string) (string, error) {
+	p := newParser(text, nil)
+	p.quotedNames = true
+	subject := p.subject()
+	if err := p.finish("the end of the path"); err != nil {
+		return "", err
+	}
+	return string(subject.appendText(nil)), nil
+}
+
+func (p *parser) atQuotedName() bool { return p.quotedNames && p.peek() == '"' }
+
 func adviceOnFunction(name string) string {
 	switch name {
 	case "lower", "upper":
@@ -24,6 +44,13 @@ func (p *parser) isNull(left path) node {
 	negated := p.keyword("not")
 	if !p.keyword("null") {
 		p.expected(`"null"; other values are compared with =`)
+	}
+	switch {
+	case left.wildcards() == 0:
+	case negated:
+		return p.test(start, opNotNull, left)
+	case throughLastWildcard(left.steps) < len(left.steps): // an element itself is never missing
+		return p.test(start, opNull, left)
 	}
 	n := p.test(start, opEqual, left, jsonConstant([]byte(words[kindNull])))
 	if left.wildcards() == 0 {

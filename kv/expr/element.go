@@ -1,0 +1,68 @@
+package expr
+
+// Two paths into one array, such as items[*].sku and items[*].n, belong together element by element.
+
+// Element is one element of an array in a Document, or the whole row.
+type Element struct {
+	depth        int // the number of steps that have led to it
+	start, limit int // see eachStart
+}
+
+// SharedDepth returns the number of steps to the elements of the innermost array that the ith path of p and the jth
+// path of q both run through. It is 0 if there is no such array.
+func SharedDepth(p *Paths, i int, q *Paths, j int) int {
+	a, b := p.list[i].steps, q.list[j].steps
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return throughLastWildcard(a[:n])
+}
+
+// throughLastWildcard returns the number of steps up to and including the last [*].
+func throughLastWildcard(steps []step) int {
+	n := len(steps)
+	for n > 0 && steps[n-1].index != anyIndex {
+		n--
+	}
+	return n
+}
+
+// Elements hands yield what the first depth steps of the ith path lead to, until it returns false.
+func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
+	doc := d.json()
+	eachStart(doc, skipSpace(doc, 0), p.list[i].steps[:depth], func(start, limit int) bool {
+		return yield(Element{depth, start, limit})
+	})
+}
+
+// EachIn is Each within an element through which the path runs. It yields a missing value wherever the path leads
+// nowhere, and for an empty array.
+func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
+	one := &p.list[i]
+	if one.wildcards() == 0 {
+		yield(d.Value(p, i))
+		return
+	}
+	doc := d.json()
+	eachStartOrGap(doc[:e.limit], e.start, one.steps[e.depth:], func(start, limit int) bool {
+		return yield(Value{one.function.applyAt(doc[:limit], start, d.buf[:0])})
+	})
+}
+
+// eachStartOrGap is eachStart, but yields the offset -1 where the steps lead nowhere.
+func eachStartOrGap(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
+	for n, s := range steps {
+		if s.index != anyIndex {
+			_, i = s.find(doc, i)
+			continue
+		}
+		if _, ok := firstElement(doc, i); !ok {
+			return yield(-1, len(doc))
+		}
+		return eachStart(doc, i, steps[n:n+1], func(start, limit int) bool {
+			return eachStartOrGap(doc[:limit], start, steps[n+1:], yield)
+		})
+	}
+	return yield(i, len(doc))
+}
