@@ -60,6 +60,9 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 		if parts == nil {
 			continue // somebody else has put it there
 		}
+		if isDisputed(path) {
+			continue
+		}
 		if hours, _ := strconv.Atoi(parts[2]); hours+1 < trashHours { // no age is 0
 			errs = append(errs, fsys.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", parts[1], hours+1))))
 		} else {

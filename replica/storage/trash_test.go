@@ -140,3 +140,17 @@ func TestTrashGoesWithItsLog(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, trash)
 }
+
+func TestDisputedReplicaAgesOnlyWithoutItsMark(t *testing.T) {
+	h, a := withReplica(t.Context(), t)
+	require.NoError(t, MarkDisputed(h.DirOf(a), os.ErrInvalid))
+	require.NoError(t, h.ToTrash(a))
+	dirs := trashed(h.Dir)
+	require.NoError(t, ageTrash(h.Dir, nil))
+	require.Equal(t, dirs, h.Disputed())
+
+	require.NoError(t, os.Remove(filepath.Join(dirs[0], disputedFile)))
+	require.Empty(t, h.Disputed())
+	require.NoError(t, ageTrash(h.Dir, nil))
+	require.DirExists(t, dirs[0]+".1h")
+}
