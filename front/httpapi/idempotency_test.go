@@ -53,11 +53,11 @@ func TestWriteIDsCountOnce(t *testing.T) {
 		return fmt.Sprintf("?table_id=%d&write_id=7.%d.%d.600", now.TableID, sequence, sentMS)
 	}
 	const add = `{"op": "increment", "hash_key": "h", "sort_key": "n"}`
-	for _, retry := range []string{"", "&retry"} {
+	for _, retry := range []string{"", "", "&retry"} { // a proxy repeats a request unchanged
 		require.Equal(t, "1\n", s.ok("POST records/h/n/increment"+id(1, now.TimeMS)+retry, "").body)
 		s.ok("POST batch"+id(2, now.TimeMS)+retry, `{"operations": [`+add+`, `+add+`]}`)
 	}
-	for _, sentMS := range []uint64{now.TimeMS - 60_000, now.TimeMS + 600_000} {
+	for _, sentMS := range []uint64{now.TimeMS - 700_000, now.TimeMS + 600_000} {
 		s.fails(errUntimely, "POST records/h/n/increment"+id(4, sentMS), "")
 	}
 	s.fails(errKeyReused, "POST records/h/n/update"+id(1, now.TimeMS)+"&retry&return&set=a=1", "")
@@ -76,4 +76,17 @@ func TestATableIDKeepsRequestsFromAnotherTable(t *testing.T) {
 		s.fails(errTableReplaced, line+"?table_id=9", `{"operations": [`+putAB+`]}`)
 	}
 	require.Empty(t, s.keys("records?table_id=1"))
+}
+
+func TestARepeatedRequestUndoesNoLaterWrite(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	now := decoded[identityJSON](t, s.ok("GET identity", ""))
+	sentMS := now.TimeMS - 20_000 // the proxy has waited for a silent server
+	for i, line := range []string{"PUT records/h/s?", "DELETE records/h/s?", "DELETE records/h?all=true&"} {
+		line += fmt.Sprintf("table_id=%d&write_id=7.%d.%d.600", now.TableID, i, sentMS+uint64(i))
+		s.ok(line, "")
+		s.ok("PUT records/h/s", "later")
+		s.ok(line, "")
+		require.Equal(t, "later", s.ok("GET records/h/s", "").body, line)
+	}
 }

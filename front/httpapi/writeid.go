@@ -40,7 +40,7 @@ func (r *request) identity(ctx context.Context) error {
 	return nil
 }
 
-// takeWriteID reads the parameters write_id and retry.
+// takeWriteID reads the parameter write_id. The parameter retry has no effect, since any attempt may be a repetition.
 func (r *request) takeWriteID() (err error) {
 	switch {
 	case !r.params.has("write_id") && !r.params.has("retry"):
@@ -56,7 +56,7 @@ func (r *request) takeWriteID() (err error) {
 	if r.writeIDs, err = parseWriteID(r.params["write_id"]); err != nil {
 		return err
 	}
-	r.writeIDs.Retry, err = r.params.flag("retry")
+	_, err = r.params.flag("retry")
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // A write with an id counts once. This file decides whether an attempt runs; outcomes.go and receipt.go store the
-// outcomes. Nothing is kept in memory, and a first attempt needs no lookup. See docs/design/0060-write-ids.md.
+// outcomes. A write that is known to be a first attempt needs no lookup. See docs/design/0060-write-ids.md.
 
 // IDMarks are two times, in Unix milliseconds, by which a shard judges kv.WriteID.SentMS.
 type IDMarks struct {

@@ -67,6 +67,7 @@ func (b idBlock) appendKey(dst []byte, tag byte, last uint32) []byte {
 type outcomeLists struct {
 	lists   []outcomeList
 	indexOf map[idBlock]int
+	stored  blockSummaries // of the rows of earlier entries
 }
 
 type outcomeList struct {
@@ -123,37 +124,24 @@ func (o *op) storeOutcomes() {
 	for i := range l.lists {
 		list := &l.lists[i]
 		o.putOutcomes(list.idBlock, listedTag, uint32(list.version), list.version, list.items)
+		l.stored.addRow(list.idBlock, list.items)
 		held += cap(list.items)
 	}
 	clear(l.indexOf)
 	if l.lists = l.lists[:0]; cap(l.lists) > maxIdleLists || held > maxIdleRecord {
-		*l = outcomeLists{}
+		*l = outcomeLists{stored: l.stored}
 	}
 }
 
 // findOutcome looks for the outcome of a timely id, whose rows therefore have not expired.
 func (o *op) findOutcome(id kv.WriteID) (out kv.Outcome, exists bool, err error) {
 	b, place := blockOf(id)
-	prefix := b.appendPrefix(nil, listedTag)
 	var item []byte
-	search := func(items []byte, version uint64) {
-		o.made += overhead + len(items)
-		item, out.Version = bytes.Clone(itemAt(items, place)), version
-	}
-	o.made += searchCost
-	if i, ok := o.outcomes.indexOf[b]; ok {
-		search(o.outcomes.lists[i].items, o.outcomes.lists[i].version)
-	}
-	if item == nil {
-		err = o.walkRows(engine.IterOptions{Lower: prefix, Upper: key.Successor(prefix)}, func(_ []byte, rec found) (bool, error) {
-			search(rec.value, rec.Index)
-			return item == nil, nil
-		})
-	}
+	item, out.Version, err = o.findItem(b, place)
 	if item == nil || err != nil {
 		return kv.Outcome{}, false, err
 	}
-	encoded := item[listItemLen:]
+	prefix, encoded := b.appendPrefix(nil, listedTag), item[listItemLen:]
 	if item[listItemLen-1] == outcomeApart {
 		rec, ok, err := o.unresolved(b.appendKey(nil, apartTag, uint32(place)))
 		if !ok {
@@ -175,10 +163,45 @@ func (o *op) findOutcome(id kv.WriteID) (out kv.Outcome, exists bool, err error)
 	return out, true, nil
 }
 
+// findItem returns the item of a place with the version of its list, or nil.
+func (o *op) findItem(b idBlock, place uint16) (item []byte, version uint64, err error) {
+	o.made += searchCost
+	if i, ok := o.outcomes.indexOf[b]; ok {
+		list := &o.outcomes.lists[i]
+		o.made += listCost(list.items)
+		if item := itemAt(list.items, place); item != nil {
+			return item, list.version, nil
+		}
+	}
+	if known := o.outcomes.stored[b]; known != nil && !known.has(place) {
+		o.made += known.cost
+		return nil, 0, nil
+	}
+	prefix, seen := b.appendPrefix(nil, listedTag), new(blockSummary)
+	rows := engine.IterOptions{Lower: prefix, Upper: key.Successor(prefix)}
+	err = o.walkRows(rows, func(_ []byte, rec found) (bool, error) {
+		seen.addRow(rec.value)
+		item, version = bytes.Clone(itemAt(rec.value, place)), rec.Index
+		return item == nil, nil
+	})
+	o.made += seen.cost
+	if item == nil && err == nil { // the walk has seen all rows
+		o.outcomes.stored.keep(b, seen)
+	}
+	return item, version, err
+}
+
+// listCost is what the search of a list counts towards maxMade.
+func listCost(items []byte) int { return overhead + len(items) }
+
+func firstItemLen(items []byte) int {
+	return min(listItemLen+int(items[listItemLen-1]%outcomeApart), len(items))
+}
+
 // itemAt returns the item of a list that has a place, or nil.
 func itemAt(items []byte, place uint16) []byte {
 	for len(items) >= listItemLen {
-		end := min(listItemLen+int(items[listItemLen-1]%outcomeApart), len(items))
+		end := firstItemLen(items)
 		if binary.BigEndian.Uint16(items) == place {
 			return items[:end]
 		}
@@ -190,6 +213,9 @@ func itemAt(items []byte, place uint16) []byte {
 // dropOutcomes follows a move of the clock. Compactions drop expired outcomes, unless a duplication or a deferred rule
 // holds them back. In that case each period is deleted when it ends.
 func (o *op) dropOutcomes(beforeMS uint64) {
+	if o.stampMS < beforeMS || o.nowSec>>periodBits != record.SecondsAt(beforeMS)>>periodBits {
+		o.outcomes.stored = nil
+	}
 	switch period := o.nowSec >> periodBits; {
 	case o.stampMS < beforeMS:
 		o.setIDMarks(IDMarks{min(o.state.IDs.RetriedMS, o.stampMS+kv.MaxIDAheadMS), o.stampMS})

@@ -32,6 +32,9 @@ func (c *Call) identify(now time.Time) {
 	}
 	if !s.request.ID.IsZero() {
 		s.retries |= retryUnanswered
+		if c.FixedID { // a proxy may have repeated the client's request, and does not say so
+			s.request.ID.Retry = true
+		}
 	}
 }
 
