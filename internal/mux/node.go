@@ -22,6 +22,7 @@ type Node struct {
 	lanes []atomic.Pointer[Conn]
 
 	distance distance
+	rotation rotation
 
 	mu        sync.Mutex
 	failures  int

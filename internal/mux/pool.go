@@ -176,7 +176,7 @@ func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	defer cancel()
 	dial := p.opts.Dial
 	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
+		dial = p.Node(addr).rotation.dial
 	}
 	if path, local := strings.CutPrefix(addr, Local); local {
 		return dial(ctx, "unix", path)
