@@ -16,6 +16,7 @@ type groupJSON struct {
 	Owner         string               `json:"owner,omitempty"`
 	FencedCommits int                  `json:"fenced_commits"`
 	Workers       []group.WorkerStatus `json:"workers"`
+	LeftWith      string               `json:"left_with,omitempty"`
 }
 
 func (r *feedRequest) listGroups(ctx context.Context) error {
@@ -33,7 +34,7 @@ func (r *feedRequest) listGroups(ctx context.Context) error {
 	for i, g := range all {
 		groups[i] = groupJSON{
 			Name: g.Name, State: g.State(), LagSeconds: int(g.Lag.Seconds()), Owner: g.Owner,
-			FencedCommits: g.FencedCommits, Workers: append([]group.WorkerStatus{}, g.Workers...),
+			FencedCommits: g.FencedCommits, Workers: append([]group.WorkerStatus{}, g.Workers...), LeftWith: g.LeftWith,
 		}
 	}
 	writeJSON(r.w, http.StatusOK, map[string][]groupJSON{"groups": groups})

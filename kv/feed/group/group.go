@@ -44,6 +44,8 @@ type state struct {
 	Creator string `json:"creator,omitempty"`
 	Fenced  int    `json:"fenced,omitempty"` // commits that were refused in this epoch
 	Lost    bool   `json:"lost,omitempty"`   // a worker has reported lost changes in this epoch
+	// LeftWith is the failure with which a worker has left, if that was the last request of any worker.
+	LeftWith string `json:"left_with,omitempty"`
 	pace
 }
 
@@ -131,6 +133,7 @@ func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error)
 func (s *state) begin(at Ranges, nowMS uint64) {
 	s.Epoch = max(s.Epoch+1, nowMS)
 	s.Fenced, s.Lost = 0, false
+	s.LeftWith = ""
 	s.AdvancedMS = nowMS
 	for name, m := range s.Workers {
 		m.AdvancedMS = nowMS
@@ -162,11 +165,16 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 		s.Fenced++
 	}
 	own := s.notePace(q.Worker, caughtUp, r.Fenced, nowMS)
+	failure := fmt.Sprintf("%.*s", maxFailureRunes, q.Failure)
+	s.LeftWith = ""
+	if q.Do == Leave {
+		s.LeftWith = failure
+	}
 	if q.Do == Leave || q.Do == Commit && !known {
 		s.expel(q.Worker)
 		return r, nil
 	}
-	s.Workers[q.Worker] = member{pace: own, Failure: fmt.Sprintf("%.*s", maxFailureRunes, q.Failure)}
+	s.Workers[q.Worker] = member{pace: own, Failure: failure}
 	if balanced, moved := s.assign(q.Worker, s.due(q.Worker)); q.Do == Claim {
 		s.Ranges = balanced
 	} else {

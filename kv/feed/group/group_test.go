@@ -167,3 +167,20 @@ func FuzzRequest(f *testing.F) {
 		require.Equal(t, key.SlotCount, s.Ranges.SlotCount())
 	})
 }
+
+func TestAFailureOutlastsItsWorker(t *testing.T) {
+	c := created(t)
+	leave := &Request{Do: Leave, Group: "g", Worker: "a", Epoch: c.ask(Claim, "a", 0, nil).Epoch, Failure: "secret"}
+	var err error
+	c.stored, _, err = Apply(c.stored, leave, c.env)
+	require.NoError(t, err)
+	require.Equal(t, "failing", c.state())
+	for _, blind := range []bool{true, false} {
+		c.env.Blind = blind
+		all, err := Describe(map[string][]byte{"g": c.stored}, nil, c.env)
+		require.NoError(t, err)
+		require.Equal(t, blind, all[0].LeftWith != "secret")
+	}
+	c.ask(Leave, "b", c.ask(Claim, "b", 0, nil).Epoch, nil)
+	require.Equal(t, "stopped", c.state())
+}

@@ -24,6 +24,8 @@ type Status struct {
 	Lost bool `json:"lost,omitempty"`
 	// FencedCommits counts the commits since the last reset that were refused because their share had moved.
 	FencedCommits int `json:"fenced_commits,omitempty"`
+	// LeftWith is the failure with which a worker has left, until any worker reports again.
+	LeftWith string `json:"left_with,omitempty"`
 }
 
 // State returns the first of these words that applies: lost, failing, stalled, stopped, copying and running.
@@ -54,6 +56,9 @@ type WorkerStatus struct {
 
 // Failures returns the failures of the workers, each with the worker's name.
 func (s *Status) Failures() (all []string) {
+	if s.LeftWith != "" {
+		all = append(all, "a worker that has left: "+s.LeftWith)
+	}
 	for _, w := range s.Workers {
 		if w.Failure != "" {
 			all = append(all, w.Name+": "+w.Failure)
@@ -79,15 +84,21 @@ func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, 
 			Name: name, Lag: time.Duration(env.NowMS-min(env.NowMS, s.Ranges.UntilMS())) * time.Millisecond,
 			Copying: slices.ContainsFunc(s.Ranges, func(r Range) bool { return r.Copying }),
 			Owner:   s.Owner, Stalled: s.isStalled(env.NowMS), Lost: s.hasLost(oldest), FencedCommits: s.Fenced,
+			LeftWith: shownFailure(s.LeftWith, mayRead),
 		}
 		for _, worker := range slices.Sorted(maps.Keys(s.Workers)) {
-			failure := s.Workers[worker].Failure
-			if failure != "" && !mayRead {
-				failure = "a change fails; a user who may read the table sees which"
-			}
+			failure := shownFailure(s.Workers[worker].Failure, mayRead)
 			status.Workers = append(status.Workers, WorkerStatus{worker, s.Ranges.Of(worker).SlotCount(), failure})
 		}
 		all = append(all, status)
 	}
 	return all, nil
+}
+
+// shownFailure hides the keys in a failure from a user who may not read them.
+func shownFailure(failure string, mayRead bool) string {
+	if failure != "" && !mayRead {
+		return "a change fails; a user who may read the table sees which"
+	}
+	return failure
 }

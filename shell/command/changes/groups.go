@@ -72,10 +72,14 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 	c.Columns("group", "state", "workers", "lag_seconds", "+shares", "+failure", "+owner", "+fenced_commits")
 	var warnings []string
 	for _, g := range groups {
+		const hidden = "a change fails; the shell shows which"
+		if c.Session.HideKeys && g.LeftWith != "" {
+			g.LeftWith = hidden
+		}
 		var shares []string
 		for i, w := range g.Workers {
 			if c.Session.HideKeys && w.Failure != "" {
-				g.Workers[i].Failure = "a change fails; the shell shows which"
+				g.Workers[i].Failure = hidden
 			}
 			shares = append(shares, fmt.Sprintf("%s %d%%", w.Name, 100*w.Slots/key.SlotCount))
 		}
