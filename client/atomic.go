@@ -80,6 +80,7 @@ type Mutation struct {
 	delta   int64     // of an increment
 	keeps   bool      // the expiry; see ReplaceMutation
 	err     error     // of the text of an update
+	written []byte    // see expr.Update.AsWritten
 }
 
 // PutMutation writes a record; ttl 0 is none.

@@ -62,6 +62,8 @@ type Tx struct {
 	// computed has the records whose values only the commit will tell.
 	computed map[txKey]bool
 	checks   []ConditionError // of If
+	numbered int              // the conditions of If and Create so far
+	unmet    error            // of a Create that follows a write of its record
 	err      error            // see Abort
 }
 
@@ -109,6 +111,25 @@ func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned
 // Set writes a value that never expires, unless the table has a default TTL.
 func (tx *Tx) Set(hashKey, sortKey, value []byte) { tx.SetTTL(hashKey, sortKey, value, 0) }
 
+// Create is Set on the condition that the record does not exist, as the transaction's earlier writes have left it.
+// Otherwise Transact ends with ErrConditionFailed.
+func (tx *Tx) Create(hashKey, sortKey, value []byte) {
+	k := txKey{string(hashKey), string(sortKey)}
+	switch r, known := tx.seen[k]; {
+	case tx.computed[k] || (r.Value != nil && r.Version == 0): // the transaction has written it
+		failed := &ConditionError{Index: tx.numbered, HashKey: clone(hashKey), Check: IsAbsent(clone(sortKey))}
+		tx.unmet = cmp.Or[error](tx.unmet, &Error{
+			Op: opTransaction.name, Table: tx.t.name, Partition: -1,
+			Class: code.ClassPermanent, Kind: ErrConditionFailed, Cause: failed,
+		})
+	case known && r.Value == nil: // it has deleted the record, or its read is a condition already
+		tx.numbered++
+	default:
+		tx.If(hashKey, IsAbsent(sortKey))
+	}
+	tx.Set(hashKey, sortKey, value)
+}
+
 // SetTTL writes a value that expires after ttl, counted from the commit.
 func (tx *Tx) SetTTL(hashKey, sortKey, value []byte, ttl time.Duration) {
 	e, err := checkTTL(opTransaction.name, tx.t.name, ttl)
@@ -145,7 +166,8 @@ func (tx *Tx) Del(hashKey, sortKey []byte) {
 func (tx *Tx) If(hashKey []byte, checks ...Check) {
 	for _, c := range checks {
 		c.SortKey, c.Operand = clone(c.SortKey), clone(c.Operand)
-		tx.checks = append(tx.checks, ConditionError{HashKey: clone(hashKey), Check: c})
+		tx.checks = append(tx.checks, ConditionError{Index: tx.numbered, HashKey: clone(hashKey), Check: c})
+		tx.numbered++
 	}
 }
 
@@ -177,6 +199,7 @@ func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionErro
 		return nil, cmp.Or(result, tx.err)
 	}
 	reads := tx.txn.conditions
+	result = cmp.Or(result, tx.unmet)
 	if result == nil && len(tx.txn.mutated)+len(tx.checks) > 0 {
 		result = tx.commit(ctx)
 		failed, unmet := errors.AsType[*ConditionError](result)
@@ -184,7 +207,7 @@ func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionErro
 		case unmet && failed.Index < len(reads):
 			return failed, result
 		case unmet:
-			failed.Index -= len(reads)
+			failed.Index = tx.checks[failed.Index-len(reads)].Index
 		case tx.computed == nil || !errors.Is(result, ErrInvalidArgument) || IsUnknownOutcome(result):
 			return nil, result
 		}

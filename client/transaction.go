@@ -45,6 +45,7 @@ type Transaction struct {
 	conditions []ConditionError
 	mutated    []Key
 	err        error
+	named      bool // by WithID, so another program may have used the id
 	// inDoubt says that the last Commit had an unknown outcome, which only a verdict can settle.
 	inDoubt atomic.Bool
 }
@@ -90,6 +91,7 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 		mutation, err := m.mutation(opTransaction.name, x.t.name)
 		x.err = cmp.Or(x.err, err)
 		x.builder.Do(hashKey, mutation)
+		x.builder.WrittenAs(m.written)
 		x.mutated = append(x.mutated, Key{hashKey, m.put.SortKey})
 	}
 	return x
@@ -100,6 +102,7 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 // under the same id is ErrInvalidArgument. An error other than ErrConditionFailed says nothing about earlier Transactions with the
 // id. The id has 1 to 128 bytes, and is ignored if the transaction only reads.
 func (x *Transaction) WithID(id string) *Transaction {
+	x.named = true
 	if x.builder.ID = id; id == "" {
 		x.reject("the id is empty")
 	}
@@ -133,15 +136,26 @@ var (
 // If a condition does not hold, the error matches ErrConditionFailed and has a *ConditionError. A transaction beyond
 // the limits is ErrTooLarge. Apache Pegasus, older servers and a cluster that is not finalized give ErrNotSupported.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
-	return x.prepare().wait(ctx)
+	r, err := x.prepare(x.builder.Parts).wait(ctx)
+	if e, failed := errors.AsType[*Error](err); failed && e.Code == code.InvalidParameters && x.hasFormerEncoding() {
+		return x.prepare(x.builder.PartsAsWritten()).wait(ctx)
+	}
+	return r, err
 }
+
+// hasFormerEncoding reports whether a program of release 0.11 may have sent the transaction with other bytes. The
+// servers would then refuse its id as belonging to another transaction.
+func (x *Transaction) hasFormerEncoding() bool { return x.named && x.builder.PartsAsWritten() != nil }
 
 // CommitAsync is Commit without waiting.
 func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
-	return x.prepare().async(ctx)
+	if x.hasFormerEncoding() {
+		return inBackground(ctx, x.t, x.Commit)
+	}
+	return x.prepare(x.builder.Parts).async(ctx)
 }
 
-func (x *Transaction) prepare() prepared[TransactionResult] {
+func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
 	if err := cmp.Or(x.err, x.check()); err != nil {
 		return prepared[TransactionResult]{err: err}
 	}
@@ -155,7 +169,8 @@ func (x *Transaction) prepare() prepared[TransactionResult] {
 	for i := range x.builder.Parts {
 		slot = min(slot, x.builder.Parts[i].Slot())
 	}
-	request := &arion.TransactRequest{Table: x.t.name, Transaction: x.builder.AppendTo(nil)}
+	sent := kv.Transaction{ID: x.builder.ID, Parts: parts}
+	request := &arion.TransactRequest{Table: x.t.name, Transaction: sent.AppendTo(nil)}
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(&kv.KeyStep{Parts: x.builder.Parts}))
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
 	p.op.then = func(r TransactionResult, err error) {
@@ -230,7 +245,8 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 		failed.Repeated = v.Repeated
 		e.Kind, e.Cause = ErrConditionFailed, &failed
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
-		e.Kind, e.Cause = ErrTooLarge, errors.New("the transaction reads or changes too many bytes")
+		e.Kind = ErrTooLarge
+		e.Cause = errors.New("the transaction reads or changes too many bytes, counting index entries")
 	case v.Status == kv.Invalid && condition >= 0:
 		e.Cause = fmt.Errorf("%s, but the value or the operand is no 64-bit integer", x.conditions[condition].Error())
 	case v.Status == kv.Invalid && mutation >= 0 && v.Fault >= object.TooLarge:

@@ -1,5 +1,7 @@
 package kv
 
+import "encoding/binary"
+
 // Condition is a test on one record of the hash key, which guards a Mutate or selects the branch of
 // a Txn. The record need not be one of those written. The zero Condition always holds.
 type Condition struct {
@@ -10,7 +12,13 @@ type Condition struct {
 	Show bool
 	// Decimal is for the tests of integers; see UseDecimal.
 	Decimal bool
+	// After is the number of mutations of its Part that are carried out before the test. Outside a Part it must be 0.
+	// Any other value needs release.OwnConditions.
+	After uint32
 }
+
+// afterFlag in the encoded test says that Condition.After follows.
+const afterFlag = 0x80
 
 // Test is the predicate of a Condition. The numbers are on disk, and replica/apply relies on the
 // order of the groups below. A record that has expired or was wiped counts as absent.
@@ -53,6 +61,9 @@ const (
 )
 
 func (c *Condition) valid() bool {
+	if c.After != 0 { // see Part.validConditions
+		return false
+	}
 	if c.Test == IfMatch {
 		return !c.Decimal && validFilter(c.Operand)
 	}
@@ -63,7 +74,11 @@ func (c *Condition) size() int {
 	if c.Test == NoTest {
 		return 1
 	}
-	return 1 + 1 + 2*blockLen + len(c.SortKey) + len(c.Operand)
+	n := 1 + 1 + 2*blockLen + len(c.SortKey) + len(c.Operand)
+	if c.After != 0 {
+		n += 4
+	}
+	return n
 }
 
 func (c *Condition) appendTo(dst []byte) []byte {
@@ -71,6 +86,15 @@ func (c *Condition) appendTo(dst []byte) []byte {
 	if c.Test == NoTest {
 		return dst
 	}
+	if c.After != 0 {
+		dst[len(dst)-1] |= afterFlag
+		dst = binary.BigEndian.AppendUint32(dst, c.After)
+	}
 	dst = appendBlock(appendFlags(dst, c.Show, c.Decimal), c.SortKey)
 	return appendBlock(dst, c.Operand)
+}
+
+// NamesVersion reports whether the condition asks for a version other than 0, which stands for no record.
+func (c *Condition) NamesVersion() bool {
+	return c.Test == IfVersion && len(c.Operand) == 8 && binary.BigEndian.Uint64(c.Operand) != 0
 }

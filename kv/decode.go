@@ -257,7 +257,12 @@ func (f *fields) slots() key.Slots { return key.Slots{From: f.u32(), To: f.u32()
 func (f *fields) block() []byte { return f.Bytes(uint64(f.u32())) }
 
 func (f *fields) condition() Condition {
-	c := Condition{Test: Test(f.Byte())}
+	first := f.Byte()
+	c := Condition{Test: Test(first &^ afterFlag)}
+	if first&afterFlag != 0 {
+		c.After = f.u32()
+		f.failIf(c.After == 0 || c.Test == NoTest)
+	}
 	if c.Test != NoTest {
 		c.Show, c.Decimal = f.flags()
 		c.SortKey, c.Operand = f.block(), f.block()

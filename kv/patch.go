@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Writes carry the expressions of package expr in two places: a Condition of IfMatch, and a Mutation of KindPatch.
@@ -39,6 +40,9 @@ func levelOfConditions(list []Condition) (level int32) {
 	for i := range list {
 		if list[i].Test == IfMatch {
 			level = max(level, expr.EncodedLevel(list[i].Operand))
+		}
+		if list[i].After != 0 {
+			level = max(level, release.OwnConditions.Level())
 		}
 	}
 	return level

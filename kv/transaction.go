@@ -55,13 +55,28 @@ type Transaction struct {
 	Pipeline bool
 	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes, and needs release.Batches. It is not encoded.
 	Batch bool
+
+	asWritten map[itemPlace][]byte // see PartsAsWritten
+}
+
+// PartsAsWritten returns the parts with the updates of TransactionBuilder.WrittenAs, or nil if there are none.
+// Release 0.11 has sent a transaction in that form, so its receipt may have that fingerprint.
+func (t *Transaction) PartsAsWritten() []Part {
+	if len(t.asWritten) == 0 {
+		return nil
+	}
+	parts := CloneParts(t.Parts)
+	for at, update := range t.asWritten {
+		parts[at.part].Do[at.index].Value = update
+	}
+	return parts
 }
 
 // Part is what a Transaction does with one hash key. It has either Ops, or If and Do.
 type Part struct {
 	// HashKey may be empty only without If and Do.
 	HashKey []byte
-	// If is evaluated before Do. Condition.Show is ignored, and integers are always decimal.
+	// If is evaluated before Do, but see Condition.After. Condition.Show is ignored, and integers are always decimal.
 	If []Condition
 	// Do is carried out in order, as a branch of a Txn is.
 	Do []Mutation
@@ -170,7 +185,7 @@ func (p *Part) defect() string {
 		return "must not be empty"
 	case records && len(p.Ops) > 0:
 		return "has operations of both kinds"
-	case slices.ContainsFunc(p.If, func(c Condition) bool { return !c.validInTxn() }):
+	case !p.validConditions():
 		return "has a malformed condition"
 	case slices.ContainsFunc(p.Do, func(m Mutation) bool { return !m.validInTxn() }):
 		return "has an unknown kind of write"
@@ -179,6 +194,45 @@ func (p *Part) defect() string {
 		return "has a malformed operation"
 	}
 	return ""
+}
+
+// validConditions also requires that conditions between the mutations come in their order.
+func (p *Part) validConditions() bool {
+	var done uint32
+	for _, c := range p.If {
+		if c.After != 0 && (c.After < done || uint64(c.After) > uint64(len(p.Do))) {
+			return false
+		}
+		done, c.After = max(done, c.After), 0
+		if !c.validInTxn() {
+			return false
+		}
+	}
+	return true
+}
+
+// FirstConditions returns the conditions that come before all mutations. To keep their indexes, it has a condition that
+// always holds in place of each other one. The caller must not change the result.
+func (p *Part) FirstConditions() []Condition {
+	if !slices.ContainsFunc(p.If, func(c Condition) bool { return c.After != 0 }) {
+		return p.If
+	}
+	first := slices.Clone(p.If)
+	for i, c := range first {
+		if c.After != 0 {
+			first[i] = Condition{Test: IfAny, SortKey: c.SortKey}
+		}
+	}
+	return first
+}
+
+// CloneParts returns a copy whose conditions and mutations may be changed. It shares their bytes.
+func CloneParts(parts []Part) []Part {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		parts[i].If, parts[i].Do = slices.Clone(parts[i].If), slices.Clone(parts[i].Do)
+	}
+	return parts
 }
 
 // NewTransactionID returns a random id for a transaction with these parts. It begins with their highest slot, so

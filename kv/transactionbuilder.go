@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 )
@@ -23,11 +24,43 @@ func (b *TransactionBuilder) If(hashKey []byte, c Condition) {
 	b.Parts[i].If = append(b.Parts[i].If, c)
 }
 
+// Guard adds a condition that belongs to the next mutation of the hash key, and sees what the earlier ones have done.
+// A record gets its new version only at the commit, so a version other than 0 refers to the record as it was before.
+func (b *TransactionBuilder) Guard(hashKey []byte, c Condition) {
+	i := b.part(hashKey)
+	earlier := b.Parts[i].Do
+	if !c.NamesVersion() && LastChange(earlier, c.SortKey) != nil {
+		c.After = uint32(len(earlier))
+	}
+	b.If(hashKey, c)
+}
+
 // Do adds a mutation.
 func (b *TransactionBuilder) Do(hashKey []byte, m Mutation) {
 	i := b.part(hashKey)
 	b.mutations = append(b.mutations, itemPlace{i, len(b.Parts[i].Do)})
 	b.Parts[i].Do = append(b.Parts[i].Do, m)
+}
+
+// WrittenAs gives the last mutation, an update, its expr.Update.AsWritten. It ignores nil.
+func (b *TransactionBuilder) WrittenAs(update []byte) {
+	if update == nil {
+		return
+	}
+	if b.asWritten == nil {
+		b.asWritten = map[itemPlace][]byte{}
+	}
+	b.asWritten[b.mutations[len(b.mutations)-1]] = update
+}
+
+// LastChange returns the last mutation that may change the record with a sort key, or nil.
+func LastChange(list []Mutation, sortKey []byte) *Mutation {
+	for i := len(list) - 1; i >= 0; i-- {
+		if m := &list[i]; m.Kind == KindRemoveRange || (m.kind().changes && bytes.Equal(m.SortKey, sortKey)) {
+			return m
+		}
+	}
+	return nil
 }
 
 func (b *TransactionBuilder) part(hashKey []byte) int {

@@ -96,10 +96,11 @@ func (tx Tx[V]) If(hashKey, sortKey, filter string, args ...any) {
 	tx.raw.If([]byte(hashKey), client.Matches([]byte(sortKey), filter, argsFor[V](args)...))
 }
 
-// Create is Set on the condition that the record did not exist; see If.
+// Create is Set on the condition that the record does not exist; see client.Tx.Create.
 func (tx Tx[V]) Create(hashKey, sortKey string, value V) {
-	tx.raw.If([]byte(hashKey), client.IsAbsent([]byte(sortKey)))
-	tx.Set(hashKey, sortKey, value)
+	data, err := tx.t.encode(hashKey, sortKey, value)
+	tx.raw.Abort(err)
+	tx.raw.Create([]byte(hashKey), []byte(sortKey), data)
 }
 
 // Incr adds to a record that holds a decimal integer; see client.Tx.Incr.

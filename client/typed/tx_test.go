@@ -52,3 +52,21 @@ func TestInvalidWriteAbortsTheTransaction(t *testing.T) {
 		require.Zero(t, cluster.Len("temp"))
 	})
 }
+
+func TestCreateSeesTheEarlierWritesOfItsTransaction(t *testing.T) {
+	withTable(t, func(t *testing.T, cluster *fakekv.Cluster, numbers *typed.Table[float64]) {
+		require.ErrorIs(t, numbers.Transact(t.Context(), func(tx typed.Tx[float64]) error {
+			tx.Create("h", "s", 1)
+			tx.Create("h", "s", 2)
+			return nil
+		}), client.ErrConditionFailed)
+		require.Zero(t, cluster.Len("temp"))
+		require.NoError(t, numbers.Set(t.Context(), "h", "s", 1))
+		require.NoError(t, numbers.Transact(t.Context(), func(tx typed.Tx[float64]) error {
+			tx.Del("h", "s")
+			tx.Create("h", "s", 3)
+			return nil
+		}))
+		requireValue(t, numbers, 3)
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -60,7 +61,7 @@ func (r *request) batch(ctx context.Context) error {
 	return nil
 }
 
-// runAtomically runs the operations as one transaction, if all their conditions hold before it.
+// runAtomically runs the operations as one transaction, if all their conditions hold.
 func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
 	txn := &kv.Txn{HashKey: ops[0].hashKey}
 	for _, o := range ops {
@@ -72,7 +73,12 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		case o.kind == kv.KindAdd:
 			return errInvalid.because("an atomic batch cannot increment; use POST transaction")
 		}
-		txn.If, txn.Then = append(txn.If, o.conditions...), append(txn.Then, o.mutations()...)
+		for _, c := range o.conditions {
+			if err := guard(txn, c); err != nil {
+				return err
+			}
+		}
+		txn.Then = append(txn.Then, o.mutations()...)
 	}
 	c := route.Call{Op: load.Txn, Write: txn, ID: r.writeID(txn.HashKey, 0, 0)}
 	switch err := r.call(ctx, &c); {
@@ -96,6 +102,29 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		case kv.KindPut:
 			outcomes[i].Version = c.Outcome.Version
 		}
+	}
+	return nil
+}
+
+// guard is kv.TransactionBuilder.Guard for an atomic batch. That has only puts and deletes, so a record that it has
+// written is known, and is tested here.
+func guard(txn *kv.Txn, c kv.Condition) error {
+	last := kv.LastChange(txn.Then, c.SortKey)
+	if last == nil || c.NamesVersion() {
+		txn.If = append(txn.If, c)
+		return nil
+	}
+	row := expr.Row{HashKey: txn.HashKey, SortKey: c.SortKey, Value: last.Value, Absent: last.Kind == kv.KindRemove}
+	holds := row.Absent // as version 0 requires
+	if c.Test == kv.IfMatch {
+		filter, err := expr.DecodeFilter(c.Operand)
+		if err != nil {
+			return err
+		}
+		holds = filter.Match(row)
+	}
+	if !holds {
+		return errPrecondition.because("a condition does not hold after an earlier write of the batch; nothing was written")
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ..
 
 // takeExpressions gives an operation its update and its condition.
 func (o *operation) takeExpressions(set, condition expression) error {
-	update, err := encode(set, expr.ParseUpdate)
+	update, err := encode(set, o.parseUpdate)
 	switch {
 	case err != nil:
 		return err
@@ -81,6 +81,14 @@ func (o *operation) takeExpressions(set, condition expression) error {
 		o.conditions = append(o.conditions, kv.Condition{Test: kv.IfMatch, SortKey: o.sortKey, Operand: filter})
 	}
 	return err
+}
+
+func (o *operation) parseUpdate(text string, args ...any) (*expr.Update, error) {
+	u, err := expr.ParseUpdate(text, args...)
+	if err == nil {
+		o.asWritten = u.AsWritten()
+	}
+	return u, err
 }
 
 // update changes fields of a JSON value.

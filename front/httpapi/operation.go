@@ -21,6 +21,7 @@ type operation struct {
 	kind             kv.Kind // KindGet, KindPut, KindRemove, KindExpire, KindAdd or KindPatch
 	hashKey, sortKey []byte
 	value            []byte
+	asWritten        []byte // of an update; see expr.Update.AsWritten
 	expire, ttl      uint32 // see kv.Put
 	by               int64
 	conditions       []kv.Condition // all on this record

@@ -107,7 +107,8 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	case v.Status == kv.Late:
 		return errCancelled
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
-		return errTooLarge.because("the transaction reads or changes too many bytes; nothing was written")
+		return errTooLarge.because("the transaction reads or changes too many bytes, counting index entries; " +
+			"nothing was written")
 	}
 	f := errNotANumber
 	if i := t.FailedCondition(v); i >= 0 {

@@ -95,12 +95,15 @@ func checkTransactionID(id string) error {
 
 func (t *transaction) addOperation(o *operation) {
 	for _, c := range o.conditions {
-		t.If(o.hashKey, c)
+		t.Guard(o.hashKey, c)
 		member := map[kv.Test]string{kv.IfVersion: "/if_version", kv.IfMatch: "/if"}[c.Test]
 		t.conditionAt = append(t.conditionAt, fmt.Sprintf("/operations/%d%s", len(t.operations), member))
 	}
 	for _, m := range o.mutations() {
 		t.Do(o.hashKey, m)
+		if m.Kind == kv.KindPatch {
+			t.WrittenAs(o.asWritten)
+		}
 		t.operationOf = append(t.operationOf, len(t.operations))
 	}
 	t.operations = append(t.operations, o)

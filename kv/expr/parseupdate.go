@@ -34,11 +34,11 @@ func ParseUpdate(text string, args ...any) (*Update, error) {
 	if err := p.finish(`a comma, "set", "remove", "append", "add" or the end`); err != nil {
 		return nil, err
 	}
-	encoded := encodeUpdate(actions)
+	encoded, asWritten := encodeNormalised(actions)
 	if err := checkSize(encoded, MaxUpdateBytes); err != nil {
 		return nil, err
 	}
-	return &Update{actions: actions, encoded: slices.Clip(encoded)}, nil
+	return &Update{actions: actions, encoded: slices.Clip(encoded), asWritten: asWritten}, nil
 }
 
 // clause takes the word that starts a clause, if it is next.
@@ -150,15 +150,4 @@ func (p *parser) document() []byte {
 		p.failAt(start, "a text in JSON must be UTF-8")
 	}
 	return c.appendText(make([]byte, 0, len(c.source)+2))
-}
-
-// amount takes the number of an increment. It is spelled as sums are, since a missing field takes it as it is.
-func (p *parser) amount(sign int8) []byte {
-	operand := p.document()
-	n := numberOf(operand)
-	if n.kind != kindNumber || !n.inRange() {
-		return operand // for action.check to refuse
-	}
-	n.sign *= sign
-	return n.appendDecimal(nil)
 }

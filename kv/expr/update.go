@@ -10,8 +10,9 @@ import (
 
 // Update changes fields of a JSON value.
 type Update struct {
-	actions []action
-	encoded []byte
+	actions   []action
+	encoded   []byte
+	asWritten []byte
 }
 
 // verb is what an action does. The numbers are stored.

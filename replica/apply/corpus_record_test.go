@@ -159,7 +159,9 @@ func (h *history) withFlags(w kv.Write) kv.Write {
 	case *kv.KeyStep:
 		for i := range w.Parts {
 			if p := &w.Parts[i]; len(p.Do) > 0 {
-				p.Do, p.If = h.withMore(p.Do), oneOf(h, nil, nil, []kv.Condition{when(oneOf(h, kv.IfExists, kv.IfIntLess), "a", "5", false)})
+				p.Do = h.withMore(p.Do)
+				p.If = oneOf(h, nil, nil, []kv.Condition{when(oneOf(h, kv.IfExists, kv.IfIntLess), "a", "5", false)})
+				p.If = h.withOwnCondition(p.If, string(p.Do[0].SortKey))
 			}
 		}
 		if w.Do == kv.KeySettle {

@@ -40,10 +40,18 @@ func (h *history) ofExpressions() kv.Write {
 	document := oneOf(h, `{}`, `{ "n" : 1.0, "l" : [0, "\u00e9"], "o" : null }`, `{"n":"1","l":1,"o":[]}`, `{"n":2,"n":1}`, `{"n":2`)
 	other := h.ofTransactions()
 	if s, ok := other.(*kv.KeyStep); ok && len(s.Parts) > 0 {
-		s.Parts[0] = kv.Part{HashKey: []byte("h"), If: conditions, Do: do}
+		s.Parts[0] = kv.Part{HashKey: []byte("h"), If: h.withOwnCondition(conditions, sortKey), Do: do}
 	}
 	txn := &kv.Txn{HashKey: []byte("h"), If: conditions, Then: do, Else: oneOf(h, nil, do)}
 	return oneOf[kv.Write](h, other, other, txn, txn, put("h", sortKey, document, h.expiry()))
+}
+
+// withOwnCondition may add a condition that is tested after the first mutation.
+func (h *history) withOwnCondition(conditions []kv.Condition, sortKey string) []kv.Condition {
+	absent := kv.Condition{Test: kv.IfVersion, SortKey: []byte(sortKey), Operand: make([]byte, 8)}
+	own := oneOf(h, ifMatch(sortKey, `n >= 1`), when(kv.IfExists, sortKey, "", false), absent)
+	own.After = 1
+	return oneOf(h, conditions, append([]kv.Condition{own}, conditions...))
 }
 
 // ofUnhashed puts, updates and deletes documents whose hash key is empty.
@@ -62,6 +70,26 @@ func TestExpressionsNeedTheirLevel(t *testing.T) {
 		require.Equal(t, release.Queries.Level(), txn.ReleaseLevel())
 		require.Equal(t, release.Queries.Level(), (&kv.KeyStep{Parts: []kv.Part{p}}).ReleaseLevel())
 		require.True(t, p.Reads(), "and the right to read")
+	}
+}
+
+func TestOnlyTransactionsHaveConditionsBetweenMutations(t *testing.T) {
+	step := func(places ...uint32) *kv.KeyStep {
+		p := doing("h", drop("s"), drop("s"))
+		for _, after := range places {
+			p.If = append(p.If, kv.Condition{Test: kv.IfAbsent, After: after})
+		}
+		return keyStepOf(kv.KeyCommit, p)
+	}
+	good := step(1, 0, 2)
+	require.NoError(t, kv.Check(good.AppendTo(nil)))
+	require.Len(t, good.AppendTo(nil), good.Size())
+	require.Equal(t, release.OwnConditions.Level(), good.ReleaseLevel())
+	p := good.Parts[0]
+	for _, w := range []kv.Write{
+		step(3), step(2, 1), &kv.Txn{HashKey: p.HashKey, If: p.If, Then: p.Do}, mutateIf("h", p.If[0], p.Do...),
+	} {
+		require.ErrorIs(t, kv.Check(w.AppendTo(nil)), kv.ErrMalformed)
 	}
 }
 

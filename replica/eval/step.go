@@ -65,7 +65,7 @@ func (s *Step) testAll(parts []kv.Part) (invalid kv.Verdict, _ error) {
 			continue
 		}
 		s.open(&parts[i])
-		v, err := s.evaluator.Test(parts[i].If)
+		v, err := s.evaluator.Test(parts[i].FirstConditions())
 		v.Part = i
 		switch {
 		case err != nil || v.Status == kv.Unmet:
@@ -93,14 +93,41 @@ func (s *Step) run(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 		return kv.VerdictOn(results), err
 	}
 	if !s.Rules.Has(ConditionsFirst) {
-		if v, err := s.evaluator.Test(p.If); err != nil || v.Status != kv.OK {
+		if v, err := s.evaluator.Test(p.FirstConditions()); err != nil || v.Status != kv.OK {
 			return v, err
 		}
 	}
 	s.buffer.effects = slices.Grow(s.buffer.effects, len(p.Do))
-	v, err := s.evaluator.Do(p.Do, &out.Got)
-	v.Index += len(p.If)
-	return v, err
+	return s.runInOrder(p, out)
+}
+
+// runInOrder carries out the mutations of the open part, and tests the conditions that stand between them.
+func (s *Step) runInOrder(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
+	done := 0
+	doUpTo := func(end int) (kv.Verdict, error) {
+		v, err := s.evaluator.Do(p.Do[done:end], &out.Got)
+		v.Index += len(p.If) + done
+		done = end
+		return v, err
+	}
+	for i, c := range p.If {
+		if c.After == 0 {
+			continue
+		}
+		v, err := doUpTo(int(c.After))
+		if err != nil || v.Status != kv.OK {
+			return v, err
+		}
+		if c.Test == kv.IfVersion && !c.NamesVersion() { // a record in the buffer has version 0 too
+			c.Test = kv.IfAbsent
+		}
+		v, err = s.evaluator.Test([]kv.Condition{c})
+		if err != nil || v.Status != kv.OK {
+			v.Index = i
+			return v, err
+		}
+	}
+	return doUpTo(len(p.Do))
 }
 
 // Env returns what the operations of package object need to know.

@@ -308,7 +308,7 @@ func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
 
 // remembered returns the verdict of a receipt. One that a question has left fits any transaction.
 func (a *attempt) remembered(r reply) (kv.Verdict, error) {
-	if r.Repeated && r.Status != kv.Late && r.fingerprint != a.fingerprint {
+	if r.Repeated && r.Status != kv.Late && !mayHaveFingerprint(a.given, r.fingerprint) {
 		return kv.Verdict{}, kv.ErrIDReused
 	}
 	return r.Verdict, nil
@@ -321,7 +321,8 @@ func (a *attempt) preferUnmet(ctx context.Context, failure kv.Verdict) (kv.Verdi
 	var places []int
 	for i, p := range a.parts {
 		if place := int(a.places[i]); len(p.If) > 0 && place != failure.Part {
-			tests.Parts, places = append(tests.Parts, kv.Part{HashKey: p.HashKey, If: p.If}), append(places, place)
+			tests.Parts = append(tests.Parts, kv.Part{HashKey: p.HashKey, If: p.FirstConditions()})
+			places = append(places, place)
 		}
 	}
 	if failure.Status != kv.Invalid || len(places) == 0 {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -52,17 +51,23 @@ func (rt *Router) Batches() bool { return release.Batches.In(rt.gate.ReleaseLeve
 //
 // The error wraps kv.ErrTimeout if the outcome is unknown. After any other, this call has changed nothing.
 func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
-	co := &coordination{rt: rt, client: c, pipeline: t.Pipeline}
+	co := &coordination{rt: rt, client: c, given: t, pipeline: t.Pipeline}
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
 	}
+	parts, level := t.Parts, rt.gate.ReleaseLevel()
+	if !release.OwnConditions.In(level) {
+		parts = withConditionsFirst(parts)
+	}
 	if rt.Transacts() { // otherwise the attempt says so. A leader of an earlier release could not even read the step
-		if err := version.Check(&kv.KeyStep{Parts: t.Parts}, rt.gate.ReleaseLevel()); err != nil {
+		if err := version.Check(&kv.KeyStep{Parts: parts}, level); err != nil {
 			return kv.Verdict{}, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 		}
 	}
-	if co.setParts(t.Parts); t.ID != "" && t.Writes() {
-		co.home, co.receipt, co.fingerprint = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID), fingerprintOf(t.Parts)
+	co.setParts(parts)
+	if t.ID != "" && t.Writes() {
+		co.home, co.receipt = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID)
+		co.fingerprint = fingerprintToStore(t, level)
 	}
 	return co.run(ctx)
 }
@@ -155,18 +160,15 @@ func (rt *Router) receiptName(who *auth.Caller, id string) []byte {
 	return digest[:kv.DigestLen]
 }
 
-// fingerprintOf tells the repetition of a transaction from another one. It leaves out when records expire, which a
-// client may derive from its clock each time.
-func fingerprintOf(parts []kv.Part) uint64 {
-	parts = slices.Clone(parts)
-	for i := range parts {
-		parts[i].Do = slices.Clone(parts[i].Do)
-		for j := range parts[i].Do {
-			parts[i].Do[j].Expire = min(parts[i].Do[j].Expire, 1)
+// withConditionsFirst returns a copy of the parts whose conditions all come before their mutations.
+func withConditionsFirst(parts []kv.Part) []kv.Part {
+	parts = kv.CloneParts(parts)
+	for _, p := range parts {
+		for i := range p.If {
+			p.If[i].After = 0
 		}
 	}
-	digest := sha256.Sum256(kv.AppendParts(nil, parts))
-	return binary.BigEndian.Uint64(digest[:])
+	return parts
 }
 
 // bareParts returns parts that only name their hash keys.
@@ -182,6 +184,7 @@ func bareParts(hashKeys [][]byte) []kv.Part {
 type coordination struct {
 	rt       *Router
 	client   Client
+	given    *kv.Transaction // nil if there is a plan, which has no receipt
 	plan     func() ([]kv.Part, error)
 	pipeline bool
 
