@@ -19,6 +19,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 const (
@@ -48,7 +50,7 @@ func Init(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, AuthorityKeyFile)); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s has an authority already; what it signed would be worth nothing with another one", dir)
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -74,7 +76,8 @@ func Init(dir string) error {
 func writeGossipKey(dir string) error {
 	secret := make([]byte, GossipKeyLen)
 	rand.Read(secret) // never fails
-	return os.WriteFile(filepath.Join(dir, GossipFile), []byte(base64.StdEncoding.EncodeToString(secret)+"\n"), 0o600)
+	text := base64.StdEncoding.EncodeToString(secret) + "\n"
+	return durable.WriteFile(filepath.Join(dir, GossipFile), []byte(text), 0o600)
 }
 
 // OpenAuthority reads what Init has made. While an authority is being replaced its AuthorityFile has
@@ -154,7 +157,7 @@ func (a *Authority) Issue(dir string, r Request) error {
 // write replaces the files in dir one at a time. Each replacement is atomic, but a reader may
 // briefly see the new key with the old certificate.
 func (a *Authority) write(dir string, node bool, der []byte, key *ecdsa.PrivateKey) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	shared := map[string]fs.FileMode{AuthorityFile: 0o644}
@@ -166,7 +169,7 @@ func (a *Authority) write(dir string, node bool, der []byte, key *ecdsa.PrivateK
 		if err != nil {
 			return err
 		}
-		if err := replace(filepath.Join(dir, name), b, mode); err != nil {
+		if err := durable.WriteFile(filepath.Join(dir, name), b, mode); err != nil {
 			return err
 		}
 	}
@@ -193,14 +196,5 @@ func writeKey(path string, key *ecdsa.PrivateKey) error {
 }
 
 func writePEM(path string, mode fs.FileMode, kind string, der []byte) error {
-	return replace(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), mode)
-}
-
-// replace changes a file in one step: a server may be reading it.
-func replace(path string, b []byte, mode fs.FileMode) error {
-	temp := path + ".new"
-	if err := os.WriteFile(temp, b, mode); err != nil {
-		return err
-	}
-	return os.Rename(temp, path)
+	return durable.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), mode)
 }

@@ -63,7 +63,7 @@ func TestInterruptedIssueLeavesNoCertificate(t *testing.T) {
 	a, r := authority(t), Request{Name: "n1", Node: true, End: time.Now().Add(time.Hour)}
 	for _, file := range []string{AuthorityFile, GossipFile, KeyFile, CertFile} {
 		dir := t.TempDir()
-		obstacle := filepath.Join(dir, file+".new")
+		obstacle := filepath.Join(dir, file)
 		require.NoError(t, os.Mkdir(obstacle, 0o700))
 		require.ErrorContains(t, a.Issue(dir, r), file)
 		require.NoFileExists(t, filepath.Join(dir, CertFile), file)

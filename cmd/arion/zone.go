@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/arionkv/arion/cmd/arion/kubernetes"
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // newKubernetesZone returns the command of the Helm chart's init container. It is part of the program
@@ -39,7 +40,12 @@ func newKubernetesZone() *cobra.Command {
 			} else {
 				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s is in zone %s\n", node, zone)
 			}
-			return os.WriteFile(file, settings, 0o644)
+			out, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+			if err != nil {
+				return err
+			}
+			_, err = out.Write(settings)
+			return errors.Join(err, durable.Commit(out, file))
 		},
 	}
 	cmd.Flags().StringVar(&label, "label", "topology.kubernetes.io/zone", "label of the node that names its zone")

@@ -29,7 +29,7 @@ func ReopenAt(path string, flag int, size int64) (*os.File, error) {
 	}
 	if err == nil {
 		_, err = f.Seek(size, io.SeekStart)
-		err = cmp.Or(err, f.Truncate(size))
+		err = cmp.Or(err, f.Truncate(size), durable.SyncName(path))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())

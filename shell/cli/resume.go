@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -57,7 +58,7 @@ func (e *StoppedScan) shownCursor() string {
 		return string(e.Cursor)
 	}
 	_, err = f.WriteString(string(e.Cursor))
-	if errors.Join(err, f.Close()) != nil {
+	if errors.Join(err, durable.Commit(f, f.Name())) != nil {
 		return string(e.Cursor)
 	}
 	return "file:" + f.Name()

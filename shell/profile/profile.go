@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // FileEnv names the variable with the path of the profiles file.
@@ -97,19 +99,10 @@ func (s Store) save(f *file) error {
 	if err != nil {
 		return fmt.Errorf("profiles: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(s.Path), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(s.Path), 0o700); err != nil {
 		return fmt.Errorf("profiles: %w", err)
 	}
-	temp, err := os.CreateTemp(filepath.Dir(s.Path), ".profiles-*") // mode 0600
-	if err != nil {
-		return fmt.Errorf("profiles: %w", err)
-	}
-	defer os.Remove(temp.Name())
-	_, err = temp.Write(append(b, '\n'))
-	if err = errors.Join(err, temp.Close()); err != nil {
-		return fmt.Errorf("profiles: %w", err)
-	}
-	if err := os.Rename(temp.Name(), s.Path); err != nil {
+	if err := durable.WriteFile(s.Path, append(b, '\n'), 0o600); err != nil {
 		return fmt.Errorf("profiles: %w", err)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // HistoryEnv names the variable with the path of the history file.
@@ -62,10 +64,7 @@ func tidy(path string) {
 	if len(kept) == len(lines) {
 		return
 	}
-	temp := path + ".tmp"
-	if os.WriteFile(temp, []byte(strings.Join(kept, "\n")+"\n"), 0o600) == nil {
-		_ = os.Rename(temp, path) // the old file serves as well
-	}
+	_ = durable.WriteFile(path, []byte(strings.Join(kept, "\n")+"\n"), 0o600) // the old file serves as well
 }
 
 // dedupe keeps the last of equal lines.

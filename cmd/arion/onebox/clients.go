@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -60,7 +61,7 @@ func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 			return err
 		}
 	}
-	return os.WriteFile(mark, nil, 0o600)
+	return durable.ReplaceFile(mark, nil)
 }
 
 // guide says where each kind of client connects, and which of the tables it can use.

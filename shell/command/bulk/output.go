@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -80,17 +81,17 @@ func resolve(path string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// commit syncs the file and puts it in its place.
+// commit puts the file in its place, durably.
 func (o *output) commit() error {
-	if !isRegular(o.Name()) { // pipes and devices cannot be synced
-		return o.Close()
-	}
-	if err := errors.Join(o.Sync(), o.Close()); err != nil {
+	if err := durable.Commit(o.File, o.Name()); err != nil {
 		return err
 	}
 	o.keep = true
-	if o.staged == "" || o.rename() {
+	if o.staged == "" {
 		return nil
+	}
+	if o.rename() {
+		return durable.SyncName(o.path)
 	}
 	if err := copyOver(o.path, o.staged); err != nil {
 		return fmt.Errorf("%w; the complete result is in %s", err, o.staged)
@@ -122,7 +123,7 @@ func copyOver(target, source string) error {
 		return err
 	}
 	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Sync(), to.Close())
+	return errors.Join(err, durable.Commit(to, target))
 }
 
 // close removes an unfinished file, which could pass for a whole one. It removes no device, pipe or link.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
@@ -49,7 +50,7 @@ func runBundle(ctx context.Context, c *cli.Run) error {
 	zipped := gzip.NewWriter(file)
 	b.out = tar.NewWriter(zipped)
 	err = c.Administer(ctx, func(_ context.Context, a *admin.Admin) error { return b.fill(ctx, a) })
-	if err = errors.Join(err, b.out.Close(), zipped.Close(), file.Close()); err != nil {
+	if err = errors.Join(err, b.out.Close(), zipped.Close(), durable.Commit(file, path)); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
 	text := fmt.Sprintf("%s in %s; it shows names of tables, servers and users, no records", plural.Count(b.files, "file"), path)
