@@ -301,7 +301,7 @@ type Sizer interface {
 // Verifier is an Engine that can check the files of its checkpoints. They are links and plain copies,
 // so damage on the disk would otherwise pass unseen into a backup or another replica.
 type Verifier interface {
-	// VerifyFile reads a whole file of a checkpoint, and returns ErrCorruption if it is damaged.
+	// VerifyFile reads a whole file of a checkpoint, and returns ErrCorruption or a *ReadError if it is damaged.
 	VerifyFile(path string) error
 }
 
@@ -317,6 +317,9 @@ type Options struct {
 	// Misread, if set, is called when the engine has found a wrong answer of a shortcut for gets, and has
 	// stopped using it. The stored records are intact. It must not call the engine.
 	Misread func(difference error)
+	// Damaged, if set, is told of each ErrCorruption and *ReadError that the engine meets, also in its background
+	// work. It must neither block nor call the engine.
+	Damaged func(error)
 }
 
 // Opener opens engines that share memory, threads and settings. Two open

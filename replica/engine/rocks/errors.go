@@ -53,4 +53,4 @@ func take(op, dir string, r C.arion_result) error {
 	return fmt.Errorf("%s %s: %w: %s", op, dir, markOf(int32(r.code), text), text)
 }
 
-func (s *store) take(op string, r C.arion_result) error { return take(op, s.dir, r) }
+func (s *store) take(op string, r C.arion_result) error { return s.classify(take(op, s.dir, r)) }

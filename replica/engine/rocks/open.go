@@ -21,7 +21,7 @@ import (
 // Opener.Close from freeing the shared parts meanwhile, without holding a lock that would make
 // databases open one by one.
 func (o *Opener) Open(dir string, opts engine.Options) (engine.Engine, error) {
-	s := &store{dir: dir, opener: o}
+	s := &store{dir: dir, opener: o, damaged: opts.Damaged}
 	s.closed.Store(true) // the maintainer sees it before it is open
 	err := o.admit(s)
 	if err != nil {
@@ -103,5 +103,5 @@ func (s *store) Checkpoint(dir string) error {
 const checkpointTries = 5
 
 func (s *store) checkpoint(dir string) error {
-	return take("checkpoint", dir, C.arion_checkpoint(s.c, ptr([]byte(dir)), C.size_t(len(dir))))
+	return s.classify(take("checkpoint", dir, C.arion_checkpoint(s.c, ptr([]byte(dir)), C.size_t(len(dir)))))
 }

@@ -30,6 +30,7 @@ type store struct {
 	iters  engine.IterSet
 
 	beforeFlush func()
+	damaged     func(error)
 	compactor   compactor
 	direct      direct
 	checkpoints checkpoints

@@ -5,6 +5,7 @@ import "C"
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -17,15 +18,16 @@ var _ engine.Verifier = (*store)(nil)
 func checkDatabase(dir string) error { return cmp.Or(checkTables(dir), checkCurrentManifest(dir)) }
 
 // VerifyFile implements engine.Verifier.
-func (*store) VerifyFile(path string) error { return VerifyFile(path) }
+func (s *store) VerifyFile(path string) error { return s.classify(VerifyFile(path)) }
 
-// VerifyFile checks a table or a manifest. The other files of a database have no checksums, and pass.
+// VerifyFile checks a table or a manifest. The other files of a database have no checksums, and are only read.
 func VerifyFile(path string) error {
 	switch name := filepath.Base(path); {
 	case strings.HasPrefix(name, manifestPrefix):
 		return checkManifest(path)
 	case filepath.Ext(name) != ".sst":
-		return nil
+		_, err := os.ReadFile(path)
+		return err
 	}
 	if err := checkFiles(path); err != nil {
 		return err

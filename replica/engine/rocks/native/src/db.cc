@@ -126,7 +126,10 @@ static Status VerifyTable(const std::string& path) {
   rocksdb::BlockBasedTableOptions t = arion::TableFormat();
   t.block_cache = rocksdb::NewLRUCache(1 << 20, 0);
   t.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
+  // It is never freed, since threads may outlive static destructors.
+  static rocksdb::Env* const env = rocksdb::NewCompositeEnv(arion::TableFiles()).release();
   rocksdb::Options o;
+  o.env = env;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
   rocksdb::ReadOptions reads;  // with fill_cache, without which version 9 would not read the partitions
   reads.readahead_size = 1 << 20;

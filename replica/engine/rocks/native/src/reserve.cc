@@ -36,9 +36,11 @@ class Listener final : public rocksdb::EventListener {
   }
 
   // A compaction without room has changed nothing, and its output is deleted. If RocksDB kept the
-  // error, it would start no other one until there is room for a copy of the input.
+  // error, it would start no other one until there is room for a copy of the input. The same holds for one that
+  // cannot read: RocksDB would refuse all writes from then on, although the error may pass.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* s) override {
-    if (reason == rocksdb::BackgroundErrorReason::kCompaction && s->IsNoSpace()) *s = rocksdb::Status::OK();
+    if (reason != rocksdb::BackgroundErrorReason::kCompaction) return;
+    if (s->IsNoSpace() || IsReadFailure(*s)) *s = rocksdb::Status::OK();
   }
 };
 

@@ -4,6 +4,7 @@
 #include "tablefile.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -71,6 +72,9 @@ class OpenTables {
   std::unordered_map<int, std::shared_ptr<Descriptor>> open_;
 };
 
+// The texts of failures begin so. IsReadFailure and readerror.go recognise them by that.
+constexpr char kReading[] = "While reading ", kOpening[] = "While opening ";
+
 IOStatus Failure(const char* doing, const std::string& path, int error) {
   const std::string what = doing + path;
   return error == ENOENT ? IOStatus::PathNotFound(what, strerror(error)) : IOStatus::IOError(what, strerror(error));
@@ -107,7 +111,9 @@ bool RefusalReadsAhead() {
 
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) { OpenTables::All().Add(fd_); }
+  TableFile(int fd, std::string path, off_t size) : fd_(fd), path_(std::move(path)), size_(size) {
+    OpenTables::All().Add(fd_);
+  }
   ~TableFile() override { OpenTables::All().Remove(fd_); }
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
@@ -129,11 +135,13 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         continue;
       }
       const ssize_t got = pread(fd_, scratch + done, n - done, at);
+      // RocksDB's buffer for reading ahead ends the process if it is left short in the middle of a table.
+      if (got == 0 && at < size_) return IOStatus::Corruption(path_, "the file has shrunk since it was opened");
       if (got == 0) break;
       if (got > 0) {
         done += got;
       } else if (errno != EINTR) {
-        return Failure("While reading ", path_, errno);
+        return Failure(kReading, path_, errno);
       }
     }
     // RocksDB refills the buffer of a merge's input only when it is empty, and would wait for the disk each time.
@@ -177,6 +185,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
  private:
   const int fd_;
   const std::string path_;
+  const off_t size_;  // when it was opened
 };
 
 class TableFileSystem final : public rocksdb::FileSystemWrapper {
@@ -192,8 +201,14 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
     do {
       fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     } while (fd < 0 && errno == EINTR);
-    if (fd < 0) return Failure("While opening ", path, errno);
-    *file = std::make_unique<TableFile>(fd, path);
+    if (fd < 0) return Failure(kOpening, path, errno);
+    struct stat info;
+    if (fstat(fd, &info) != 0) {
+      const IOStatus failure = Failure(kOpening, path, errno);
+      close(fd);
+      return failure;
+    }
+    *file = std::make_unique<TableFile>(fd, path, info.st_size);
     return IOStatus::OK();
   }
 };
@@ -201,6 +216,12 @@ class TableFileSystem final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> TableFiles() { return std::make_shared<TableFileSystem>(); }
+
+bool IsReadFailure(const rocksdb::Status& s) {
+  if (!s.IsIOError() || s.getState() == nullptr) return false;
+  const Slice text = s.getState();
+  return text.starts_with(kReading) || text.starts_with(kOpening);
+}
 
 MemoryOnly::MemoryOnly(bool on) { memory_only = on ? this : nullptr; }
 bool MemoryOnly::Refusing() { return memory_only != nullptr && memory_only->missed_; }

@@ -13,6 +13,9 @@ namespace arion {
 // The default file system, with reads that obey MemoryOnly.
 std::shared_ptr<rocksdb::FileSystem> TableFiles();
 
+// Whether the system has failed to open or read one of these files.
+bool IsReadFailure(const rocksdb::Status& s);
+
 // While one lives and is on, its thread opens no table and reads only what the page cache holds.
 // Once Missed, whatever RocksDB answers must be discarded. They do not nest.
 class MemoryOnly {
