@@ -133,6 +133,9 @@ type Spec struct {
 	// Check validates the commands that peers send before they enter the log, where an unreadable one
 	// would fail again at every restart. The leader resends what is refused. Nil accepts everything.
 	Check func(cmd []byte) error
+	// MustSync selects the commands that are synced before they are acknowledged in spite of Options.SyncInterval.
+	// Nil selects none.
+	MustSync func(cmd []byte) bool
 	// HasRoom reports whether the machine's disk can take so many more bytes of a snapshot. Nil means that it can.
 	HasRoom func(bytes int64) bool
 	// AwaitReplay makes Start wait until all that the log knows to be committed is applied.

@@ -19,14 +19,15 @@ import (
 type Group struct {
 	renewal renewal
 
-	host    *Host
-	id      proto.ID
-	table   uint64
-	log     *logrus.Entry
-	events  Events
-	machine Machine
-	hasRoom func(bytes int64) bool // see Spec
-	applier func()                 // applyQueued, bound once
+	host     *Host
+	id       proto.ID
+	table    uint64
+	log      *logrus.Entry
+	events   Events
+	machine  Machine
+	hasRoom  func(bytes int64) bool // see Spec
+	mustSync func(cmd []byte) bool  // see Spec
+	applier  func()                 // applyQueued, bound once
 
 	lease atomic.Pointer[lease] // nil if there is none
 	unfit atomic.Bool

@@ -121,7 +121,11 @@ func (s *saver) write() error {
 	h := s.host
 	s.updates = s.updates[:0]
 	for i := range s.taken {
-		s.updates = append(s.updates, s.taken[i].Update)
+		q := &s.taken[i]
+		if h.o.SyncInterval > 0 && slices.ContainsFunc(q.EntriesToSave, q.group.syncsAtOnce) {
+			q.Sync = true
+		}
+		s.updates = append(s.updates, q.Update)
 	}
 	h.delays.begin()
 	defer h.stalled.Store(false)
@@ -133,6 +137,12 @@ func (s *saver) write() error {
 		return err
 	}
 	return s.truncate()
+}
+
+// syncsAtOnce reports whether an entry cannot wait for the next sync of the interval. A leader's first entry cannot,
+// because it commits those of earlier terms: without it, a later leader could replace them although they are synced.
+func (g *Group) syncsAtOnce(e proto.Entry) bool {
+	return e.Kind != proto.EntryCommand || (g.mustSync != nil && g.mustSync(e.Cmd))
 }
 
 // truncate records the snapshots of all truncations with one sync, and then drops their entries.

@@ -18,6 +18,7 @@ func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, e
 	g := &Group{
 		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, table: spec.Table, events: spec.Events, machine: machine,
 		hasRoom:  spec.HasRoom,
+		mustSync: spec.MustSync,
 		log:      h.log.WithFields(logrus.Fields{"group": fmt.Sprintf("%x", spec.ShardID), "replica": spec.ReplicaID}),
 		stopping: make(chan struct{}), done: make(chan struct{}),
 	}
