@@ -357,16 +357,22 @@ func (q *shardView) compare() {
 
 // judge marks a replica as LOST, in the cluster state only, if it has to be replaced even though its node
 // may be healthy:
-//   - it has been in state FAILED for longer than the repair delay;
+//   - it has been in state FAILED for longer than the repair delay, unless all others are damaged too;
 //   - raft has removed it, because its retirement was withdrawn too late;
 //   - its checksum differs from that of a majority; or
 //   - its node was restored from an old copy.
 func (cluster *clusterState) judge(q *shardView, r *track.Replica) {
 	failed := r.State == arion.ReplicaState_FAILED && cluster.broken != nil && cluster.broken(q.table.ID, q.index, r.ID)
 	expelled := r.Settled() && len(q.Members) > 0 && q.Member(r.ID) == nil
-	if failed || expelled || r.Differs || r.Outdated {
+	if (failed && !q.allDamaged()) || expelled || r.Differs || r.Outdated {
 		r.State, r.CaughtUp = arion.ReplicaState_LOST, false
 	}
+}
+
+// allDamaged reports whether no settled replica is free of errors. Each may then hold the last readable copy of
+// some records.
+func (q *shardView) allDamaged() bool {
+	return !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.Settled() && r.Error == "" })
 }
 
 // lost reports whether the replica can never be used again. Such a replica is removed before its

@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -70,18 +72,22 @@ func TestDamagedLeaderYields(t *testing.T) {
 		require.True(t, p.Yields())
 		require.False(t, next.Yields())
 
-		// Elected again, it hands over again.
-		eventually(t, "the damaged replica to lead once more", func() bool {
+		// Two damaged ones do not pass leadership back and forth.
+		time.Sleep(damageRetry)
+		require.Error(t, next.TransferLeader(t.Context(), p.ReplicaID()))
+		next.NoteDamage(engine.ErrCorruption)
+		eventually(t, "the sound replica to lead", func() bool {
 			_, q := c.leader(0)
-			if q != p {
-				_ = q.TransferLeader(t.Context(), p.ReplicaID()) // or an election came between
-			}
-			return q == p
+			return q != p && q != next
 		})
-		eventually(t, "another leader", func() bool {
-			_, q := c.leader(0)
-			return q != p
-		})
+
+		// If all are damaged, the leader stays and serves what it can read.
+		_, last := c.leader(0)
+		last.NoteDamage(engine.ErrCorruption)
+		time.Sleep(10 * damageRetry)
+		require.True(t, last.leadership.get().mine)
+		require.False(t, last.Yields())
+		c.put(0, "k", "w")
 	})
 }
 
@@ -168,4 +174,38 @@ func TestEveryWalkReportsFailureAndDamage(t *testing.T) {
 		_, err := walk(s)
 		require.Error(t, err, name)
 	}
+}
+
+func TestFailedReadIsDamageWhileItPersists(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		var bad atomic.Bool
+		failed := fmt.Errorf("get: %w", &engine.ReadError{Err: syscall.EIO, Persists: bad.Load})
+
+		bad.Store(true)
+		p.NoteDamage(failed)
+		time.Sleep(2 * firstRecheck)
+		bad.Store(false)
+		time.Sleep(lastRecheck)
+		require.NoError(t, p.Damage())
+		require.True(t, p.leadership.get().mine)
+
+		bad.Store(true)
+		p.NoteDamage(failed)
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, p.Damage(), syscall.EIO)
+		require.Equal(t, arion.ReplicaState_FAILED, p.Report().State)
+		c.put(0, "k", "w")
+
+		bad.Store(false)
+		time.Sleep(2 * lastRecheck)
+		require.Equal(t, arion.ReplicaState_SERVING, p.Report().State)
+		eventually(t, "the replica to lead again", func() bool {
+			_, q := c.leader(0)
+			return q == p || q.TransferLeader(t.Context(), p.ReplicaID()) == nil
+		})
+	})
 }

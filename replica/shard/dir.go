@@ -33,6 +33,7 @@ func DirOf(parent string, table, shard int32, replica, group int64) string {
 //	pin-000001/    a checkpoint being streamed to another replica
 //	load-…/        staged files of a bulk load, see Staging
 //	DAMAGED        why the replica must not be opened any more
+//	DISPUTED       that it has committed entries which its leader lacks, see storage.MarkDisputed
 //	PURGED         slot from which on records left by splits are gone
 //	base-8000-1/   a checkpoint for the shard that a split at slot 8000 (hex) makes, of
 //	               attempt 1, until that shard's replica takes it away

@@ -51,6 +51,12 @@ func checkEntry(b []byte) error {
 	return err
 }
 
+// mustSync is command.MustSync for a log entry.
+func mustSync(b []byte) bool {
+	_, body, err := openEnvelope(b)
+	return err != nil || command.MustSync(body)
+}
+
 // openEnvelope splits a log entry. The command aliases b.
 func openEnvelope(b []byte) (envelope, []byte, error) {
 	if len(b) >= envelopeLen && b[0] > envelopeVersion {

@@ -95,6 +95,7 @@ type machine struct {
 	keepsFor atomic.Pointer[key.Slots]
 
 	damage      atomic.Pointer[error] // see Shard.NoteDamage
+	unreadable  atomic.Pointer[error] // see Shard.recheckReads
 	noteDamage  func(error)
 	yields      func() bool // see Shard.Yields
 	compared    atomic.Pointer[comparison]
@@ -489,7 +490,7 @@ func (m *machine) flush() error {
 
 // switchTo opens the database of that name and makes it the live engine.
 func (m *machine) switchTo(name string, mustExist bool) error {
-	e, err := m.opener.Open(m.dataDir.path(name), engine.Options{MustExist: mustExist, BeforeFlush: m.syncLog, Misread: m.logMisread})
+	e, err := m.openDatabase(name, mustExist)
 	if err != nil {
 		return err
 	}

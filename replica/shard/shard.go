@@ -169,6 +169,9 @@ type Shard struct {
 	closeOnce    sync.Once
 	closeErr     error
 	wg           sync.WaitGroup
+
+	unfit       atomic.Bool            // see SetUnfit
+	failedReads chan *engine.ReadError // see recheckReads
 }
 
 // Open opens the replica of an assignment and returns when it takes part in its
@@ -199,6 +202,7 @@ func newShard(o Options) *Shard {
 	}
 	p.log = o.Log.WithFields(logrus.Fields{"table": a.TableID, "shard": a.Shard, "replica": a.ReplicaID})
 	p.leadership = newLeadership(p.replicaID)
+	p.failedReads = make(chan *engine.ReadError, 1)
 	p.members.wake = make(chan struct{}, 1)
 	proposerID := rand.Uint64()
 	p.machine = &machine{
@@ -282,6 +286,7 @@ func (p *Shard) start(ctx context.Context) error {
 	}
 	p.wg.Go(p.proposer.run)
 	p.wg.Go(p.watch)
+	p.wg.Go(p.recheckReads)
 	return nil
 }
 
@@ -335,8 +340,8 @@ func (p *Shard) startRaft(ctx context.Context) error {
 	g, err := p.o.Raft.Start(ctx, raft.Spec{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Table: uint64(p.id.TableID), Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, KeepEntries: p.o.SnapshotEntries / overheadShare,
-		HasRoom: p.o.HasRoom,
-		Events:  raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
+		HasRoom: p.o.HasRoom, MustSync: mustSync,
+		Events: raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
 	}, p.machine)
 	if errors.Is(err, raft.ErrDataLost) {
 		return fmt.Errorf("%w: %w", ErrDataLost, err)

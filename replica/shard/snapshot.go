@@ -133,6 +133,8 @@ func (m *machine) Install(index uint64) error {
 		return m.fail(fmt.Errorf("install snapshot: %w", err))
 	}
 	m.damage.Store(nil)
+	m.unreadable.Store(nil)
+	m.changed()
 	m.log.WithField("index", m.applied.Load()).Info("replica continues from a snapshot")
 	return nil
 }

@@ -312,7 +312,7 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 // The new state is flushed before CURRENT names the engine. After a crash between the two steps,
 // first is called again on its own result.
 func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
-	e, err := m.opener.Open(m.dataDir.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog, Misread: m.logMisread})
+	e, err := m.openDatabase(adoptedDir, true)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Verify reads a file of the copy, and returns engine.ErrCorruption if it is damaged. The replica
-// then counts as damaged too, since it shares the file.
+// Verify reads a file of the copy, and returns engine.ErrCorruption or an *engine.ReadError if it is damaged. The
+// replica then counts as damaged too, since it shares the file.
 func (c *Copy) Verify(name string) error {
 	if c.m == nil {
 		return nil // no replica has made it
