@@ -8,10 +8,11 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// engines notes a mix of RocksDB's versions, and nodes whose compactions are behind.
+// engines notes a mix of RocksDB's versions, nodes whose compactions are behind, and disputed copies.
 func (d *doctor) engines() {
 	nodes := map[string][]string{}
 	for _, n := range d.now.Nodes {
+		d.disputedCopies(n)
 		for _, s := range n.Metrics.Samples["arion_engine_info"] {
 			nodes[s.Labels["rocksdb"]] = append(nodes[s.Labels["rocksdb"]], n.Addr)
 		}

@@ -7,7 +7,9 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 // lastingDelay is the pause before a replica is opened again that would most likely
@@ -19,8 +21,13 @@ const lastingDelay = time.Hour
 // temporary.
 func (h *Host) giveUp(s *slot) {
 	h.mu.Lock()
-	failure := s.replica.Failure()
+	failure, dir := s.replica.Failure(), s.replica.dir
 	h.mu.Unlock()
+	if errors.Is(failure, raft.ErrDisputed) {
+		log := h.log.WithField("shard", s.id.String()).WithField("dir", dir)
+		log.WithError(errors.Join(failure, storage.MarkDisputed(dir, failure))).
+			Error("acknowledged writes may be lost: this replica has committed entries that its leader lacks")
+	}
 	h.close(s)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -29,6 +36,18 @@ func (h *Host) giveUp(s *slot) {
 		s.retryAt = time.Now().Add(retryDelay(failure, s.order.SkipEntries))
 	}
 	h.Poke() // the meta leader is to know
+}
+
+// stillUnreadable returns the failed read that has stopped a replica, as long as it persists. If the replica were
+// opened, it would seem to work until it came to the same entry, and the repair delay would begin anew each time.
+func (h *Host) stillUnreadable(s *slot) error {
+	h.mu.Lock()
+	failure := s.err
+	h.mu.Unlock()
+	if failed, ok := errors.AsType[*engine.ReadError](failure); ok && failed.Persists() {
+		return failure
+	}
+	return nil
 }
 
 // retryDelay returns how long a failed replica stays closed. It reopens at once if an operator has

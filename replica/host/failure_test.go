@@ -1,12 +1,15 @@
 package host
 
 import (
+	"syscall"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -44,4 +47,29 @@ func TestOnlyANewOrderToSkipEndsThePause(t *testing.T) {
 		}
 		require.Equal(t, [][]int64{nil, {7}, {7, 9}}, opened)
 	})
+}
+
+func TestReplicaStaysClosedWhileItsReadKeepsFailing(t *testing.T) {
+	n := startNode(t)
+	r := n.leader(0)
+	n.halt()
+	s, bad := n.slots[refOf(assigned(0))], true
+	n.raft.Fail(uint64(r.Group()), 1, &engine.ReadError{Err: syscall.EIO, Persists: func() bool { return bad }})
+	n.giveUp(s)
+	n.Host.open(s)
+	require.ErrorIs(t, s.err, syscall.EIO)
+	require.Equal(t, arion.ReplicaState_FAILED, n.Host.report(s).State)
+	require.Empty(t, n.Disputed())
+
+	bad = false
+	require.NoError(t, n.stillUnreadable(s))
+}
+
+func TestDisputedReplicaIsMarked(t *testing.T) {
+	n := startNode(t)
+	r := n.leader(0)
+	n.halt()
+	n.raft.Fail(uint64(r.Group()), 1, raft.ErrDisputed)
+	n.giveUp(n.slots[refOf(assigned(0))])
+	require.Equal(t, []string{r.dir}, n.Disputed())
 }

@@ -255,6 +255,9 @@ func (h *Host) open(s *slot) {
 	var p *shard.Shard
 	disk, err := h.Place(s.assignment)
 	if err == nil {
+		err = h.stillUnreadable(s)
+	}
+	if err == nil {
 		p, err = h.openShard(s)
 	}
 	h.mu.Lock()

@@ -1,0 +1,21 @@
+package ops
+
+import (
+	"fmt"
+	"path"
+)
+
+// disputedCopies reports the replicas of a node whose committed entries have contradicted their leaders'. The shards
+// look healthy once these are replaced, so a finding stays until an operator has removed the mark in the directory.
+func (d *doctor) disputedCopies(n *Node) {
+	for _, s := range n.Metrics.Samples["arion_replica_disputed_copy"] {
+		dir, subject := s.Labels["directory"], "node "+n.Addr
+		var table, shard int32
+		if _, err := fmt.Sscanf(path.Base(dir), "%d.%d.", &table, &shard); err == nil {
+			subject = "shard " + d.shardName(table, shard)
+		}
+		d.find(Critical, subject, "acknowledged writes may be lost: a replica has entries that its leader lacks",
+			"the copy with those writes is in "+dir+" on node "+n.Addr,
+			"read it as docs/operating/recovery.md describes, and then delete the file DISPUTED in it")
+	}
+}
