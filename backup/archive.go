@@ -63,6 +63,13 @@ func (s Series) dir() string {
 	return fmt.Sprintf("%s%x/%x-%x/", changesDir, uint64(s.Table), s.Shard, s.History)
 }
 
+// seriesIn returns the series of a table whose directory is dir, or false if no series has such a directory.
+func seriesIn(dir string, table int64) (Series, bool) {
+	s := Series{Table: table}
+	_, err := fmt.Sscanf(path.Base(dir), "%x-%x", &s.Shard, &s.History)
+	return s, err == nil && s.dir() == dir
+}
+
 // pageName pads the versions, so that a store lists pages in the order in which they are replayed.
 func pageName(from, to uint64) string { return fmt.Sprintf("%016x-%016x", from, to) }
 
@@ -130,8 +137,7 @@ func listSeries(ctx context.Context, at store.Store, table int64) (all []Series,
 		return nil, err
 	}
 	for _, dir := range dirs {
-		s := Series{Table: table}
-		if _, err := fmt.Sscanf(path.Base(dir), "%x-%x", &s.Shard, &s.History); err == nil && s.dir() == dir {
+		if s, ok := seriesIn(dir, table); ok {
 			all = append(all, s)
 		} else if isSeries, err := at.Has(ctx, dir+headName); isSeries || err != nil {
 			return nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrDamaged, dir+headName))

@@ -104,6 +104,17 @@ func TestChangesStayForTheEarliestShardOfAnyBackup(t *testing.T) {
 	}
 }
 
+// Foreign names are passed over, which must not hide a page that has lost its name.
+func TestRenamedPageLeavesAGap(t *testing.T) {
+	p, objects := inMemory(t)
+	m := archivedBackup(p)
+	name := series.dir() + pageName(20, 30)
+	objects[series.dir()+"x"] = objects[name]
+	delete(objects, name)
+	err := replay(p, m, 99)
+	require.True(t, IsGap(err), err)
+}
+
 // These objects pass their checksums, as those of a faulty writer would. A restore must name them,
 // and not go on without the changes that they stand for.
 func TestSenselessArchiveIsDamage(t *testing.T) {
@@ -111,7 +122,6 @@ func TestSenselessArchiveIsDamage(t *testing.T) {
 		{"head that is no JSON", series.dir() + headName, "{"},
 		{"head without slots", series.dir() + headName, `{"UntilMS":100}`},
 		{"series without numbers", "changes/5/x/" + headName, "{}"},
-		{"page without versions", series.dir() + "x", ""},
 		{"page cut within a batch", series.dir() + pageName(20, 30), "\x1e\x7f"},
 	} {
 		t.Run(tc.what, func(t *testing.T) {

@@ -102,7 +102,7 @@ func TestRetire(t *testing.T) {
 	used := []string{"20261215-030000-nightly"} // a table is being restored from it
 	retire := func(at time.Time) {
 		t.Helper()
-		require.NoError(t, Retire(t.Context(), p, "nightly", 1, used, nil, at))
+		require.NoError(t, prune(t.Context(), p, "nightly", 1, used, nil, at))
 	}
 	retire(now)
 	_, err := Read(t.Context(), p, "20261215-030000-nightly")
@@ -125,7 +125,8 @@ func TestRetire(t *testing.T) {
 	require.True(t, p.has(again) && p.has(kept) && p.has(foreign))
 
 	require.NoError(t, os.WriteFile(filepath.Join(p.dir, "backups", "20261220-000000-x.json"), []byte("{}"), 0o600))
-	require.ErrorIs(t, Retire(t.Context(), p, "nightly", 1, nil, nil, now), ErrDamaged, "what cannot be read may need any file")
+	require.ErrorIs(t, prune(t.Context(), p, "nightly", 1, nil, nil, now), ErrDamaged,
+		"what cannot be read may need any file")
 }
 
 // TestOldChanges: archived changes go once no backup can begin before them.
@@ -140,7 +141,7 @@ func TestOldChanges(t *testing.T) {
 	p.backup("20261216-030000-p", "p", feed.Position{History: 7, Version: 35})
 	left := func(now time.Time) (names []string) {
 		t.Helper()
-		require.NoError(t, Retire(t.Context(), p, "p", 1, nil, nil, now))
+		require.NoError(t, prune(t.Context(), p, "p", 1, nil, nil, now))
 		all, err := p.List(t.Context(), changesDir)
 		require.NoError(t, err)
 		for _, o := range all {

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
@@ -15,6 +17,9 @@ const (
 	catalogsDir   = "catalogs/"
 	catalogFormat = 1
 )
+
+// catalogPattern matches what catalogName returns.
+var catalogPattern = regexp.MustCompile(`^` + catalogsDir + `[0-9a-f]{1,16}$`)
 
 func catalogName(cluster int64) string { return fmt.Sprintf("%s%x", catalogsDir, uint64(cluster)) }
 
@@ -40,6 +45,7 @@ func ReadCatalog(ctx context.Context, at store.Store, cluster int64) (plan.Catal
 // Catalogs returns the catalogs of all clusters.
 func Catalogs(ctx context.Context, at store.Store) ([]plan.Catalog, error) {
 	objects, err := at.List(ctx, catalogsDir)
+	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !catalogPattern.MatchString(o.Name) })
 	all := make([]plan.Catalog, len(objects))
 	for i := 0; err == nil && i < len(objects); i++ {
 		all[i], err = readCatalog(ctx, at, objects[i].Name)

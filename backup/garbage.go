@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -15,9 +17,10 @@ import (
 )
 
 // Backups share files, so deleting a backup removes only its manifest, and the files are collected
-// in two phases. One call of Remove writes the names of unreferenced files to a dated list under
+// in two phases. One call of Collect writes the names of unreferenced files to a dated list under
 // garbage/. A call at least garbageAge later deletes those that are still unreferenced, and then
-// the list. If any manifest cannot be read, nothing is collected.
+// the list. If any manifest cannot be read, nothing is collected. Other failures hold up only what they
+// concern, and objects with foreign names are passed over.
 
 const (
 	garbageDir = "garbage/"
@@ -30,19 +33,17 @@ const (
 // even another place for backups.
 var fileName = regexp.MustCompile(`^` + filesDir + `[0-9a-f]{2}/[0-9a-f]{64}$`)
 
-// Retire deletes the backups of a plan except for the newest keep and those named in used; see
-// Remove. It refuses a keep below 1.
+// Retire deletes the manifests of a plan's backups, except for the newest keep and those named in used. It refuses a
+// keep below 1. It may run beside backups, since it leaves the files to Collect. A manifest that cannot be read is
+// neither counted nor deleted, and its error is returned at the end.
 //
 // Extra backups do not count, or replacing a table by mistake could push out its last backup. The
 // newest keep of them stay too, unless they are older than all the others that stay.
-func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
+func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string) error {
 	if keep < 1 || plan == "" {
 		return fmt.Errorf("keeping %d backups of plan %q would delete them all", keep, plan)
 	}
 	all, err := readAllManifests(ctx, s)
-	if err != nil {
-		return err
-	}
 	var old []string
 	regular, extra := 0, 0
 	for _, m := range slices.Backward(all) {
@@ -56,26 +57,24 @@ func Retire(ctx context.Context, s store.Store, plan string, keep int, used []st
 			old = append(old, m.ID)
 		}
 	}
-	slices.Reverse(old)
-	return Remove(ctx, s, old, key, now)
+	for _, id := range slices.Backward(old) {
+		err = cmp.Or(err, s.Remove(ctx, manifestName(id)))
+	}
+	return err
 }
 
-// Remove deletes the manifests of the backups ids and runs one pass of garbage collection. The
-// caller must ensure that no backup to s is running. key must be the one that the backups were made
-// with, since object names depend on it.
-func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now time.Time) error {
-	for _, id := range ids {
-		if err := s.Remove(ctx, manifestName(id)); err != nil {
-			return err
-		}
-	}
+// Collect runs one pass of garbage collection over files and archived changes. The caller must ensure that no backup
+// to s is running. key must be the one that the backups were made with, since object names depend on it.
+func Collect(ctx context.Context, s store.Store, key []byte, now time.Time) error {
 	left, err := readAllManifests(ctx, s)
 	if err != nil {
 		return err // what cannot be read may name any file
 	}
-	if err := removeChanges(ctx, s, left, now); err != nil {
-		return err
-	}
+	return errors.Join(removeChanges(ctx, s, left, now), collectFiles(ctx, s, left, key, now))
+}
+
+// collectFiles sweeps the old lists, and makes a new one of the files that the backups in left do not need.
+func collectFiles(ctx context.Context, s store.Store, left []*Manifest, key []byte, now time.Time) error {
 	needed := map[string]bool{}
 	for _, m := range left {
 		_ = m.eachFile(func(_ *Table, _ *Shard, f *File) error {
@@ -88,10 +87,9 @@ func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now ti
 		return err
 	}
 	listed := map[string]bool{}
+	var failure error
 	for _, o := range lists {
-		if err := sweep(ctx, s, o.Name, needed, listed, now); err != nil {
-			return err
-		}
+		failure = cmp.Or(failure, sweep(ctx, s, o.Name, needed, listed, now))
 	}
 	files, err := s.List(ctx, filesDir)
 	if err != nil {
@@ -104,45 +102,58 @@ func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now ti
 		}
 	}
 	if len(garbage) == 0 {
-		return nil
+		return failure
 	}
 	text, _ := json.Marshal(garbage) // plain data always marshals
-	return putAll(ctx, s, garbageDir+plan.Stamp(now)+manifestSuffix, text)
+	return cmp.Or(failure, putAll(ctx, s, listName(now), text))
 }
 
-func readAllManifests(ctx context.Context, s store.Store) (all []*Manifest, err error) {
-	ids, err := IDs(ctx, s)
+func listName(made time.Time) string { return garbageDir + plan.Stamp(made) + manifestSuffix }
+
+// readAllManifests returns the manifests that it can read, and the first error.
+func readAllManifests(ctx context.Context, s store.Store) (all []*Manifest, failure error) {
+	ids, failure := IDs(ctx, s)
 	for _, id := range ids {
 		m, err := Read(ctx, s, id)
-		if err != nil {
-			return nil, err
+		switch {
+		case err == nil:
+			all = append(all, m)
+		case !errors.Is(err, store.ErrNotExist) || !isUnlisted(ctx, s, id):
+			failure = cmp.Or(failure, err)
 		}
-		all = append(all, m)
 	}
-	return all, err
+	return all, failure
+}
+
+// isUnlisted confirms that a backup is gone. Another plan may have retired it since the last listing.
+func isUnlisted(ctx context.Context, s store.Store, id string) bool {
+	ids, err := IDs(ctx, s)
+	return err == nil && !slices.Contains(ids, id)
 }
 
 // sweep deletes what an old list names, if it is still not needed, and then the list.
 //
-// If the list is younger than garbageAge, sweep only adds its names to listed, so that they are not
-// put on a second list.
+// It adds the names on a list of any age to listed, so that they are not put on a second list.
 func sweep(ctx context.Context, s store.Store, list string, needed, listed map[string]bool, now time.Time) error {
 	made, err := plan.Began(strings.TrimSuffix(path.Base(list), manifestSuffix))
-	if err != nil {
-		return fmt.Errorf("%w: %s", ErrDamaged, list)
+	if foreign := err != nil || list != listName(made); foreign {
+		return nil
 	}
 	text, err := readAll(ctx, s, list)
+	if errors.Is(err, store.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	var names []string
 	if err := json.Unmarshal(text, &names); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrDamaged, list, err)
+		return fmt.Errorf("%w: %s, which may be deleted: %w", ErrDamaged, list, err)
+	}
+	for _, name := range names {
+		listed[name] = true
 	}
 	if now.Sub(made) < garbageAge {
-		for _, name := range names {
-			listed[name] = true
-		}
 		return nil
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return needed[name] || !fileName.MatchString(name) })

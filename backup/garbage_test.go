@@ -72,11 +72,11 @@ func TestFailingStoreCostsNoNeededFile(t *testing.T) {
 	p := newPlace(t)
 	p.key = []byte("names are made with it")
 	garbage, needed := p.file("garbage"), p.file("needed")
-	require.NoError(t, Remove(p.ctx, p, nil, p.key, time.Now())) // lists both
+	require.NoError(t, Collect(p.ctx, p, p.key, time.Now())) // lists both
 	m := archivedBackup(p)
-	p.backup("a", "p", feed.Position{}, garbage)
-	p.backup("c", "p", feed.Position{}, needed)
-	failEachCall(p, func(s store.Store) error { return Retire(p.ctx, s, "p", 2, nil, p.key, time.Now().Add(2*garbageAge)) })
+	p.backup("20261217-030000-a", "p", feed.Position{}, garbage)
+	p.backup("20261217-030000-c", "p", feed.Position{}, needed)
+	failEachCall(p, func(s store.Store) error { return prune(p.ctx, s, "p", 2, nil, p.key, time.Now().Add(2*garbageAge)) })
 	require.True(t, p.has(needed))
 	require.False(t, p.has(garbage))
 	require.NoError(t, replay(p, m, 99))
@@ -100,11 +100,11 @@ func TestFailingStoreDoesNotPassForAnEmptyOne(t *testing.T) {
 
 func TestListOfGarbageRemovesOnlyFiles(t *testing.T) {
 	p := newPlace(t)
-	p.backup("b", "p", feed.Position{})
-	list := fmt.Sprintf("[%q]", manifestName("b"))
+	p.backup("20261217-030000-b", "p", feed.Position{})
+	list := fmt.Sprintf("[%q]", manifestName("20261217-030000-b"))
 	require.NoError(t, p.Put(p.ctx, garbageDir+"20200101-000000.json", int64(len(list)), strings.NewReader(list)))
-	require.NoError(t, Remove(p.ctx, p, nil, nil, time.Now()))
-	_, err := Read(p.ctx, p, "b")
+	require.NoError(t, Collect(p.ctx, p, nil, time.Now()))
+	_, err := Read(p.ctx, p, "20261217-030000-b")
 	require.NoError(t, err)
 }
 
@@ -118,23 +118,65 @@ func TestWrongKeyCollectsNothing(t *testing.T) {
 	}
 	p.key = bytes.Repeat([]byte{1}, 32)
 	p.Store = with(p.key)
-	p.backup("b", "p", feed.Position{}, p.file("needed"))
+	p.backup("20261217-030000-b", "p", feed.Position{}, p.file("needed"))
 	for _, key := range [][]byte{nil, make([]byte, 32)} {
-		require.Error(t, Retire(p.ctx, with(key), "p", 0, nil, key, time.Unix(0, 0)))
-		require.Error(t, Remove(p.ctx, with(key), nil, key, time.Unix(0, 0)))
+		require.Error(t, prune(p.ctx, with(key), "p", 0, nil, key, time.Unix(0, 0)))
+		require.Error(t, Collect(p.ctx, with(key), key, time.Unix(0, 0)))
 	}
 	left, err := p.List(p.ctx, "")
 	require.NoError(t, err)
 	require.Len(t, left, 2)
 }
 
-func TestStrangeObjectsAreNamedAndLeftAlone(t *testing.T) {
-	for _, name := range []string{"garbage/notes", "garbage/20200101-000000.json", "changes/notes", "changes/5/0-7/notes"} {
+// prune does what a plan does after a backup.
+func prune(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
+	if err := Retire(ctx, s, plan, keep, used); err != nil {
+		return err
+	}
+	return Collect(ctx, s, key, now)
+}
+
+func TestForeignObjectsArePassedOver(t *testing.T) {
+	for _, name := range []string{
+		"garbage/", "garbage/.DS_Store", "garbage/20200101-000000.json.bak", "garbage/old/20200101-000000.json",
+		"backups/", "backups/notes.json", "backups/._20200101-000000-p.json", "backups/20200101-000000-p (1).json",
+		"backups/old/20200101-000000-p.json", "catalogs/", "catalogs/Thumbs.db", "files/", "files/ab/.DS_Store",
+		"changes/notes", "changes/@eaDir/x", "changes/5/@eaDir/x", "changes/5/0-7/.DS_Store", "changes/5/0-7/1-2",
+	} {
 		p, objects := inMemory(t)
 		objects[name] = []byte("text")
-		require.ErrorContains(t, Remove(p.ctx, p, nil, nil, time.Unix(1_800_000_000, 0)), name)
+		unused := p.file("unused")
+		p.backup("20261216-030000-p", "p", feed.Position{}, unused)
+		m := archivedBackup(p)
+		for _, later := range []time.Duration{0, garbageAge} {
+			require.NoError(t, prune(p.ctx, p, "p", 1, nil, nil, time.Unix(1_800_000_000, 0).Add(later)), name)
+		}
+		require.False(t, p.has(unused), name)
 		require.Contains(t, objects, name)
+		require.NoError(t, replay(p, m, 99), name)
+		_, err := Catalogs(p.ctx, p)
+		require.NoError(t, err, name)
 	}
+}
+
+func TestDamagedListIsNamedAndHoldsUpNoOther(t *testing.T) {
+	const name = "garbage/20200101-000000.json"
+	p, objects := inMemory(t)
+	objects[name] = []byte("text")
+	unused := p.file("unused")
+	for _, later := range []time.Duration{0, garbageAge} {
+		require.ErrorContains(t, Collect(p.ctx, p, nil, time.Unix(1_800_000_000, 0).Add(later)), name)
+	}
+	require.False(t, p.has(unused))
+}
+
+func TestDamagedManifestKeepsAllFiles(t *testing.T) {
+	p, objects := inMemory(t)
+	file := p.file("perhaps needed")
+	require.NoError(t, Collect(p.ctx, p, nil, time.Unix(1_800_000_000, 0)))
+	objects[manifestName("20261216-030000-p")] = []byte("text")
+	require.ErrorIs(t, Collect(p.ctx, p, nil, time.Unix(1_900_000_000, 0)), ErrDamaged)
+	require.True(t, p.has(file))
 }
 
 // Hourly backups collect hourly. A file is listed by the first of them only, and goes exactly a day
@@ -144,10 +186,10 @@ func TestGarbageIsListedOnce(t *testing.T) {
 	p.file("garbage")
 	first := time.Unix(1_800_000_000, 0)
 	for _, later := range []time.Duration{0, time.Hour, garbageAge - time.Second} {
-		require.NoError(t, Remove(p.ctx, p, nil, nil, first.Add(later)))
+		require.NoError(t, Collect(p.ctx, p, nil, first.Add(later)))
 		require.Len(t, objects, 2, "the file and one list after %v", later)
 	}
 
-	require.NoError(t, Remove(p.ctx, p, nil, nil, first.Add(garbageAge)))
+	require.NoError(t, Collect(p.ctx, p, nil, first.Add(garbageAge)))
 	require.Empty(t, objects)
 }

@@ -53,7 +53,7 @@ const (
 var ErrDamaged = errors.New("backup is damaged")
 
 // damage has the errors that say something about the content of a store. Any other may be a failed request.
-var damage = []error{ErrDamaged, ErrNotArchived, store.ErrNotExist, store.ErrSealed}
+var damage = []error{ErrDamaged, ErrNotArchived, store.ErrNotExist, store.ErrSealed, store.ErrCold}
 
 // IsDamage reports whether err says that something in a store is missing or wrong, as opposed to unknown.
 func IsDamage(err error) bool {
@@ -204,23 +204,47 @@ func (m *Manifest) Write(ctx context.Context, s store.Store) error {
 }
 
 // Whole checks that every file of the manifest is in the store; if not, the error wraps ErrDamaged.
-// It compares only names. Verify also reads the contents.
+// It compares names, and opens some files that may be in an archive storage class. Verify reads all contents.
 func (m *Manifest) Whole(ctx context.Context, s store.Store, key []byte) error {
 	there, err := m.storedFiles(ctx, s, key)
 	if err != nil {
 		return err
 	}
-	return m.eachFile(func(t *Table, shard *Shard, f *File) error {
-		if !there[ObjectOf(f.SHA256, key)] {
+	var doubtful []store.Object
+	err = m.eachFile(func(t *Table, shard *Shard, f *File) error {
+		o, found := there[ObjectOf(f.SHA256, key)]
+		if o.MayBeCold {
+			doubtful = append(doubtful, o)
+		}
+		if !found {
 			return fmt.Errorf("%w: %s of table %s, shard %d, is not in the store any more (%s)", ErrDamaged, f.Name, t.Name, shard.Number, ObjectOf(f.SHA256, key))
 		}
 		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return openOldest(ctx, s, doubtful)
+}
+
+// maxOpened bounds the requests of openOldest, for which a command waits.
+const maxOpened = 4 * store.Parallel
+
+// openOldest checks that objects can be opened. Of many it takes the oldest, which are archived first.
+func openOldest(ctx context.Context, s store.Store, objects []store.Object) error {
+	slices.SortFunc(objects, func(a, b store.Object) int { return a.Modified.Compare(b.Modified) })
+	return store.Each(ctx, store.Parallel, objects[:min(len(objects), maxOpened)], func(_ int, o store.Object) error {
+		r, err := s.Get(ctx, o.Name)
+		if err != nil {
+			return err
+		}
+		return r.Close()
 	})
 }
 
 // storedFiles lists the directories in which the manifest has files. One listing of them all would make its
 // requests one after another.
-func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) (map[string]bool, error) {
+func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) (map[string]store.Object, error) {
 	dirs := map[string]bool{}
 	_ = m.eachFile(func(_ *Table, _ *Shard, f *File) error { // the visitor never fails
 		dirs[path.Dir(ObjectOf(f.SHA256, key))+"/"] = true
@@ -231,9 +255,9 @@ func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) (
 		lists[i], err = s.List(ctx, dir)
 		return err
 	})
-	there := map[string]bool{}
+	there := map[string]store.Object{}
 	for _, o := range slices.Concat(lists...) {
-		there[o.Name] = true
+		there[o.Name] = o
 	}
 	return there, err
 }
@@ -304,15 +328,23 @@ func readAll(ctx context.Context, s store.Store, name string) ([]byte, error) {
 }
 
 // IDs lists the backups without reading them. An id starts with the time at which the backup began,
-// so the order of names is oldest first.
+// so the order of names is oldest first. Objects with other names are passed over.
 func IDs(ctx context.Context, s store.Store) (ids []string, err error) {
 	objects, err := s.List(ctx, manifestDir)
 	for _, o := range objects {
-		if id, ok := strings.CutSuffix(path.Base(o.Name), manifestSuffix); ok {
+		id := strings.TrimSuffix(path.Base(o.Name), manifestSuffix)
+		if o.Name == manifestName(id) && isID(id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids, err
+}
+
+// isID reports whether id is a time, followed by nothing or by the name of a plan.
+func isID(id string) bool {
+	began, err := plan.Began(id)
+	rest := strings.TrimPrefix(id, plan.Stamp(began))
+	return err == nil && (rest == "" || (rest[0] == '-' && plan.ValidName(rest[1:])))
 }
 
 // Latest is the name of the newest backup, or an error that says that there is none.

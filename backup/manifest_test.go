@@ -96,9 +96,9 @@ func TestEveryByteOfAManifestIsChecked(t *testing.T) {
 func TestManifestOfANewerReleaseStopsTheCollection(t *testing.T) {
 	p, objects := inMemory(t)
 	body := []byte("{\n \"Format\": 2\n}")
-	objects[manifestName("b")] = fmt.Appendf(nil, "%s\n%x\n", body, sha256.Sum256(body))
+	objects[manifestName("20261217-030000")] = fmt.Appendf(nil, "%s\n%x\n", body, sha256.Sum256(body))
 	p.file("needed")
-	err := Remove(p.ctx, p, nil, nil, time.Unix(0, 0))
+	err := Collect(p.ctx, p, nil, time.Unix(0, 0))
 	require.ErrorContains(t, err, "newer release")
 	require.NotErrorIs(t, err, ErrDamaged)
 	require.Len(t, objects, 2)

@@ -191,7 +191,7 @@ func TestRetentionAgainstAModel(t *testing.T) {
 			if r.IntN(4) > 0 {
 				kept[i] = append(kept[i][max(0, len(kept[i])-i):], p.backup(plan.Stamp(now), strconv.Itoa(i), feed.Position{}, files...))
 			}
-			require.NoError(t, Retire(p.ctx, p, strconv.Itoa(i), i+1, nil, nil, now))
+			require.NoError(t, prune(p.ctx, p, strconv.Itoa(i), i+1, nil, nil, now))
 			left, err := readAllManifests(p.ctx, p)
 			require.NoError(t, err)
 			require.ElementsMatch(t, slices.Concat(kept...), left, "seed %d", seed)
@@ -201,8 +201,11 @@ func TestRetentionAgainstAModel(t *testing.T) {
 		}
 		ids, err := IDs(p.ctx, p)
 		require.NoError(t, err)
-		require.NoError(t, Remove(p.ctx, p, ids, nil, now.Add(time.Second)))
-		require.NoError(t, Remove(p.ctx, p, nil, nil, now.Add(time.Second+garbageAge)))
+		for _, id := range ids {
+			require.NoError(t, p.Remove(p.ctx, manifestName(id)))
+		}
+		require.NoError(t, Collect(p.ctx, p, nil, now.Add(time.Second)))
+		require.NoError(t, Collect(p.ctx, p, nil, now.Add(time.Second+garbageAge)))
 		require.Empty(t, objects, "seed %d: nothing stays for ever", seed)
 	}
 }

@@ -54,12 +54,9 @@ func (s archived) listFrom(ctx context.Context, at store.Store, start string, la
 		if err != nil {
 			return passed, err
 		}
-		if path.Base(o.Name) == headName {
+		switch from, to, isPage := pageOf(o.Name); {
+		case !isPage:
 			continue
-		}
-		switch from, to, err := pageOf(o.Name); {
-		case err != nil:
-			return passed, err
 		case from > *last:
 			return passed, &gap{s.Series, *last, from}
 		case to > *last:
@@ -88,16 +85,18 @@ func (g *gap) Error() string {
 
 func (g *gap) Unwrap() error { return ErrNotArchived }
 
-func pageOf(name string) (from, to uint64, err error) {
+// IsGap reports whether err says that an archive lacks some changes, so that only a later backup can go on with it.
+func IsGap(err error) bool { return errors.As(err, new(*gap)) }
+
+// pageOf returns the versions in the name of a page. isPage is false for a head and for foreign objects.
+func pageOf(name string) (from, to uint64, isPage bool) {
 	first, second, _ := strings.Cut(path.Base(name), "-")
-	second = second[:min(len(second), versionDigits)] // a stray copy may have a suffix
-	if from, err = strconv.ParseUint(first, 16, 64); err == nil {
-		to, err = strconv.ParseUint(second, 16, 64)
+	if len(first) != versionDigits || len(second) < versionDigits {
+		return 0, 0, false
 	}
-	if err != nil {
-		return 0, 0, fmt.Errorf("%w: %s", ErrDamaged, name)
-	}
-	return from, to, nil
+	from, errFrom := strconv.ParseUint(first, 16, 64)
+	to, errTo := strconv.ParseUint(second[:versionDigits], 16, 64) // a stray copy may have a suffix
+	return from, to, errFrom == nil && errTo == nil
 }
 
 // versionDigits is the width of a version in pageName.

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"path"
 	"strconv"
@@ -36,35 +35,27 @@ func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now
 			}
 		}
 	}
-	for stray, err := range store.Browse(at).Objects(ctx, changesDir, "") {
-		if err != nil || now.Sub(stray.Modified) >= garbageAge {
-			return cmp.Or(err, fmt.Errorf("%w: %s", ErrDamaged, stray.Name))
-		}
-	}
-	tables, err := store.Browse(at).Dirs(ctx, changesDir)
-	if err != nil {
-		return err
-	}
+	tables, failure := store.Browse(at).Dirs(ctx, changesDir)
 	for _, dir := range tables {
 		table, err := strconv.ParseUint(path.Base(dir), 16, 64)
 		if err != nil {
-			return fmt.Errorf("%w: %s", ErrDamaged, dir)
+			continue // somebody else has put it there
 		}
-		series, err := listSeries(ctx, at, int64(table))
-		if err != nil {
-			return err
-		}
-		for _, s := range series {
+		seriesDirs, err := store.Browse(at).Dirs(ctx, dir)
+		failure = cmp.Or(failure, err)
+		for _, seriesDir := range seriesDirs {
+			s, ok := seriesIn(seriesDir, int64(table))
+			if !ok {
+				continue
+			}
 			first, needed := oldest[history{s.Table, s.History}]
 			if !needed {
 				first = math.MaxUint64
 			}
-			if err := s.removePages(ctx, at, first, now.Add(-garbageAge)); err != nil {
-				return err
-			}
+			failure = cmp.Or(failure, s.removePages(ctx, at, first, now.Add(-garbageAge)))
 		}
 	}
-	return nil
+	return failure
 }
 
 // removalBatch is how many names removePages collects before it deletes them.
@@ -77,12 +68,9 @@ func (s Series) removePages(ctx context.Context, at store.Store, version uint64,
 		if err != nil {
 			return err
 		}
-		if path.Base(o.Name) == headName || o.Modified.After(writtenBy) {
+		from, to, isPage := pageOf(o.Name)
+		if !isPage || o.Modified.After(writtenBy) {
 			continue
-		}
-		from, to, err := pageOf(o.Name)
-		if err != nil {
-			return err
 		}
 		if from >= version {
 			break

@@ -24,7 +24,7 @@ func archivedBackup(p *place) *Manifest {
 		require.NoError(p, series.Append(p.ctx, p, v-10, v, feed.AppendBatch(nil, v, w.Bytes())))
 	}
 	require.NoError(p, series.SetHead(p.ctx, p, Head{Slots: key.AllSlots, Begin: 10, Page: 40, Version: 40, UntilMS: 100}))
-	return p.backup("b", "p", feed.Position{History: 7, Version: 15})
+	return p.backup("20261217-030000-b", "p", feed.Position{History: 7, Version: 15})
 }
 
 func replay(p *place, m *Manifest, untilMS uint64) error {

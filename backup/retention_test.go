@@ -12,15 +12,15 @@ import (
 
 func TestNoCountOrNameRetiresEverything(t *testing.T) {
 	p := newPlace(t)
-	p.backup("1", "nightly", feed.Position{})
-	p.backup("2", "", feed.Position{})
+	p.backup("20261217-030001", "nightly", feed.Position{})
+	p.backup("20261217-030002", "", feed.Position{})
 	for name, keep := range map[string]int{"nightly": 0, "other": -1, "": 1} {
-		require.Error(t, Retire(p.ctx, p, name, keep, nil, nil, time.Now()))
+		require.Error(t, prune(p.ctx, p, name, keep, nil, nil, time.Now()))
 	}
-	require.NoError(t, Retire(p.ctx, p, "nightl", 1, nil, nil, time.Now()))
+	require.NoError(t, prune(p.ctx, p, "nightl", 1, nil, nil, time.Now()))
 	ids, err := IDs(p.ctx, p)
 	require.NoError(t, err)
-	require.Equal(t, []string{"1", "2"}, ids)
+	require.Equal(t, []string{"20261217-030001", "20261217-030002"}, ids)
 }
 
 // The place file:files lies within the files of the place file:. .
@@ -29,7 +29,7 @@ func TestGarbageIsOnlyWhatBackupsHaveWritten(t *testing.T) {
 	const foreign = filesDir + "backups/1.json"
 	require.NoError(t, putAll(p.ctx, p, foreign, nil))
 	for _, now := range []time.Time{time.Now(), time.Now().Add(2 * garbageAge)} {
-		require.NoError(t, Remove(p.ctx, p, nil, nil, now))
+		require.NoError(t, Collect(p.ctx, p, nil, now))
 	}
 	there, err := p.Has(p.ctx, foreign)
 	require.NoError(t, err)

@@ -141,3 +141,11 @@ func (o *opened) Read(b []byte) (int, error) {
 	}
 	return n, err
 }
+
+// unsealed returns the store that holds the objects of s, for questions that do not concern their content.
+func unsealed(s Store) Store {
+	if encrypted, ok := s.(*sealed); ok {
+		return encrypted.Store
+	}
+	return s
+}

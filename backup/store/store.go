@@ -25,6 +25,8 @@ type Object struct {
 	Name     string
 	Size     int64 // as it lies there
 	Modified time.Time
+	// MayBeCold says that reading an object of its storage class may fail with ErrCold.
+	MayBeCold bool
 }
 
 // Store keeps objects. Names are paths with slashes. It is safe for concurrent use, also by several
@@ -102,6 +104,8 @@ func (o Options) Same(a, b string) bool {
 type Located interface {
 	// Location is equal for stores of the same place.
 	Location() any
+	// Path names the place on its server. It leaves out the server, which may have several addresses.
+	Path() string
 }
 
 func location(s Store) any {
@@ -109,6 +113,23 @@ func location(s Store) any {
 		return l.Location()
 	}
 	return s
+}
+
+// Identities returns names for the place of s. Two stores of one place have a name in common, even if they reach it
+// through different links, mounts or endpoints. Stores of different places rarely do. A directory must have its Mark.
+func Identities(s Store) ([]string, error) {
+	if l, ok := unsealed(s).(Located); ok {
+		return []string{l.Path()}, nil
+	}
+	root, err := filepath.EvalSymlinks(Directory(s))
+	if err != nil {
+		return nil, err
+	}
+	mark, err := os.Stat(filepath.Join(root, Mark))
+	if err != nil {
+		return nil, err
+	}
+	return []string{root, mark.ModTime().UTC().String()}, nil // the time is the same in every mount
 }
 
 // dir is a Store of files.

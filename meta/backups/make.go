@@ -37,12 +37,15 @@ const (
 // make runs one backup of plan p and writes its manifest. Tables that have disappeared are noted in
 // r.missing, and fail the backup only if none is left.
 func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
-	k.sweeping.RLock()
-	defer k.sweeping.RUnlock()
 	at, err := k.Check(ctx, p.To)
 	if err != nil {
 		return nil, err
 	}
+	unlock, err := k.locks.lock(ctx, at, shared)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	state := k.o.Group.State()
 	m := &backup.Manifest{ID: p.Run, Plan: p.Name, Cluster: k.o.Cluster, Modules: state.Modules(), All: len(p.Tables) == 0, Extra: p.Extra}
 	if len(p.Tables) == 0 {

@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -53,6 +54,7 @@ func withNodes(t *testing.T, test func(*testing.T, *nodes)) {
 		require.NoError(t, err)
 		n := &nodes{bench: &bench{&group{state: catalog.New()}, at}, t: t}
 		n.scheduler = New(Options{Group: n.group, Caller: n, Tracker: track.New(time.Hour, time.Now), Stores: stores, Log: obs.Discard(), Now: time.Now})
+		n.scheduler.o.Tasks = new(tasks.Board)
 		for id := int64(1); id <= 3; id++ {
 			n.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: fmt.Sprint("n", id)}})
 		}
@@ -88,7 +90,11 @@ func (n *nodes) Call(ctx context.Context, addr, _ string, arg, result frame.Mess
 	case q.Probe != "" && addr == n.apart:
 		r.Err, r.Hint = base.ErrorCodeOf(code.ObjectNotFound), "no such file"
 	case q.Probe != "":
-		return n.at.Remove(ctx, q.Probe)
+		at, err := n.scheduler.o.Stores.Open(q.URL)
+		if err != nil {
+			return err
+		}
+		return at.Remove(ctx, q.Probe)
 	case q.Backup == "" && addr == "n1":
 		r.Index = leaderIndex
 	default:

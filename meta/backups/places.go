@@ -8,11 +8,13 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
@@ -34,31 +36,38 @@ const (
 )
 
 // watchers are the goroutines of the places, by URL. They belong to Run.
-type watchers map[string]context.CancelFunc
+type watchers map[string]*watcher
 
 // watch starts a goroutine for each new place. One that is no longer used is watched on, since a
-// restore from there has to learn that, until this server stops leading.
-func (k *Scheduler) watch(ctx context.Context, running watchers, work *sync.WaitGroup) {
+// restore from there has to learn that, until this server stops leading. Its failures are then only logged.
+func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Set, work *sync.WaitGroup) {
+	defer inUse.Prune()
 	if !k.o.Group.IsLeader() {
-		for _, cancel := range running {
-			cancel()
+		for _, w := range running {
+			w.cancel()
 		}
 		clear(running)
 		return
 	}
 	state := k.o.Group.State()
-	urls := map[string]bool{}
+	urls := map[string]bool{} // true if more is to be written there
 	for _, p := range plansOf(state) {
-		urls[p.To] = true
+		urls[p.To] = urls[p.To] || p.Every > 0
 	}
 	for _, t := range state.Tables() {
-		urls[t.Envs[setting.ArchiveChanges]] = true
+		url := t.Envs[setting.ArchiveChanges]
+		urls[url] = urls[url] || t.Status == catalog.StatusAvailable
 	}
-	for url := range urls {
-		if url != "" && running[url] == nil {
+	delete(urls, "")
+	for url, active := range urls {
+		if running[url] == nil {
 			ctx, cancel := context.WithCancel(ctx)
-			running[url] = cancel
-			work.Go(func() { (&watcher{k: k, url: url}).run(ctx) })
+			w := &watcher{k: k, url: url, cancel: cancel}
+			running[url] = w
+			work.Go(func() { w.run(ctx) })
+		}
+		if active {
+			running[url].task.Store(inUse.Task(tasks.BackupLocation, url))
 		}
 	}
 }
@@ -83,6 +92,9 @@ type watcher struct {
 	url string
 	at  store.Store
 
+	cancel context.CancelFunc
+	task   atomic.Pointer[tasks.Task]
+
 	stored plan.Catalog
 	readAt time.Time      // when stored was read; zero after a failure
 	seen   *catalog.State // that stored describes
@@ -90,8 +102,10 @@ type watcher struct {
 
 func (w *watcher) run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
-		switch err := w.look(ctx); {
-		case errors.Is(err, store.ErrNotMounted): // Unprotected and the next backup report it
+		err := w.look(ctx)
+		w.task.Load().Report(err)
+		switch {
+		case errors.Is(err, store.ErrNotMounted): // usual until the first backup, and so not logged
 			w.readAt = time.Time{}
 		case err != nil && ctx.Err() == nil:
 			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("cannot record the current tables in a backup location")
@@ -183,10 +197,7 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	if p.Extra {
 		pause = extraPause
 	}
-	if !release.ExtraBackups.In(state.Settings.ReleaseLevel) || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() || p.Last.ID == "" {
-		return nil
-	}
-	if began, _ := plan.Began(p.Last.ID); now.Sub(began) < pause {
+	if !mayBeginExtra(state, p, now, pause) {
 		return nil
 	}
 	last, err := w.k.manifest(ctx, w.at, w.url, p.Last.ID)
@@ -199,11 +210,20 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	for _, t := range state.Tables() {
 		if t.Status == catalog.StatusAvailable && covers(p, t.Name) && w.lacks(last, p, t) {
 			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("the last backup lacks the table that has this name now, or is older than its archive")
-			w.k.change(ctx, p, p.BeginExtra(now))
-			break
+			return w.k.change(ctx, p, p.BeginExtra(now))
 		}
 	}
 	return nil
+}
+
+// mayBeginExtra reports whether p is an idle repeating plan whose last backup has succeeded, and began at least
+// pause ago. After a failure the plan tries again in any case.
+func mayBeginExtra(state *catalog.State, p plan.Plan, now time.Time, pause time.Duration) bool {
+	if !release.ExtraBackups.In(state.Settings.ReleaseLevel) || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() {
+		return false
+	}
+	began, err := plan.Began(p.Last.ID)
+	return err == nil && now.Sub(began) >= pause
 }
 
 func (w *watcher) lacks(last *backup.Manifest, p plan.Plan, t *catalog.Table) bool {

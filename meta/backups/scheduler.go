@@ -13,17 +13,16 @@ package backups
 import (
 	"cmp"
 	"context"
-	"strings"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/track"
@@ -36,7 +35,7 @@ type Group interface {
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 }
 
-// Options of a Scheduler. All but Dir are needed.
+// Options of a Scheduler. All but Dir and Tasks are needed.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
@@ -44,6 +43,7 @@ type Options struct {
 	Stores  store.Options
 	Dir     string // of the meta server, where it notes the directories that have held backups
 	Cluster string
+	Tasks   *tasks.Board
 	Log     *logrus.Entry
 	Now     func() time.Time // the time of day
 }
@@ -52,10 +52,7 @@ type Options struct {
 type Scheduler struct {
 	o Options
 
-	// sweeping is held for reading by each running backup, and for writing while old ones are
-	// deleted, because a new backup may reuse their files. It covers all stores, since different
-	// URLs can name the same one.
-	sweeping sync.RWMutex
+	locks placeLocks
 
 	mu   sync.Mutex
 	runs map[string]*run // by plan
@@ -91,6 +88,9 @@ func (k *Scheduler) Run(ctx context.Context) {
 	tick := time.NewTicker(round)
 	defer tick.Stop()
 	places := watchers{}
+	placeTasks := tasks.NewSet(k.o.Tasks)
+	chores := newChores(k)
+	schedule := k.o.Tasks.Task(tasks.BackupSchedule, "")
 	for {
 		select {
 		case <-ctx.Done():
@@ -103,31 +103,34 @@ func (k *Scheduler) Run(ctx context.Context) {
 		}
 		k.usedDirsIn(k.o.Group.State())
 		k.endOthers(plans)
-		k.watch(ctx, places, &work)
+		k.watch(ctx, places, placeTasks, &work)
+		chores.update(ctx, &work)
+		var failure error
 		for name, text := range plans {
 			p, err := plan.Parse(text)
 			if err != nil {
 				k.o.Log.WithError(err).WithField("plan", name).Error("a backup plan cannot be read, and is not run")
+				failure = fmt.Errorf("plan %s: %w", name, err)
 				continue
 			}
 			switch {
 			case p.Run != "":
 				k.start(ctx, p, &work)
 			case !p.Paused && p.Next != 0 && p.Next <= k.o.Now().Unix():
-				k.change(ctx, p, p.Begin(k.o.Now()))
+				failure = cmp.Or(failure, k.change(ctx, p, p.Begin(k.o.Now())))
 			}
 		}
+		schedule.Report(failure)
 	}
 }
 
 // endOthers cancels the runs that plans no longer asks for. On a follower plans is empty, which
-// cancels all. A finished run is left alone until the plan's next backup starts, because it may
-// still be deleting old backups.
+// cancels all.
 func (k *Scheduler) endOthers(plans map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for name, r := range k.runs {
-		if p, err := plan.Parse(plans[name]); err != nil || p.Run != r.id && (p.Run != "" || p.Last.ID != r.id) {
+		if p, err := plan.Parse(plans[name]); err != nil || p.Run != r.id {
 			r.cancel()
 			delete(k.runs, name)
 		}
@@ -167,37 +170,34 @@ func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup
 			}
 			log.WithFields(logrus.Fields{"bytes": result.Bytes, "sent_bytes": result.Sent}).Info("backup is complete")
 		}
-		if now, noted := k.finish(ctx, p.Name, result); noted && err == nil {
-			k.retire(ctx, now)
-		}
+		k.finish(ctx, p.Name, result)
 	})
 }
 
 // finish records a result in its plan, retrying until that succeeds, since no further backup can
-// start before. It reads the plan anew each time to preserve an operator's changes. It returns
-// false if the backup was cancelled or ctx has ended.
-func (k *Scheduler) finish(ctx context.Context, name string, result plan.Result) (plan.Plan, bool) {
+// start before. It reads the plan anew each time to preserve an operator's changes. It gives
+// up if the backup was cancelled or ctx has ended.
+func (k *Scheduler) finish(ctx context.Context, name string, result plan.Result) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
 		p, err := plan.Parse(k.o.Group.State().Plans()[name])
 		if err != nil || p.Run != result.ID {
-			return p, p.Last.ID == result.ID // by an earlier try whose outcome was unknown
+			return // an earlier try whose outcome was unknown may have recorded it
 		}
-		if k.change(ctx, p, p.End(result)) {
+		if k.change(ctx, p, p.End(result)) == nil {
 			k.usedDirsIn(k.o.Group.State()) // the plan may be gone by the next round
-			return p, true
+			return
 		}
 	}
-	return plan.Plan{}, false
 }
 
-// change replaces a plan by compare-and-swap. After false it may still have been replaced, if the
+// change replaces a plan by compare-and-swap. After an error it may still have been replaced, if the
 // outcome was unknown, so callers read the plan again.
-func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) bool {
+func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) error {
 	r, err := k.o.Group.Propose(ctx, &catalog.ChangePlan{Name: was.Name, Was: was.Text(), Now: now.Text()})
 	if err = cmp.Or(err, r.Err()); err != nil && ctx.Err() == nil {
 		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("plan of backups is not changed yet")
 	}
-	return err == nil
+	return err
 }
 
 // Progress tells how far the backup of a plan is; false if none is under way here.
@@ -208,30 +208,4 @@ func (k *Scheduler) Progress(p plan.Plan) (plan.Progress, bool) {
 		return r.Progress, true
 	}
 	return plan.Progress{}, false
-}
-
-// used are the backups that tables are being restored from.
-func (k *Scheduler) used() (ids []string) {
-	for _, t := range k.o.Group.State().Tables() {
-		if from := strings.Fields(t.Envs[setting.RestoredFrom]); t.Status == catalog.StatusCreating && len(from) > 1 {
-			ids = append(ids, from[1])
-		}
-	}
-	return ids
-}
-
-// retire deletes the backups beyond the plan's Keep, except those being restored. If any backup is
-// running it does nothing; the plan's next successful backup tries again.
-func (k *Scheduler) retire(ctx context.Context, p plan.Plan) {
-	if p.Keep <= 0 || !k.sweeping.TryLock() {
-		return
-	}
-	defer k.sweeping.Unlock()
-	at, err := k.o.Stores.OpenGuarded(p.To)
-	if err == nil {
-		err = backup.Retire(ctx, at, p.Name, p.Keep, k.used(), k.o.Stores.Key, k.o.Now())
-	}
-	if err != nil && ctx.Err() == nil {
-		k.o.Log.WithError(err).WithField("plan", p.Name).Warn("old backups are not removed")
-	}
 }

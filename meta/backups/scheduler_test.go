@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta/catalog"
@@ -134,18 +133,6 @@ func TestFailedBackup(t *testing.T) {
 	})
 }
 
-// TestRetiringOutlastsTheBackup: in a remote store it takes longer than a round.
-func TestRetiringOutlastsTheBackup(t *testing.T) {
-	running := plan.Plan{Name: "a"}.Begin(noon)
-	ended := running.End(plan.Result{ID: running.Run})
-	for text, want := range map[string]bool{running.Text(): false, ended.Text(): false, ended.Begin(noon.Add(time.Hour)).Text(): true, "": true} {
-		k, cancelled := New(Options{}), false
-		k.runs["a"] = &run{id: running.Run, cancel: func() { cancelled = true }}
-		k.endOthers(map[string]string{"a": text})
-		require.Equal(t, want, cancelled, text)
-	}
-}
-
 type deadNodes struct{}
 
 func (deadNodes) Call(context.Context, string, string, frame.Message, frame.Message) error {
@@ -202,22 +189,6 @@ func TestOnlyPlansThatAreDueBegin(t *testing.T) {
 	})
 }
 
-func TestNothingIsRetiredWhileABackupIsMade(t *testing.T) {
-	withNodes(t, func(t *testing.T, n *nodes) {
-		retire := func(keep int) { n.scheduler.retire(t.Context(), plan.Plan{Name: "p", To: "file:x", Keep: keep}) }
-		n.copying = func(string, *arion.BackupRequest, *arion.BackupResponse) error { retire(1); return nil }
-		for range 3 {
-			_, _, err := n.backUp(t.Context(), "a")
-			require.NoError(t, err)
-		}
-		retire(0) // keeps all
-		all := n.ids()
-		require.Len(t, all, 3)
-		retire(2)
-		require.Equal(t, all[1:], n.ids())
-	})
-}
-
 // Alerts go by the time of the last good backup.
 func TestFailureKeepsTheTimeOfTheLastGoodBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -253,8 +224,7 @@ func TestResultIsNotWrittenIntoAnotherRun(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		p := plan.Plan{Name: "p"}.Begin(noon)
 		n.must(&catalog.ChangePlan{Name: "p", Now: p.Text()})
-		_, noted := n.scheduler.finish(t.Context(), "p", plan.Result{ID: p.ID(noon.Add(-time.Hour))})
-		require.False(t, noted)
+		n.scheduler.finish(t.Context(), "p", plan.Result{ID: p.ID(noon.Add(-time.Hour))})
 		require.Equal(t, p, n.plan(t, "p"))
 	})
 }

@@ -21,8 +21,10 @@ import (
 const (
 	// checkTimeout bounds Unprotected. The shell waits a third of its timeout for one meta server.
 	checkTimeout = 2 * time.Second
-	// soundFor is how long an archive counts as sound without being listed again.
+	// soundFor is how long an archive counts as sound if there is no time to list it again.
 	soundFor = 5 * time.Minute
+	// recheckAfter is the least time between two listings of a sound archive. It grows no faster.
+	recheckAfter = 5 * time.Second
 	// maxRemembered bounds the manifests, and the sound archives, that are remembered.
 	maxRemembered = 4096
 )
@@ -85,11 +87,12 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 	}
 	found := peer.Each(ctx, checkTimeout, slices.Sorted(maps.Keys(byPlace)), func(ctx context.Context, url string) (all []plan.Unprotected) {
 		at, ids, err := k.ownBackups(ctx, state, url)
+		var problems map[int64]error
+		if err == nil {
+			problems = k.checkArchives(ctx, listedPlace{at, url, ids}, byPlace[url])
+		}
 		for _, t := range byPlace[url] {
-			why := err
-			if why == nil {
-				why = k.protects(ctx, at, url, ids, t.Number)
-			}
+			why := cmp.Or(err, problems[t.Number])
 			if why != nil {
 				// The place has answered, but the time has run out.
 				unscanned := errors.Is(why, errUnscanned) || err == nil && errors.Is(why, ctx.Err())
@@ -151,26 +154,53 @@ func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url st
 	return at, ids, unread(err)
 }
 
-// protects returns nil if the archive of a table goes on from its newest backup among ids.
-func (k *Scheduler) protects(ctx context.Context, at store.Store, url string, ids []string, table int64) error {
-	for _, id := range slices.Backward(ids) {
-		m, err := k.manifest(ctx, at, url, id)
+// listedPlace is an open place with the ids of its backups.
+type listedPlace struct {
+	at  store.Store
+	url string
+	ids []string
+}
+
+// checkArchives returns what is wrong with the archives of tables, by their numbers. Archives that were sound a few
+// minutes ago get only the time that the others leave, so that repeated calls reach all tables.
+func (k *Scheduler) checkArchives(ctx context.Context, p listedPlace, tables []*catalog.Table) map[int64]error {
+	problems := map[int64]error{}
+	for _, t := range tables {
+		problems[t.Number] = k.protects(ctx, p, t.Number, soundFor)
+	}
+	for _, t := range tables {
+		if problems[t.Number] != nil {
+			continue
+		}
+		err := k.protects(ctx, p, t.Number, recheckAfter)
+		if ctx.Err() != nil {
+			break
+		}
+		problems[t.Number] = err
+	}
+	return problems
+}
+
+// protects returns nil if the archive of a table goes on from its newest backup, or did so within maxAge.
+func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, maxAge time.Duration) error {
+	for _, id := range slices.Backward(p.ids) {
+		m, err := k.manifest(ctx, p.at, p.url, id)
 		if err != nil {
 			return unread(err)
 		}
 		if t := m.Numbered(table); t != nil {
-			return k.goesOn(ctx, at, saved{url, id, table}, t)
+			return k.goesOn(ctx, p.at, saved{p.url, id, table}, t, maxAge)
 		}
 	}
 	return errors.New("no backup there has this table")
 }
 
 // goesOn checks the pages of an archive by their names.
-func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *backup.Table) error {
+func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration) error {
 	k.memory.mu.Lock()
 	checked := k.memory.sound[s]
 	k.memory.mu.Unlock()
-	if k.o.Now().Sub(checked) < soundFor {
+	if k.o.Now().Sub(checked) < maxAge {
 		return nil
 	}
 	switch reach, err := k.ScanArchive(ctx, at, s.url, s.id, t, 0); {

@@ -191,7 +191,7 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	}
 	for _, f := range files {
 		if err := t.send(ctx, to, db.Dir, f); err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Name, err)
+			return nil, fmt.Errorf("%s: %w", f.Name, diagnose(ctx, db.Copy, f.Name, err))
 		}
 		_ = fsys.Remove(filepath.Join(db.Dir, f.Name)) // to pin it no longer; release tries again
 	}
@@ -199,6 +199,15 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 		Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Transacts: db.Transacts,
 		Indexed: db.Indexed, IndexLevel: db.IndexLevel, Files: files,
 	}, nil
+}
+
+// diagnose verifies a file that could not be hashed or uploaded, which tells the replica if it is damaged. It adds
+// what it finds to err.
+func diagnose(ctx context.Context, db *shard.Copy, name string, err error) error {
+	if ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, db.Verify(name))
 }
 
 func (t *task) release() {
@@ -217,7 +226,7 @@ func (t *task) note(change func(*Status)) {
 // send puts a file into the store, unless an earlier backup has.
 func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.File) error {
 	object := backup.ObjectOf(f.SHA256, t.s.o.Key)
-	there, err := to.Has(ctx, object)
+	there, err := store.Reusable(ctx, to, object)
 	if err != nil {
 		return err
 	}
@@ -301,7 +310,7 @@ func (t *task) files(ctx context.Context, db *shard.Copy) ([]backup.File, error)
 		mark := markOf(info)
 		if f.SHA256 = known[mark]; len(f.SHA256) != 2*sha256.Size {
 			if f.SHA256, err = hashOf(ctx, filepath.Join(db.Dir, f.Name)); err != nil {
-				return nil, err
+				return nil, diagnose(ctx, db, f.Name, err)
 			}
 			began := time.Now()
 			if err := cmp.Or(db.Verify(f.Name), jobs.Pace(ctx, 0, began)); err != nil {

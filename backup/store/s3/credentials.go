@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,8 +19,8 @@ const (
 	// roleTimeout bounds a request for the credentials of a role. The metadata service of a machine
 	// that has none may never answer.
 	roleTimeout = 5 * time.Second
-	// anonymousFor is how long requests go unsigned before the sources are asked again.
-	anonymousFor = 10 * time.Second
+	// askAgainAfter is the pause after the sources have given no new credentials.
+	askAgainAfter = 10 * time.Second
 )
 
 // keyChain takes credentials from the first source that has some. Without any, requests go unsigned,
@@ -32,12 +33,29 @@ type keyChain struct {
 	current  credentials.Provider // nil while requests go unsigned
 	name     string               // of current
 	failures []string
-	asked    time.Time
+	retryAt  time.Time // set while no source gives new credentials
 }
 
 type keySource struct {
 	name string
 	credentials.Provider
+}
+
+// lastKeys has the latest credentials.Value of each origin. Temporary credentials are renewed well before they expire,
+// and serve on if that fails. All chains share them, because a store is opened anew for each backup of a shard.
+var lastKeys sync.Map
+
+// origin identifies a source together with the environment that configures it.
+func (s keySource) origin() string {
+	variables := slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "AWS_") })
+	return s.name + "\n" + strings.Join(variables, "\n")
+}
+
+// unexpired returns the last temporary credentials of the source, if they are still valid.
+func (s keySource) unexpired() (credentials.Value, bool) {
+	stored, _ := lastKeys.Load(s.origin())
+	v, ok := stored.(credentials.Value)
+	return v, ok && time.Now().Before(v.Expiration)
 }
 
 func newKeyChain() *keyChain {
@@ -67,11 +85,19 @@ func (c *keyChain) Retrieve() (credentials.Value, error) { return c.RetrieveWith
 func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	var found keySource
 	var failures []string
+	var retryAt time.Time
 	value := credentials.Value{SignerType: credentials.SignatureAnonymous}
 	for _, s := range c.sources {
 		v, err := s.RetrieveWithCredContext(cc)
 		if err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
 			found, value = s, v
+			lastKeys.Store(s.origin(), v)
+			break
+		}
+		if kept, ok := s.unexpired(); ok && err != nil {
+			found, value = s, kept
+			retryAt = time.Now().Add(min(askAgainAfter, time.Until(kept.Expiration)))
+			failures = append(failures, fmt.Sprintf("their renewal has failed: %v", err))
 			break
 		}
 		_, file := s.Provider.(*credentials.FileAWSCredentials)
@@ -85,7 +111,11 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.current, c.name, c.failures, c.asked = found.Provider, found.name, failures, time.Now()
+	if found.Provider == nil {
+		retryAt = time.Now().Add(askAgainAfter)
+	}
+	c.current, c.name = found.Provider, found.name
+	c.failures, c.retryAt = failures, retryAt
 	return value, nil
 }
 
@@ -93,8 +123,8 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 func (c *keyChain) IsExpired() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.current == nil {
-		return time.Since(c.asked) > anonymousFor
+	if c.current == nil || !c.retryAt.IsZero() {
+		return !time.Now().Before(c.retryAt)
 	}
 	return c.current.IsExpired()
 }

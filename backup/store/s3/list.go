@@ -27,13 +27,20 @@ func (b *bucket) list(ctx context.Context, prefix, after string, deep bool) iter
 					return cmp.Or(ctx.Err(), fmt.Errorf("the listing broke off: %v", o.Err)) //nolint:errorlint // not wrapped, or do might begin it again
 				}
 				begun = true
-				if o.Err != nil || !yield(store.Object{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified}) {
+				if o.Err != nil || !yield(b.objectOf(&o)) {
 					return o.Err
 				}
 			}
 			return ctx.Err() // the library ends a cancelled listing as if it were complete
 		}))
 	})
+}
+
+func (b *bucket) objectOf(o *minio.ObjectInfo) store.Object {
+	return store.Object{
+		Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified,
+		MayBeCold: isArchiveClass(o.StorageClass) || o.StorageClass == intelligentTiering,
+	}
 }
 
 func (b *bucket) List(ctx context.Context, prefix string) (all []store.Object, _ error) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/arionkv/arion/backup/store"
 )
@@ -64,12 +65,13 @@ func open(u *url.URL) (store.Store, error) {
 	}
 	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
 	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
-	if b.client, err = minio.New(at.Host, &o); err != nil {
+	o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*at))
+	if b.client, err = newClient(u, at, &o); err != nil {
 		return nil, err
 	}
 	if region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); o.Region == "" && region != "" {
 		o.Region = region
-		local, err := minio.New(at.Host, &o)
+		local, err := newClient(u, at, &o)
 		if err != nil {
 			return nil, err
 		}
@@ -81,6 +83,25 @@ func open(u *url.URL) (store.Store, error) {
 	return b, nil
 }
 
+// newClient makes a client for the bucket of u. The library would replace an endpoint of Amazon by a dual-stack name
+// of its own choice, which the private DNS of a VPC does not cover.
+func newClient(u, endpoint *url.URL, o *minio.Options) (*minio.Client, error) {
+	c, err := minio.New(endpoint.Host, o)
+	if err != nil || u.Query().Get("endpoint") == "" {
+		return c, err
+	}
+	c.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack."))
+	regional := s3utils.GetRegionFromURL(*endpoint) != ""
+	if regional && !strings.Contains(u.Host, ".") && !s3utils.IsS3ExpressBucket(u.Host) {
+		// Despite its name, this only fixes the host. It also covers the regions that the library does not know.
+		c.SetS3TransferAccelerate(endpoint.Host)
+	}
+	return c, nil
+}
+
+// Path implements store.Located.
+func (b *bucket) Path() string { return b.name + "/" + b.prefix }
+
 // Location implements store.Located.
 func (b *bucket) Location() any { return [...]string{b.client.EndpointURL().Host, b.name, b.prefix} }
 
@@ -90,7 +111,10 @@ func (b *bucket) failed(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if status := minio.ToErrorResponse(err).StatusCode; status == http.StatusForbidden || status == http.StatusUnauthorized {
+	switch reply := minio.ToErrorResponse(err); {
+	case reply.Code == "InvalidObjectState":
+		err = fmt.Errorf("%w: restore it with the provider's tools, and check the lifecycle rules", store.ErrCold)
+	case reply.StatusCode == http.StatusForbidden, reply.StatusCode == http.StatusUnauthorized:
 		err = fmt.Errorf("%w (%s; backups need s3:ListBucket, GetObject, PutObject and DeleteObject)", err, b.keys.describe())
 	}
 	return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, name, err)
@@ -145,35 +169,64 @@ func (b *bucket) Get(ctx context.Context, name string) (body io.ReadCloser, err 
 		body, _, _, err = minio.Core{Client: c}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 		return err
 	})
+	return body, b.failedOrMissing(ctx, name, err)
+}
+
+// failedOrMissing is like failed, but wraps store.ErrNotExist if err means that there is no such object.
+func (b *bucket) failedOrMissing(ctx context.Context, name string, err error) error {
 	switch reply := minio.ToErrorResponse(err); {
 	case reply.Code != minio.NoSuchKey:
-		return body, b.failed(name, err)
+		return b.failed(name, err)
 	case reply.XMLName.Local == "": // the library gives that code to any 404, also to a proxy's
 		for o, err := range b.list(ctx, name, "", true) {
 			if err != nil {
-				return nil, err
+				return err
 			}
 			if o.Name == name {
-				return nil, b.failed(name, errors.New("the answer was 404 Not Found, although the object is listed"))
+				return b.failed(name, errors.New("the answer was 404 Not Found, although the object is listed"))
 			}
 		}
 	}
-	return nil, b.failed(name, store.ErrNotExist)
+	return b.failed(name, store.ErrNotExist)
 }
 
 func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
-	err := b.do(func(c *minio.Client) error {
-		_, err := c.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	_, exists, err := b.stat(ctx, name)
+	return exists, err
+}
+
+// Reusable implements store.Tiered.
+func (b *bucket) Reusable(ctx context.Context, name string) (bool, error) {
+	info, exists, err := b.stat(ctx, name)
+	archived := isArchiveClass(info.Headers.Get("X-Amz-Storage-Class")) ||
+		info.Headers.Get("X-Amz-Archive-Status") != "" // an archive tier of intelligentTiering
+	return exists && !archived, err
+}
+
+// intelligentTiering is a storage class whose objects may be archived, which a listing does not show.
+const intelligentTiering = "INTELLIGENT_TIERING"
+
+// isArchiveClass reports whether objects of a storage class must be restored before they are read. Amazon's
+// GLACIER_IR and Google's ARCHIVE are read directly.
+func isArchiveClass(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
+
+func (b *bucket) stat(ctx context.Context, name string) (info minio.ObjectInfo, exists bool, err error) {
+	err = b.do(func(c *minio.Client) (err error) {
+		info, err = c.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
 		return err
 	})
 	if reply := minio.ToErrorResponse(err); reply.StatusCode == http.StatusNotFound && reply.Code != minio.NoSuchBucket {
-		return false, nil
+		return info, false, nil
 	}
-	return err == nil, b.failed(name, err)
+	return info, err == nil, b.failed(name, err)
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	return b.failed(name, b.do(func(c *minio.Client) error {
+	err := b.failedOrMissing(ctx, name, b.do(func(c *minio.Client) error {
 		return c.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 	}))
+	if errors.Is(err, store.ErrNotExist) { // Google answers so, where Amazon reports success
+		return nil
+	}
+	return err
 }

@@ -1,0 +1,125 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/tasks"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+const (
+	// retireWithin and collectWithin are the times after which the work is overdue. A collection may have to wait
+	// for a long backup.
+	retireWithin  = time.Hour
+	collectWithin = 24 * time.Hour
+	// retentionPause is the least time between a failure and the next attempt. After a slow attempt the pause is
+	// retentionRest times as long as that took, since backups wait during a collection.
+	retentionPause = 30 * time.Second
+	retentionRest  = 10
+	// maxRetentionPause bounds that pause.
+	maxRetentionPause = time.Hour
+	// oneOffFor is how long a plan that does not repeat is looked after. Its place may be taken away afterwards.
+	oneOffFor = 2 * collectWithin
+)
+
+// retention enforces the Keep of one plan. It follows the catalog and stores nothing, so a new leader makes up for
+// what the former one has left undone.
+type retention struct {
+	k *Scheduler
+	// retired counts the times that old backups may have been deleted. Each calls for a collection.
+	retired atomic.Int64
+}
+
+// needsRetention reports whether old backups of p are to be deleted. A plan that replaces another inherits its last
+// result, and deletes nothing before it has made a backup of its own.
+func (k *Scheduler) needsRetention(p plan.Plan) bool {
+	current := p.Every > 0 || k.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) < oneOffFor
+	return p.Keep > 0 && p.Last.Whole != 0 && p.Last.Whole >= p.First && current
+}
+
+// retireBackups deletes the manifests beyond Keep after each successful backup, until ctx ends.
+func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.Task) {
+	lastBackup := func(p plan.Plan) int64 { return p.Last.Whole }
+	r.follow(ctx, name, task, lastBackup, func(p plan.Plan) error {
+		task.Expect(retireWithin)
+		at, err := r.k.openOwn(ctx, p.To)
+		if err != nil {
+			return err
+		}
+		defer r.retired.Add(1)
+		return backup.Retire(ctx, at, p.Name, p.Keep, r.k.used())
+	})
+}
+
+// collectGarbage deletes what retired backups leave behind, whenever no backup to the place runs, until ctx ends.
+func (r *retention) collectGarbage(ctx context.Context, name string, task *tasks.Task) {
+	retired := func(plan.Plan) int64 { return r.retired.Load() }
+	r.follow(ctx, name, task, retired, func(p plan.Plan) error {
+		task.Expect(collectWithin)
+		at, err := r.k.openOwn(ctx, p.To)
+		if err != nil {
+			return err
+		}
+		unlock, err := r.k.locks.lock(ctx, at, exclusive)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		return backup.Collect(ctx, at, r.k.o.Stores.Key, r.k.o.Now())
+	})
+}
+
+// follow calls work whenever the result of version has changed, and repeats it until it succeeds.
+func (r *retention) follow(
+	ctx context.Context, name string, task *tasks.Task, version func(plan.Plan) int64, work func(plan.Plan) error,
+) {
+	var done int64
+	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
+		p, err := plan.Parse(r.k.o.Group.State().Plans()[name])
+		due := version(p)
+		if err != nil || due == done || !r.k.needsRetention(p) {
+			continue
+		}
+		began := time.Now()
+		err = work(p)
+		task.Report(err)
+		if err == nil {
+			done = due
+		} else if ctx.Err() == nil {
+			r.k.o.Log.WithError(err).WithField("plan", name).Warn("old backups are not removed")
+			wait.Sleep(ctx, min(max(retentionPause, retentionRest*time.Since(began)), maxRetentionPause))
+		}
+	}
+}
+
+// openOwn opens a place, and fails unless it still belongs to this cluster.
+func (k *Scheduler) openOwn(ctx context.Context, url string) (store.Store, error) {
+	at, err := k.o.Stores.OpenGuarded(url)
+	if err != nil {
+		return nil, err
+	}
+	owner, err := backup.Owner(ctx, at)
+	if err == nil && owner != k.owner(k.o.Group.State()) {
+		err = fmt.Errorf("the object %q in %s does not name this cluster", store.Mark, url)
+	}
+	return at, err
+}
+
+// used returns the backups that tables are being restored from.
+func (k *Scheduler) used() (ids []string) {
+	for _, t := range k.o.Group.State().Tables() {
+		if from := strings.Fields(t.Envs[setting.RestoredFrom]); t.Status == catalog.StatusCreating && len(from) > 1 {
+			ids = append(ids, from[1])
+		}
+	}
+	return ids
+}
