@@ -2,11 +2,13 @@ package meta
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 )
 
@@ -26,18 +28,23 @@ func (s *Server) compareClocks(ctx context.Context) {
 func (s *Server) compareClock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, clock.Interval)
 	defer cancel()
+	task := s.tasks.Task(tasks.Clock, "")
 	sent, reading := time.Now(), s.clock.Reading()
 	if s.group.IsLeader() {
 		s.clock.Learn(sent, s.clocks.Answer(s.self.NodeID, reading, sent))
+		task.Report(nil)
 		return
 	}
 	leader, _ := s.group.Leader()
 	addr := s.metaAddress(leader)
 	if leader == 0 || addr == "" {
+		task.Report(errors.New("no meta server leads"))
 		return // the time that was told last goes on
 	}
 	r := arion.NewClockResponse()
-	if err := s.pool.Call(ctx, addr, frame.RPCArionClock, &arion.ClockRequest{NodeID: s.self.NodeID, Clock: reading}, r); err == nil {
+	err := s.pool.Call(ctx, addr, frame.RPCArionClock, &arion.ClockRequest{NodeID: s.self.NodeID, Clock: reading}, r)
+	task.Report(err)
+	if err == nil {
 		s.clock.Learn(sent, r.Clock)
 	}
 }

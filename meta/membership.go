@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/gossip"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
@@ -47,6 +48,8 @@ func (s *Server) keepMembers(ctx context.Context) {
 		s.learnMetas(state, known)
 		if s.group.IsLeader() && state.MetaChanging() {
 			s.changeMembers(ctx, state)
+		} else {
+			s.tasks.Task(tasks.MetaMembers, "").Report(nil)
 		}
 		if state.MetaChanging() {
 			changed = nil // a change that is under way is looked at in the rhythm of the timer
@@ -107,8 +110,10 @@ func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
+	task := s.tasks.Task(tasks.MetaMembers, "")
 	members, err := s.group.Membership(ctx)
 	if err != nil {
+		task.Report(err)
 		s.log.WithError(err).Debug("membership of the metas is not known now")
 		return // no quorum or no leader any more
 	}
@@ -122,6 +127,7 @@ func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 		default:
 			continue
 		}
+		task.Report(err)
 		if err != nil {
 			log.WithError(err).WithField("state", m.State.String()).Info("change of the metas waits")
 		}

@@ -53,6 +53,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/settings"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/backups"
@@ -82,6 +83,7 @@ type Server struct {
 	node     *node.Node
 	cfg      *config.Config
 	log      *logrus.Entry
+	tasks    *tasks.Board
 	id       identity.Identity
 	self     *arion.NodeEndpoint
 	rollback *rollbackCheck
@@ -152,6 +154,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps, front Front) (_ *S
 		return nil, err
 	}
 	s := &Server{node: n, cfg: cfg, log: deps.Log.WithField("component", "meta"), served: make(chan error, 1)}
+	s.tasks = &n.Tasks
 	defer func() {
 		if err != nil {
 			_ = s.Close(context.Background())
@@ -295,7 +298,7 @@ func (s *Server) startLoop(deps Deps) context.Context {
 		Group: s.group, Tracker: s.tracker, Caller: s.pool, Cluster: s.cfg.Node.Cluster,
 		Metas: func() map[uint64]catalog.Meta { return s.metasHeard(s.gossip.Members()) },
 		Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter),
-		Log:   deps.Log.WithField("component", "reconcile"), Now: time.Now, Wall: s.clock.Now,
+		Log:   deps.Log.WithField("component", "reconcile"), Now: time.Now, Wall: s.clock.Now, Tasks: s.tasks,
 	})
 	s.loop.Go(func() { loop.Run(ctx) })
 	s.behind.Store(new(errors.New("the leading meta server has not said yet how far it is")))
@@ -306,7 +309,7 @@ func (s *Server) startLoop(deps Deps) context.Context {
 	s.loop.Go(func() { s.announce(ctx) })
 	s.backups = backups.New(backups.Options{
 		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.stores, Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster,
-		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now,
+		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now, Tasks: s.tasks,
 	})
 	s.loop.Go(func() { s.backups.Run(ctx) })
 	return ctx

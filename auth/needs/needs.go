@@ -136,6 +136,7 @@ var commands = map[string]acl.Rights{
 	"replica.query-compact": acl.List, "replica.query-app-envs": acl.List, "replica.rates": acl.List, "replica.duplications": acl.List, "replica.clock": acl.List,
 	"replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
 	"replica.compactions-waiting": acl.List, "replica.jobs": acl.List, "replica.index-use": acl.List,
+	"background-tasks": acl.List,
 	// A load reads any folder that the servers see, and writes any table.
 	"replica.ingest": acl.Control | acl.Read | acl.Write, "replica.bulk-loads": acl.List,
 }

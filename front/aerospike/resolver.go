@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/inventory"
@@ -49,6 +51,7 @@ func (r *resolver) close() {
 // up to the default transaction timeout.
 func (r *resolver) run(ctx context.Context) {
 	f := r.worker.front
+	task := f.o.Router.Tasks().Task(tasks.Transactions, "model bins")
 	for pause := resolveInterval; wait.Sleep(ctx, pause); {
 		began := time.Now()
 		all, err := f.o.Inventory.Overdue()
@@ -61,7 +64,11 @@ func (r *resolver) run(ctx context.Context) {
 			f.throttle.Log(log, logrus.InfoLevel, "overdue", "finishing transactions that are past their deadline")
 			r.resolveLocks(o)
 			r.resolveMonitors(o)
+			if err == nil && len(o.Locks) > 0 {
+				err = fmt.Errorf("abandoned transactions still hold locks in table %s", o.Table)
+			}
 		}
+		task.Report(err)
 	}
 }
 

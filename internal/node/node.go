@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/whereabouts"
 )
@@ -65,6 +66,8 @@ type Node struct {
 	Guard *auth.Guard
 	// Peers are the nodes of the cluster, by address: some connections are kept for them.
 	Peers admission.Nodes
+	// Tasks records how the background work of the server fares.
+	Tasks tasks.Board
 
 	kerberos *kerberos.Acceptor // nil = off
 }
@@ -87,7 +90,9 @@ func New(c *config.Config, d Deps) (*Node, error) {
 			d.Log.WithError(err).Warn("certificate")
 		}
 	}
-	return &Node{Config: c, Deps: d, Trust: trust, kerberos: tickets}, nil
+	n := &Node{Config: c, Deps: d, Trust: trust, kerberos: tickets}
+	obs.Registered(d.Registerer(), taskMetrics{&n.Tasks})
+	return n, nil
 }
 
 func (n *Node) log(component string) *logrus.Entry { return n.Log.WithField("component", component) }
@@ -113,6 +118,7 @@ func (n *Node) OpenRaft(o raft.Options) (*raft.Host, error) {
 	if t := n.Trust; t.Certs != nil {
 		o.Accept, o.Dial, o.PlainToo = t.Certs.NodeServer(), t.Dialer(), !t.Required()
 	}
+	o.LogTask = n.Tasks.Task(tasks.RaftLog, "")
 	return raft.Open(o)
 }
 
@@ -180,5 +186,6 @@ func (n *Node) Commands(role string) *remotecmd.Registry {
 		text, err := json.MarshalIndent(n.Config.Effective(), "", "  ")
 		return string(text), err
 	}})
+	r.Add(tasksCommand(&n.Tasks))
 	return r
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/workers"
 )
 
@@ -27,6 +28,8 @@ import (
 type Options struct {
 	// Dir is the raft directory; it belongs to this host alone.
 	Dir string
+	// LogTask, unless it is nil, is told whether the files of the log could be prepared and freed.
+	LogTask *tasks.Task
 	// Cluster is the cluster's name: hosts of another one are not talked to.
 	Cluster string
 	// NodeID names this host in memberships. 0 = it is named by Address.
@@ -126,7 +129,9 @@ func Open(o Options) (*Host, error) {
 		sendSlot: make(chan struct{}, maxSnapshotsSent), groups: map[uint64]*Group{}, closing: make(chan struct{}),
 	}
 	h.links.host, h.saver.host, h.commits.host = h, h, h
-	if h.wal, err = h.openLog(wal.Options{SyncInterval: o.SyncInterval, OnSync: h.metrics.synced, Log: h.log}); err != nil {
+	logOptions := wal.Options{SyncInterval: o.SyncInterval, OnSync: h.metrics.synced, Log: h.log, Task: o.LogTask}
+	h.wal, err = h.openLog(logOptions)
+	if err != nil {
 		return nil, err
 	}
 	if err = errors.Join(h.inheritPromises(), h.book.Set(map[Target]string{h.self: o.Address})); err == nil {

@@ -53,7 +53,7 @@ func (l *Loop) confirm(ctx context.Context, claims []catalog.LeaderEvent, s *cat
 	l.confirmed = now
 	l.claims.start(ctx, struct{}{}, now, func(ctx context.Context) {
 		if events := l.confirmedBy(ctx, claims, s); len(events) > 0 {
-			l.propose(ctx, &catalog.ConfirmLeaders{Events: events})
+			_ = l.propose(ctx, &catalog.ConfirmLeaders{Events: events}) // a later round plans it again
 		}
 	})
 }

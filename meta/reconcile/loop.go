@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
@@ -60,6 +62,7 @@ type Options struct {
 	Log     *logrus.Entry
 	Now     func() time.Time // running time
 	Wall    func() time.Time // the time of day
+	Tasks   *tasks.Board     // may be nil
 }
 
 // Loop acts on plans while this server leads.
@@ -87,6 +90,8 @@ type Loop struct {
 	asks      *calls[int64]
 	learns    *calls[int64]
 	claims    *calls[struct{}]
+
+	uncommitted error // of a command of the last round
 
 	mu    sync.Mutex
 	dead  map[int64]time.Time     // nodes that did not answer, and when
@@ -126,11 +131,14 @@ func New(o Options) *Loop {
 // the round that makes the child of a split and the one that tells its nodes: requests wait for both.
 func (l *Loop) Run(ctx context.Context) {
 	defer l.wait()
+	task := l.o.Tasks.Task(tasks.Reconcile, "")
 	for ctx.Err() == nil {
 		state, tracker := l.o.Group.Changed(), l.o.Tracker.Changed()
 		began := time.Now()
 		l.spawned = false
+		l.uncommitted = nil
 		l.round(ctx)
+		task.Report(l.uncommitted)
 		took := time.Since(began)
 		select {
 		case <-ctx.Done():
@@ -226,7 +234,7 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 		case *catalog.NotePositions:
 			l.noted = now
 		}
-		l.propose(ctx, c)
+		l.uncommitted = cmp.Or(l.uncommitted, l.propose(ctx, c))
 	}
 	l.confirm(ctx, plan.Claims, s, now)
 	for _, n := range plan.Poke {
@@ -272,7 +280,7 @@ func (l *Loop) remember(s *catalog.State, now time.Time) {
 
 // propose commits c and only logs a failure. If the command is still needed, a later round derives
 // it again from the state.
-func (l *Loop) propose(ctx context.Context, c catalog.Command) {
+func (l *Loop) propose(ctx context.Context, c catalog.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	r, err := l.o.Group.Propose(ctx, c)
@@ -287,6 +295,7 @@ func (l *Loop) propose(ctx context.Context, c catalog.Command) {
 		}
 		l.tell(c, r)
 	}
+	return err
 }
 
 // tell logs what an operator wants to find later.

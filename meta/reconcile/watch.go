@@ -43,7 +43,7 @@ func (l *Loop) change(ctx context.Context, c Change, now time.Time) {
 			TableID: c.TableID, Shard: c.Shard, Op: c.Op,
 			ReplicaID: c.Replica.ID, NodeID: c.Replica.NodeID, ConfigIndex: c.ConfigIndex, Group: c.Group,
 		}) && c.Done != nil {
-			l.propose(ctx, c.Done)
+			_ = l.propose(ctx, c.Done) // a later round plans it again
 		}
 	})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -56,6 +57,8 @@ type Target struct {
 	// Dropped is set if the table has been dropped. Archiving continues until shortly after the
 	// time of the drop.
 	Dropped bool
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // Runner archives the shards that a node leads. Its jobs are not paced: they do as much work as the
@@ -102,6 +105,7 @@ func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 	for ctx.Err() == nil {
 		err := r.archive(ctx, t, until)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotMounted) { // the next try waits for the mount
+			t.Task.Report(err)
 			log.WithError(err).Warn("changes are not archived, restores to a point in time end here until they are")
 			wait.Sleep(ctx, pause)
 		}
@@ -149,6 +153,7 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		if err := s.SetHead(ctx, at, head); err != nil {
 			return err
 		}
+		t.Task.Report(nil)
 		if until.Store(out.UntilMS); !behind {
 			t.rest(ctx, &head)
 		}

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/wait"
@@ -18,6 +19,7 @@ func (r *Runner) awaitMount(ctx context.Context, t Target, at store.Store) error
 		if err := store.CheckMount(ctx, at); !errors.Is(err, store.ErrNotMounted) {
 			return err
 		}
+		t.Task.Report(fmt.Errorf("%s: %w", t.URL, store.ErrNotMounted))
 		if first {
 			r.log.WithField("table_number", t.Table).WithField("shard", t.Shard).WithField("location", t.URL).
 				Warn("changes are not archived until the location has a backup; if it has one, backup.dir is not mounted on this machine")

@@ -48,9 +48,11 @@ func (j *job) update(change func(*ops.ReplicaLoad)) {
 func (j *job) run(ctx context.Context) {
 	j.prune()
 	defer j.prune()
+	defer j.Task.Idle()
 	backoff := retry.Backoff{Min: lookEvery, Max: maxPause}
 	for ctx.Err() == nil && !j.Load.Paused && !j.Shard.LoadState().LoadEnded(j.Load.ID) {
 		err := j.step(ctx)
+		j.Task.Report(err)
 		if err == nil || ctx.Err() != nil {
 			j.update(func(s *ops.ReplicaLoad) { s.Error = "" })
 			continue

@@ -7,6 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
@@ -35,6 +36,8 @@ type Target struct {
 	Shard          Shard
 	// Disk, if set, is the disk of the replica; Options.DiskLow is asked as well.
 	Disk interface{ Low() bool }
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // task holds the parameters of a job and is its map key. If any of them changes, the job is

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/jobs"
@@ -38,6 +39,8 @@ type Target struct {
 	Dir      string // of the replica
 	Schedule setting.Compaction
 	Compact  func(context.Context, engine.CompactOptions) error
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // Status describes one replica.
@@ -132,6 +135,7 @@ func (r *Runner) Tick(targets []Target) {
 			continue
 		}
 		if !due {
+			t.Task.Idle()
 			j.state, j.waits = rest(j.record), nil
 			continue
 		}
@@ -189,6 +193,7 @@ func (r *Runner) finish(j *job, t Target, began time.Time, err error) {
 	if err == nil {
 		err = rec.Save(t.Dir)
 	}
+	t.Task.Report(err)
 	log := r.log.WithFields(logrus.Fields{"table": t.ID.Table, "shard": t.ID.Shard, "took": rec.Finished.Sub(began).String()})
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -82,6 +83,8 @@ type Target struct {
 	Source Source
 	// Latest, if set, returns the table's duplications as the node knows them now, which may be ahead of Tick.
 	Latest func() []setting.Duplication
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // id names a sending. Whenever its setting changes, another one takes over from the cursor.
@@ -303,6 +306,7 @@ func (s *sending) run(ctx context.Context) {
 			return
 		}
 		s.tell(err)
+		s.Task.Report(err)
 		var anew errAnew
 		switch {
 		case err == nil:

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/tasks"
 )
 
 // Some nodes keep a copy of the whole catalog for the day when all metas are lost.
@@ -37,7 +38,9 @@ func (h *Host) keepCopy(resp *arion.SyncResponse) {
 	raw[0] = copyFormat
 	binary.BigEndian.PutUint64(raw[5:], uint64(resp.CatalogIndex))
 	binary.BigEndian.PutUint32(raw[1:], crc32.Checksum(raw[5:], castagnoli))
-	if err := durable.ReplaceFile(filepath.Join(h.o.Dir, copyFile), raw); err != nil {
+	err := durable.ReplaceFile(filepath.Join(h.o.Dir, copyFile), raw)
+	h.o.Tasks.Task(tasks.CatalogCopy, "").Report(err)
+	if err != nil {
 		h.log.WithError(err).Warn("copy of the catalog is not kept")
 		return
 	}

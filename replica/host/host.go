@@ -43,6 +43,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/bulkload"
@@ -132,6 +133,8 @@ type Options struct {
 	OpenForeign func(dir string) (engine.Foreign, error)
 	ReadTable   bulkload.ReadTable
 	Log         *logrus.Entry
+	// Tasks records how background work fares. It may be nil.
+	Tasks *tasks.Board
 }
 
 // Host owns the replicas of a node.
@@ -277,10 +280,12 @@ func Open(o Options) (*Host, error) {
 	}
 	h.serving.Store(&serving{})
 	h.Set = storage.Set{Dir: o.Dir, Layout: o.Layout, LogDisk: o.Disk, RemoveLog: o.RemoveLog, Changed: h.rescan, Active: h.activeOn, Log: o.Log}
+	h.TrashTask = o.Tasks.Task(tasks.Trash, "")
 	h.OpenDisks(ctx)
 	h.restorer = &restore.Restorer{Stores: o.Stores, Engines: o.Engines, OpenForeign: o.OpenForeign, Log: o.Log}
 	h.work = upkeep.New(upkeep.Options{
 		Jobs: o.Jobs, Env: o.Env, Dir: o.Dir, Now: o.Clock.Now, LogDisk: o.Disk, Engines: o.Engines, Stores: o.Stores, ReadTable: o.ReadTable, Log: o.Log,
+		Tasks: o.Tasks,
 	})
 	if err := errors.Join(h.ForgetUnrecognised(), h.find()); err != nil {
 		return nil, err
@@ -425,6 +430,7 @@ func (h *Host) rest() time.Duration {
 // If the metas do not answer, the round still works towards the last known assignments, so that a
 // replica which has failed is reopened.
 func (h *Host) round() {
+	task := h.o.Tasks.Task(tasks.Sync, "")
 	h.MeasureDisks()
 	h.watchDisks()
 	h.judge()
@@ -436,6 +442,7 @@ func (h *Host) round() {
 		h.diskEvents.pending = nil
 		err = h.obey(resp)
 	}
+	task.Report(err)
 	h.level.endWait()
 	if err != nil && h.ctx.Err() == nil {
 		h.complain(err)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/bulkload"
@@ -138,3 +139,6 @@ func (h *Host) CompactionWaits(r *Replica) (requested bool, why error) {
 
 // Jobs is the scheduler of the node's background work.
 func (h *Host) Jobs() *jobs.Scheduler { return h.o.Jobs }
+
+// Tasks records how the node's background work fares. It may be nil.
+func (h *Host) Tasks() *tasks.Board { return h.o.Tasks }

@@ -14,6 +14,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -36,7 +38,8 @@ const (
 	// while applying the step, which delays the writes behind it.
 	stepRows  = 512
 	stepBytes = 1 << 20
-	// fieldStepRows takes the place of stepRows in a table of model records, where a record has one entry at most.
+	// fieldStepRows takes the place of stepRows in a table of model records.
+	// Apply ends a step earlier if its records have many entries.
 	fieldStepRows = 4096
 	// planningBytes bounds the pages in which the leader looks for the end of a step.
 	planningBytes = 32 << 10
@@ -61,7 +64,11 @@ type Target struct {
 	DiskLow func() bool
 	// Idle, unless it is nil, reports whether nobody would gain by pauses between the steps of a build.
 	Idle func() bool
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
+
+var errLacksSpace = errors.New("the build waits until twice replica.disk_low_water is free for all replicas")
 
 // Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
 // and each has one step in flight at most. It is safe for concurrent use.
@@ -87,14 +94,18 @@ func (r *Runner) Tick(targets []Target) {
 	for _, t := range targets {
 		step := t.next()
 		if step == nil {
+			t.Task.Idle()
 			continue
 		}
 		if t.lacksSpace(step) {
+			t.Task.Report(errLacksSpace)
 			waiting++
 			continue
 		}
 		r.jobs.Start(t.Shard, fmt.Sprintf("group %d", t.Group()), t.Want, func(ctx context.Context) {
-			if err := t.work(ctx); err != nil {
+			err := t.work(ctx)
+			t.Task.Report(err)
+			if err != nil {
 				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
 			}
 		})
@@ -132,6 +143,7 @@ func (t *Target) work(ctx context.Context) error {
 		if ahead, err = t.build(ctx, step, ahead); err != nil {
 			return err
 		}
+		t.Task.Report(nil)
 		if t.Idle == nil || !t.Idle() { // writes of clients get half of the time at least
 			_ = jobs.Rest(ctx, began) // the loop checks ctx
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/release"
@@ -37,6 +38,8 @@ type coordinator struct {
 	outcomes, recovered *prometheus.CounterVec
 	retries             prometheus.Counter
 
+	unfinished error // what the last look has found; it belongs to run
+
 	mu       sync.Mutex
 	closable map[int32][]gate.Attempt // by table
 	running  map[task]bool
@@ -47,6 +50,9 @@ type task struct {
 	replica *host.Replica
 	id      uint64
 }
+
+// Tasks returns the record of the server's background work, for fronts that have some. It may be nil.
+func (rt *Router) Tasks() *tasks.Board { return rt.host.Tasks() }
 
 func startCoordinator(rt *Router, reg prometheus.Registerer) {
 	c := &coordinator{
@@ -86,7 +92,10 @@ func (c *coordinator) closeLater(table int32, a gate.Attempt) {
 	c.closable[table] = append(c.closable[table], a)
 }
 
+var errAbandoned = errors.New("abandoned transactions still hold locks")
+
 func (c *coordinator) run() {
+	record := c.rt.Tasks().Task(tasks.Transactions, "model records")
 	for wait.Sleep(c.ctx, resolveInterval) {
 		c.mu.Lock()
 		for table, attempts := range c.closable {
@@ -94,9 +103,11 @@ func (c *coordinator) run() {
 		}
 		c.closable = nil
 		c.mu.Unlock()
+		c.unfinished = nil
 		if release.Transactions.In(c.rt.host.ReleaseLevel()) {
 			c.rt.host.EachOf(setting.ModelRecords, c.look)
 		}
+		record.Report(c.unfinished)
 	}
 }
 
@@ -111,6 +122,7 @@ func (c *coordinator) look(table, _ int32, r *host.Replica) {
 		return
 	}
 	for a, hashKeys := range left.Locks {
+		c.unfinished = errAbandoned
 		c.start(task{r, a.ID}, func() { to.finish(a, [][][]byte{hashKeys}) })
 	}
 	if len(left.Committed)+len(left.Finished) > 0 {

@@ -60,6 +60,12 @@ func (p *Shard) ResumeComparison(done func(error)) {
 	p.propose(command.KindCompare, p.markerFrom(p.machine.compared.Load().resumesAt()), done)
 }
 
+// Compared reports whether this replica has completed its part of the latest comparison.
+func (p *Shard) Compared() bool {
+	last := p.machine.compared.Load()
+	return last.index != 0 && !last.busy && !last.failed && !last.unfinished()
+}
+
 // CompareDue reports whether this replica leads and its shard should be compared
 // now. It is to be asked about once a second.
 //

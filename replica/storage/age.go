@@ -38,6 +38,7 @@ func (s *Set) keepTrash() {
 				err = errors.Join(err, failed)
 			}
 		}
+		s.TrashTask.Report(err)
 		if err != nil {
 			s.Log.WithError(err).Warn("trash is not emptied")
 		}

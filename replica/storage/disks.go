@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -43,6 +44,8 @@ type Set struct {
 	// Active reports whether a replica on a disk is open, or being opened, closed or moved.
 	Active func(*Disk) bool
 	Log    *logrus.Entry
+	// TrashTask, unless it is nil, is told whether the trash could be aged and emptied.
+	TrashTask *tasks.Task
 
 	ctx     context.Context
 	disks   atomic.Pointer[[]*Disk] // replaced as a whole, under diskMu

@@ -19,6 +19,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -68,6 +69,8 @@ type Target struct {
 	Sweep   func(s command.Sweep, done func(error))
 	// NowSec returns the time by which records expire, in seconds since record.EpochUnix.
 	NowSec func() uint32
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // setPrefix is how many bytes of a stored value are read to find the name of its set.
@@ -136,7 +139,9 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 		r.jobs.Start(id{t.Table, t.Shard, t.rulesDigest()}, fmt.Sprintf("%d.%d", t.Table, t.Shard), p, func(ctx context.Context) {
 			var err error
 			p.ctx = ctx
-			if p.next, err = p.run(); err != nil && ctx.Err() == nil {
+			p.next, err = p.run()
+			t.Task.Report(err)
+			if err != nil && ctx.Err() == nil {
 				p.next = time.Now().Add(retryDelay)
 				r.log.WithFields(logrus.Fields{"table": t.Table, "shard": t.Shard}).WithError(err).Info("sweep by compaction rules interrupted")
 			}
@@ -190,6 +195,7 @@ func (p *pass) run() (next time.Time, err error) {
 		if err := p.page(); err != nil {
 			return next, err
 		}
+		p.Task.Report(nil) // a pass may take hours
 		if err := jobs.Rest(p.ctx, began); err != nil {
 			return next, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/engine/faulty"
 )
@@ -17,8 +18,9 @@ import (
 func TestShardsAreComparedOneAtATime(t *testing.T) {
 	faults := new(faulty.Plan)
 	all := leaders(t, 2, faults)
+	w := &Work{tasks: tasks.NewSet(nil)}
 	round := func(now time.Time) (marked int) {
-		compare(all, now)
+		w.compare(all, now)
 		for _, r := range all {
 			assert.NoError(t, wait.Callback(t.Context(), r.PushClock)) // behind the marker, if any
 			if r.Report().MarkerIndex > 0 {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/jobs"
@@ -123,13 +124,19 @@ func (w *Work) relieve(serving []*Replica, now time.Time) {
 	}
 	// Remains go first: they take seconds, while a whole replica may take many minutes and free nothing.
 	next := nextWithRemains(serving, now)
+	task := w.o.Tasks.Task(tasks.Reclaim, "")
+	if len(w.relieving.All()) > 0 {
+		w.relievedAt = now
+	} else if now.Sub(w.relievedAt) > 2*reliefRetry {
+		task.Idle() // what has failed is not needed any more
+	}
 	w.relieving.Keep(func(_ *Replica, whole, finished bool) bool { return !finished && (!whole || next == nil) })
 	if len(w.relieving.All()) > 0 {
 		return
 	}
 	if next != nil {
 		w.relieving.Start(next, next.name(), false, func(ctx context.Context) {
-			_ = w.compactRemains(ctx, next) // it is logged, and tried again
+			task.Report(w.compactRemains(ctx, next))
 		})
 	} else if r := w.nextToRelieve(serving, now); r != nil {
 		w.relieving.Start(r, r.name(), true, func(ctx context.Context) { w.compactForRelief(ctx, r) })
@@ -199,6 +206,7 @@ func (w *Work) compactForRelief(ctx context.Context, r *Replica) {
 	applied, began := r.AppliedIndex(), time.Now()
 	err := w.compactRemains(ctx, r)
 	err = cmp.Or(w.compactEngine(ctx, r, engine.CompactOptions{}), err)
+	w.o.Tasks.Task(tasks.Reclaim, "").Report(err)
 	f := &r.relief
 	f.mu.Lock()
 	defer f.mu.Unlock()

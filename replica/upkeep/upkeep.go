@@ -7,12 +7,14 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/archive"
@@ -41,6 +43,7 @@ type Options struct {
 	Stores    store.Options
 	ReadTable bulkload.ReadTable
 	Log       *logrus.Entry
+	Tasks     *tasks.Board // may be nil
 }
 
 // Replica is an open replica. The same one must be passed for as long as it stays open.
@@ -53,6 +56,8 @@ type Replica struct {
 	Table func() *table.Table
 
 	relief relief
+	// reclaimed is the result of the last Reclaim, or nil if there was none.
+	reclaimed atomic.Pointer[error]
 }
 
 func (r *Replica) name() string { return fmt.Sprintf("%d.%d", r.ID.Table, r.ID.Shard) }
@@ -74,9 +79,11 @@ type Work struct {
 	log     *logrus.Entry
 	indexes *index.Runner
 	sweeps  *sweep.Runner
+	tasks   *tasks.Set // of the replicas
 
-	relieving *jobs.Group[*Replica, bool] // compactions for space; true for a whole replica
-	reliefDue map[tableOnDisk]bool        // tables with a replica that awaits one
+	relieving  *jobs.Group[*Replica, bool] // compactions for space; true for a whole replica
+	reliefDue  map[tableOnDisk]bool        // tables with a replica that awaits one
+	relievedAt time.Time                   // when one was last seen
 }
 
 // New makes the runners.
@@ -93,6 +100,7 @@ func New(o Options) *Work {
 		indexes:     index.NewRunner(o.Jobs, log("index")),
 		sweeps:      sweep.NewRunner(o.Jobs, log("sweep")),
 		relieving:   jobs.NewGroup[*Replica, bool](o.Jobs, jobs.Relieve),
+		tasks:       tasks.NewSet(o.Tasks),
 		o:           o, log: o.Log,
 	}
 	w.Duplicates.Env = o.Env
@@ -143,19 +151,35 @@ func (w *Work) Tick(serving []*Replica, now time.Time) {
 	w.Duplicates.Tick(all.duplicates)
 	w.BulkLoads.Tick(all.loads)
 	w.indexes.Tick(all.indexes)
-	compare(serving, now)
+	w.compare(serving, now)
+	w.tasks.Prune()
+	w.o.Tasks.Task(tasks.Upkeep, "").Report(nil)
+}
+
+// task returns the record of some work on a replica. It lasts for as long as every Tick asks for it.
+func (w *Work) task(kind *tasks.Kind, r *Replica) *tasks.Task {
+	return w.tasks.Task(kind, "shard "+r.name())
 }
 
 // maintainReplica is the work that each replica does on its own files.
 func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
-	if err := r.Tune(w.tuning(r, t)); err != nil {
+	if result := r.reclaimed.Load(); result != nil {
+		w.task(tasks.SplitCleanup, r).Report(*result)
+	}
+	err := r.Tune(w.tuning(r, t))
+	w.task(tasks.Tuning, r).Report(err)
+	if err != nil {
 		w.log.WithError(err).WithField("shard", r.name()).Warn("storage settings of the table are not in force")
 	}
 	if l := t.Settings.BulkLoad; l.ID != 0 {
-		all.loads = append(all.loads, bulkload.Target{Name: r.name(), Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r, Disk: r.Disk})
+		all.loads = append(all.loads, bulkload.Target{
+			Name: r.name(), Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize,
+			Shard: r, Disk: r.Disk, Task: w.task(tasks.BulkLoad, r),
+		})
 	}
 	all.compactions = append(all.compactions, compact.Target{
 		ID: r.ID, Dir: r.Dir, Schedule: compactionOf(r, &t.Settings), Compact: w.compactor(r),
+		Task: w.task(tasks.Compaction, r),
 	})
 }
 
@@ -164,7 +188,10 @@ func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
 func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	changes := t.Settings.Changes
 	if changes.Keep > 0 && changes.Archive != "" { // also the last ones of a dropped table
-		all.archives = append(all.archives, archive.Target{Table: t.Number, Shard: r.ID.Shard, URL: changes.Archive, Source: r.Shard, Dropped: t.Dropped})
+		all.archives = append(all.archives, archive.Target{
+			Table: t.Number, Shard: r.ID.Shard, URL: changes.Archive, Source: r.Shard, Dropped: t.Dropped,
+			Task: w.task(tasks.Archive, r),
+		})
 	}
 	if t.Dropped {
 		return
@@ -178,7 +205,7 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	// A duplication that is behind extends the time for which changes are kept, and an archive does
 	// not. The size limit holds in any case.
 	if n := len(t.Settings.Duplicates); n > 0 {
-		all.duplicates = append(all.duplicates, duplicateTargets(r, t)...)
+		all.duplicates = append(all.duplicates, w.duplicateTargets(r, t)...)
 		r.ForgetChanges(max(changes.Keep, w.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
 	} else {
 		r.PushClockForFeed(changes.Keep)
@@ -189,32 +216,35 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	if want := t.Settings.IndexesInForce(); t.Settings.Model == setting.ModelBins || len(want) > 0 || r.Indexes() != nil {
 		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() || r.DiskLow() }
 		idle := func() bool { return !w.o.Jobs.Busy() && r.FollowersKeepUp() }
-		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: want, DiskLow: low, Idle: idle})
+		all.indexes = append(all.indexes, index.Target{
+			Shard: r.Shard, Want: want, DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
+		})
 	}
 	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
 	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
-		all.sweeps = append(all.sweeps, sweepTarget(r, rules, t.Settings.Model))
+		all.sweeps = append(all.sweeps, w.sweepTarget(r, rules, t.Settings.Model))
 	}
 }
 
 // duplicateTargets returns one target per destination. A running bulk load adds records even though
 // writes are denied, so the duplication must not report itself drained until that is over.
-func duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
+func (w *Work) duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
 		all = append(all, duplicate.Target{
 			Number: uint64(t.Number), Table: t.Name, Shard: r.ID.Shard, Model: t.Settings.Model, To: d,
 			Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
 			Latest: func() []setting.Duplication { return cmp.Or(r.Table(), t).Settings.Duplicates },
+			Task:   w.tasks.Task(tasks.Duplication, fmt.Sprintf("shard %s, duplication %d", r.name(), d.ID)),
 		})
 	}
 	return all
 }
 
-func sweepTarget(r *Replica, rules *setting.Rules, model setting.Model) sweep.Target {
+func (w *Work) sweepTarget(r *Replica, rules *setting.Rules, model setting.Model) sweep.Target {
 	return sweep.Target{
 		Table: r.ID.Table, Shard: r.ID.Shard, Rules: rules, Drops: r.Drops(), Model: model,
 		Acquire: func() (sweep.View, error) { return r.Acquire() },
-		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec,
+		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec, Task: w.task(tasks.Sweep, r),
 	}
 }
 
@@ -237,6 +267,7 @@ func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
 		}
 		return r.Purged(end)
 	})
+	r.reclaimed.Store(&err)
 	if err != nil && ctx.Err() == nil {
 		log.WithError(err).Warn("space of records that moved in a split comes back later")
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/replica/console/history"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
@@ -14,7 +15,7 @@ import (
 // startHistory begins to record the figures for the console's charts. The gate must be open.
 func (s *Server) startHistory() *history.Recorder {
 	return history.Start(history.Options{
-		Self: s.Addr(), Read: s.reading, Peers: s.peers,
+		Self: s.Addr(), Read: s.reading, Peers: s.peers, Task: s.node.Tasks.Task(tasks.History, ""),
 		Ask: func(ctx context.Context, addr, command string, args ...string) (string, error) {
 			var text base.String
 			err := s.pool.Call(ctx, addr, frame.RPCCLICall, &admin.Command{Cmd: command, Arguments: args}, &text)

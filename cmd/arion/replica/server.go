@@ -224,6 +224,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Stores:      s.stores,
 		Engines:     deps.Opener,
 		OpenForeign: deps.OpenForeign,
+		Tasks:       &s.node.Tasks,
 		Log:         log,
 	})
 	return err

@@ -59,7 +59,9 @@ func (s *Store) keep() {
 				return // the store has failed, whoever saves is told
 			}
 		}
-		s.warn(s.tidy())
+		err := s.tidy()
+		s.o.Task.Report(err)
+		s.warn(err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/reclaim"
+	"github.com/arionkv/arion/internal/tasks"
 )
 
 // Options of a Store. Dir is needed.
@@ -26,6 +27,8 @@ type Options struct {
 	// OnSync is told how long each sync took; may be nil.
 	OnSync func(time.Duration)
 	Log    *logrus.Entry // may be nil
+	// Task, unless it is nil, is told whether segments could be prepared and freed.
+	Task *tasks.Task
 
 	// disk is for tests. maxSegment too; 0 = maxSegmentBytes.
 	disk       disk

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -44,6 +45,8 @@ type Options struct {
 	// command on one of them.
 	Peers func() []string
 	Ask   func(ctx context.Context, addr, command string, args ...string) (string, error)
+	// Task, unless it is nil, is told how the work fares.
+	Task *tasks.Task
 }
 
 // Recorder keeps the history of one server and its copies of others. It is safe for concurrent use.
@@ -88,6 +91,7 @@ func (r *Recorder) run(ctx context.Context) {
 		}
 		r.record()
 		r.updateCopies(ctx)
+		r.o.Task.Report(nil)
 	}
 }
 
