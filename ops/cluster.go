@@ -50,6 +50,8 @@ type Cluster struct {
 	Unprotected   []plan.Unprotected
 	Stuck         []Stuck
 	StuckErr      error // why it is not known which shards are stuck
+
+	Unexamined []Unexamined // the questions that have failed, and have no error of their own above
 }
 
 // Server is a meta or replica server. It is queried with several calls, so it can have both an Err
@@ -62,6 +64,10 @@ type Server struct {
 	Metrics metrics.Set
 	// Settings are its values by name, such as raft.tick; nil if they are not known.
 	Settings map[string]string
+	// Overdue is its background work that keeps failing or does not run.
+	Overdue []OverdueTask
+	// Unexamined has the questions to it that have failed without setting Err.
+	Unexamined []Unexamined
 }
 
 // Node is a replica server. Addr and Alive come from the meta servers, and the rest from the node

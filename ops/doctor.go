@@ -114,6 +114,8 @@ func Findings(before, now *Cluster) []Finding {
 		d.queries()
 		d.balance()
 	}
+	d.overdueTasks()
+	d.unexamined()
 	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(a.Severity, b.Severity) })
 	return d.found
 }
@@ -261,11 +263,19 @@ func (d *doctor) backups() {
 		if p.Failed() {
 			evidence += "; backup " + p.Last.ID + ": " + p.Last.Error
 		}
+		if p.Now != nil {
+			evidence += fmt.Sprintf("; backup %s has copied %d of %d shards", p.Run, p.Now.Finished, p.Now.Shards)
+			if p.Now.Trouble != "" {
+				evidence += ", and its last error was " + p.Now.Trouble
+			}
+		}
 		switch {
 		case p.Overdue(d.now.At):
 			d.find(Critical, "backups "+p.Name, "the planned backup is overdue", evidence, "backup plans; job list")
 		case p.Failed():
 			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence, "backup plans; a recurring plan tries again by itself")
+		case p.Now != nil && p.Now.Trouble != "":
+			d.find(Note, "backups "+p.Name, "the running backup has had to try again", evidence, "job list")
 		case len(p.Last.Missing) > 0:
 			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "create the plan again with the remaining tables and the same --name")
 		}
@@ -522,7 +532,9 @@ func (d *doctor) shards() {
 		}
 		if t.Replicas < 3 {
 			next := fmt.Sprintf("table replicas %s 3", t.Name)
-			if d.now.deadNodes() > 0 && len(d.now.Nodes)-d.now.deadNodes() < 3 {
+			if len(d.now.Nodes) < 3 {
+				next = "add nodes until there are three, then: " + next
+			} else if len(d.now.Nodes)-d.now.deadNodes() < 3 {
 				next = "once three nodes are alive: " + next
 			}
 			d.find(Note, subject, "it would not survive the loss of a node", plural.Count(t.Replicas, "replica"), next)

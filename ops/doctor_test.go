@@ -88,7 +88,8 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 			c.Refusals = []Refusal{{"n2", "refused, keeps 8 replicas", "an older copy"}}
 			c.Nodes[1].Alive = false
 		}, []string{
-			"critical|node n2|it is refused, keeps 8 replicas|an older copy"}},
+			"critical|node n2|it is refused, keeps 8 replicas|an older copy",
+			"note|cluster|could not examine the shards"}},
 		{"waits for its disk", func(c *Cluster) { c.Refusals = []Refusal{{"n2", "waits", "it is empty"}} }, []string{
 			"warning|node n2|it has started with an empty directory, and is given no replicas yet|it is empty"}},
 		{"unreported", func(c *Cluster) { c.Unreported = "just begun"; c.Nodes[1].Alive = false }, []string{
@@ -358,7 +359,9 @@ func TestOneFaultDoesNotHideAnother(t *testing.T) {
 		now := healthy(t, end)
 		now.Refusals = []Refusal{{"n2", "refused", "another catalog"}}
 		now.Nodes[2].Alive = false
-		requireFindings(t, []string{"critical|node n2|refused", "critical|node n3|not alive"}, Findings(now, now))
+		requireFindings(t, []string{
+			"critical|node n2|refused", "critical|node n3|not alive", "note|cluster|could not examine the shards",
+		}, Findings(now, now))
 	})
 	t.Run("stuck shards with the same table or number", func(t *testing.T) {
 		now := healthy(t, end)

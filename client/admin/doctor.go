@@ -59,6 +59,7 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 	if now.Nodes != nil { // otherwise the survey may be waiting for the meta servers
 		survey := <-queries
 		now.Queries, now.IndexUses = survey.costs, survey.uses
+		now.Unexamined = append(now.Unexamined, survey.omitted...)
 	}
 	return ops.Findings(before, now), now, nil
 }
@@ -208,9 +209,23 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 		if err != nil {
 			return &ops.Server{Addr: addr, Err: err}
 		}
-		scrape, _ := fetchMetrics(ctx, a.c, addr) // absent is told where it matters
-		return &ops.Server{Addr: addr, Release: releaseOf(info), Metrics: scrape, Settings: fetchSettings(ctx, a.c, addr), Idle: a.idle(ctx, addr)}
+		return a.queryMeta(ctx, addr, releaseOf(info))
 	})
+}
+
+// queryMeta describes a meta server that has answered.
+func (a *Admin) queryMeta(ctx context.Context, addr, release string) *ops.Server {
+	s := &ops.Server{Addr: addr, Release: release}
+	var omitted omissions
+	var err error
+	s.Metrics, err = fetchMetrics(ctx, a.c, addr)
+	omitted.note("metrics and background tasks", err)
+	s.Overdue, err = a.overdueTasks(ctx, s)
+	omitted.note("overdue background tasks", err)
+	s.Settings, err = fetchSettings(ctx, a.c, addr)
+	omitted.note("settings", err)
+	s.Idle, s.Unexamined = a.idle(ctx, addr), omitted.list
+	return s
 }
 
 // releaseOf returns the release in a meta server's answer to server-info, or nothing if it is not Arion's.
@@ -223,22 +238,38 @@ func releaseOf(info string) string {
 	return release
 }
 
-// askLeader adds what only the meta leader knows to now. Most failures just leave a field empty,
-// since an older server may not have the command. The questions are asked at once, because on a busy
-// cluster each may take its time.
+// askLeader adds what only the meta leader knows to now. A failure leaves a field empty, and is noted in
+// now.Unexamined. The questions are asked at once, because on a busy cluster each may take its time.
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
-	defer calls.Wait()
-	calls.Go(func() { now.Refusals, _ = Call(ctx, a, metacmd.NodeRefused) })
-	calls.Go(func() { now.Progress, _ = Call(ctx, a, metacmd.ShardProgress) })
-	calls.Go(func() { now.Drains, _ = a.Drains(ctx) })
-	calls.Go(func() { now.Backups, _ = a.BackupPlans(ctx) })
-	calls.Go(func() { now.Unprotected = a.unprotected(ctx, now) })
-	calls.Go(func() {
-		if level, err := a.Level(ctx); err == nil && level < LevelSteady {
+	var omitted omissions
+	ask := func(what string, question func() error) {
+		calls.Go(func() { omitted.note(what, question()) })
+	}
+	ask("refused nodes", func() (err error) {
+		now.Refusals, err = Call(ctx, a, metacmd.NodeRefused)
+		return err
+	})
+	ask("progress of replicas", func() (err error) {
+		now.Progress, err = Call(ctx, a, metacmd.ShardProgress)
+		return err
+	})
+	ask("drains", func() (err error) {
+		now.Drains, err = a.Drains(ctx)
+		return err
+	})
+	ask("backup plans", func() (err error) {
+		now.Backups, err = a.BackupPlans(ctx)
+		return err
+	})
+	ask("meta level", func() error {
+		level, err := a.Level(ctx)
+		if err == nil && level < LevelSteady {
 			now.NoRepair = level.String()
 		}
+		return err
 	})
+	calls.Go(func() { now.Unprotected = a.unprotected(ctx, now) })
 	calls.Go(func() {
 		stuck, err := a.Diagnose(ctx)
 		now.StuckErr = err
@@ -246,10 +277,22 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 			now.Stuck = append(now.Stuck, ops.Stuck{Table: s.Partition.Table, Shard: ops.ShardOf(now.Shards, s.Partition.Table, s.Partition.Index), Reason: s.Reason})
 		}
 	})
-	now.Topology, _ = Call(ctx, a, metacmd.ZoneStatus)
+	a.askPlacement(ctx, now, &omitted)
+	calls.Wait()
+	if now.Unreported == "" { // otherwise the leader refuses several questions, and one finding says so
+		now.Unexamined = append(now.Unexamined, omitted.list...)
+	}
+}
+
+// askPlacement adds the zones, the repairs and the balance to now.
+func (a *Admin) askPlacement(ctx context.Context, now *Snapshot, omitted *omissions) {
+	var err error
+	now.Topology, err = Call(ctx, a, metacmd.ZoneStatus)
+	omitted.note("zones", err)
 	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
 	// with advice is another matter: Command makes that one for an unknown command.
 	repairs, err := a.Repairs(ctx)
+	omitted.note("repairs", err)
 	now.Troubles = map[string]string{}
 	for _, r := range repairs {
 		now.Troubles[r.Shard] = r.Text
@@ -258,7 +301,8 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 		now.Unreported = notYet.Text
 	}
 	if now.Unreported == "" && now.LooksUneven() {
-		moves, _ := Call(ctx, a, metacmd.BalancePlan)
+		moves, err := Call(ctx, a, metacmd.BalancePlan)
+		omitted.note("balance", err)
 		now.Imbalance = moves.Imbalance
 	}
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/ops"
@@ -39,26 +40,47 @@ func (a *Admin) IndexUses(ctx context.Context) ([]IndexUse, error) {
 type querySurvey struct {
 	costs []QueryCost // on the nodes that have answered
 	uses  []IndexUse  // nil unless all have, since any node may be the one that reads an index
+
+	omitted []ops.Unexamined
 }
 
 // surveyQueries runs beside the snapshots of Doctor, and waits as long as both do together. So a node that a costly
 // query keeps too busy for a snapshot can still name that query, and a silent node costs no further time.
-// Older servers, and users who may not ask, yield nothing.
 func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
+	var omitted omissions
 	nodes, err := a.ListNodes(ctx)
 	if err != nil {
-		return querySurvey{}
+		omitted.note("queries", err)
+		return querySurvey{omitted: omitted.list}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*a.probeTimeout(ctx))
 	defer cancel()
 	answers := inParallel([]string{hotQueriesCommand, indexUseCommand}, func(command string) []Answer {
 		return a.survey(ctx, living(nodes), command)
 	})
-	costs, _ := decodeAvailable[[]QueryCost](answers[0])
-	uses, _ := decodeAvailable[[]IndexUse](answers[1])
+	costs := decodeOrNote[[]QueryCost](answers[0], "queries", &omitted)
+	uses := decodeOrNote[[]IndexUse](answers[1], "use of indexes", &omitted)
 	found := querySurvey{costs: ops.RankQueries(slices.Concat(costs...), nil)}
 	if len(uses) == len(nodes) {
 		found.uses = ops.SumIndexUses(slices.Concat(uses...))
 	}
+	for _, n := range nodes {
+		if !n.Alive && len(found.costs) > 0 {
+			omitted.note("queries", fmt.Errorf("node %s is dead", n.Addr))
+		}
+	}
+	found.omitted = omitted.list
 	return found
+}
+
+// decodeOrNote decodes the answers that are JSON, and notes the nodes that have given none.
+func decodeOrNote[T any](answers []Answer, what string, omitted *omissions) (all []T) {
+	for _, answer := range answers {
+		decoded, err := decodeAvailable[T]([]Answer{answer})
+		if err != nil {
+			omitted.note(what, fmt.Errorf("node %s: %w", answer.Addr, err))
+		}
+		all = append(all, decoded...)
+	}
+	return all
 }

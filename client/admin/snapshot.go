@@ -79,6 +79,9 @@ func (t Table) report() ops.Table {
 func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 	shards, err := a.Shards(ctx, "")
 	now.Shards = shards
+	var omitted omissions
+	omitted.note("states of the shards", err)
+	now.Unexamined = append(now.Unexamined, omitted.list...)
 	for i := range now.Tables {
 		t := &now.Tables[i]
 		if err == nil {
@@ -127,28 +130,53 @@ func (a *Admin) queryNode(ctx context.Context, listed Node, want Detail) *ops.No
 		n.Metrics, err = fetchMetrics(ctx, a.c, n.Addr)
 		n.Err = cmp.Or(n.Err, err)
 	}
+	var omitted omissions
+	n.Overdue, err = a.overdueTasks(ctx, &n.Server)
+	omitted.note("overdue background tasks", err)
 	if want.Settings {
-		n.Settings = fetchSettings(ctx, a.c, n.Addr)
+		n.Settings, err = fetchSettings(ctx, a.c, n.Addr)
+		omitted.note("settings", err)
+	}
+	if n.Err == nil { // otherwise the node is reported as silent
+		n.Unexamined = omitted.list
 	}
 	return n
 }
 
-// fetchSettings returns the settings of a server by name, or nil if it does not tell them.
-func fetchSettings(ctx context.Context, c *client.Client, addr string) map[string]string {
+// overdueTasks asks a server for its overdue tasks, if its metrics show that it has some.
+func (a *Admin) overdueTasks(ctx context.Context, s *ops.Server) (overdue []ops.OverdueTask, err error) {
+	if s.Metrics.Sum("arion_background_tasks_overdue") == 0 {
+		return nil, nil
+	}
+	text, err := a.Command(ctx, s.Addr, "background-tasks", "overdue")
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &overdue)
+	}
+	return overdue, err
+}
+
+// fetchSettings returns the settings of a server by name.
+func fetchSettings(ctx context.Context, c *client.Client, addr string) (map[string]string, error) {
 	resp, err := c.HTTPGet(ctx, addr, "/configs")
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNotFound {
+		return nil, client.ErrNotSupported
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("/configs answers %s", resp.Status)
+	}
 	var rows map[string]struct{ Value string }
-	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, maxMetrics)).Decode(&rows) != nil {
-		return nil
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxMetrics)).Decode(&rows); err != nil {
+		return nil, fmt.Errorf("/configs: %w", err)
 	}
 	settings := make(map[string]string, len(rows))
 	for name, row := range rows {
 		settings[name] = row.Value
 	}
-	return settings
+	return settings, nil
 }
 
 // maxMetrics bounds what a server may send: a large node has some ten thousand lines.

@@ -211,6 +211,13 @@ groups:
         annotations:
           summary: "{{ $value }} plans have no backup that is as new as they promise"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
+      - alert: ArionBackgroundTaskOverdue
+        expr: arion_background_tasks_overdue > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The task {{ $labels.task }} on {{ $labels.instance }} keeps failing or does not run"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-background-task-is-overdue
       - alert: ArionArchiveStandsStill
         expr: >-
           arion_replica_archive_behind_seconds > 300

@@ -1,0 +1,34 @@
+package ops
+
+import (
+	"maps"
+	"slices"
+)
+
+// Unexamined is something that a snapshot lacks, because the question for it has failed.
+type Unexamined struct {
+	What string // such as "backup plans"
+	Why  string
+}
+
+// unexamined says which checks had nothing to go by, so that their silence is not taken for health.
+func (d *doctor) unexamined() {
+	reasons := map[string][]string{}
+	for _, u := range d.now.Unexamined {
+		reasons[u.What] = append(reasons[u.What], u.Why)
+	}
+	for subject, s := range d.now.servers() {
+		for _, u := range s.Unexamined {
+			reasons[u.What] = append(reasons[u.What], subject+": "+u.Why)
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(reasons)) {
+		d.find(Note, "cluster", "doctor could not fully examine the "+what, some(reasons[what]),
+			"run doctor again with a longer --timeout; if access was denied, run it as a user with more rights")
+	}
+	if len(d.refused) > 0 {
+		d.find(Note, "cluster", "doctor could not examine the shards, their load and their balance",
+			"the meta servers take no reports from "+some(slices.Sorted(maps.Keys(d.refused))),
+			"run doctor again once no node is refused")
+	}
+}
