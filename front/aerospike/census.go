@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/cached"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -152,7 +153,7 @@ func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*coun
 	defer f.censuses.working.RUnlock()
 	worker := &session{front: f, who: auth.Server, remote: f.o.Address}
 	err = errors.New("internal error, see the log of the server")
-	defer worker.survive()
+	defer panics.Contain("aerospike", nil)
 	for _, r := range held {
 		found := countsOf(before, r)
 		if found == nil || !found.current(r, f.o.Inventory.Indexes(r.Table)) {

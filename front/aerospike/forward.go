@@ -7,6 +7,7 @@ import (
 
 	weighted "golang.org/x/sync/semaphore"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/route"
@@ -34,7 +35,7 @@ func (s *session) forward(commands []*command, until time.Time) {
 	room := weighted.NewWeighted(forwardBytes)
 	for _, queue := range byRecord {
 		s.running.Go(func() {
-			defer s.survive()
+			defer panics.Contain("aerospike", nil)
 			for _, c := range queue {
 				size := int64(min(len(c.request.Fields)+len(c.write.Ops)+len(c.write.Filter), forwardBytes))
 				_ = room.Acquire(context.Background(), size) // fails with its context only

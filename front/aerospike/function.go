@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -126,7 +127,7 @@ func (s *session) enterCalls(commands []*command, now time.Time, timeout time.Du
 // inOrder executes the commands on one record sequentially. It uses a worker session because it
 // runs as a member of s.running and so cannot wait on that group.
 func (s *session) inOrder(queue []*command, began time.Time, timeout time.Duration) {
-	defer s.survive()
+	defer panics.Contain("aerospike", nil)
 	w := s.worker()
 	w.ofJob = s.ofJob
 	defer func() { s.owed.Add(w.owed.Load()) }()

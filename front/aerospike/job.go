@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
@@ -174,7 +175,7 @@ func (j *job) parse(worker *session, m aerospike.Message, digest, set, filter []
 // recovered panic ends the job as a failure.
 func (j *job) run() (err error) {
 	err = errors.New("internal error, see the log of the server")
-	defer j.worker.survive()
+	defer panics.Contain("aerospike", nil)
 	if j.step == nil {
 		return j.writeAll()
 	}

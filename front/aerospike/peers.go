@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // infoTopic is that of the info commands which servers send each other.
@@ -21,7 +22,7 @@ func (f *Front) askServer(address, command string, until time.Time) (string, err
 func (f *Front) answerServer(command []byte) []byte {
 	s := &session{front: f, who: auth.Server, remote: f.o.Address, infoBegan: time.Now()}
 	defer s.settle()
-	defer s.survive()
+	defer panics.Contain("aerospike", nil)
 	return []byte(s.tell(new(s.view()), string(command)))
 }
 

@@ -6,11 +6,9 @@ import (
 	"compress/zlib"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/socket"
 )
 
@@ -93,7 +92,7 @@ func (s *session) Run() {
 	defer s.large.Release()
 	defer s.nc.Close()
 	defer s.settle()
-	defer s.survive()
+	defer panics.Contain("aerospike", nil)
 	defer s.front.o.Guard.Vacate(&s.slot)
 	s.front.clients.open.Add(1)
 	defer s.front.clients.leave(s)
@@ -104,15 +103,6 @@ func (s *session) Run() {
 			}
 			return
 		}
-	}
-}
-
-// survive recovers and logs a panic, so that one request cannot crash the server. Each goroutine of
-// a session must defer it directly.
-func (s *session) survive() {
-	if v := recover(); v != nil {
-		log := s.log().WithFields(logrus.Fields{"panic": fmt.Sprint(v), "stack": string(debug.Stack())})
-		s.front.throttle.Log(log, logrus.ErrorLevel, "panic", "panic while serving a request")
 	}
 }
 

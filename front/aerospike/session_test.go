@@ -109,8 +109,7 @@ func TestStopAnswersARequestThatWaitsForALeader(t *testing.T) {
 	require.Equal(t, (&aerospike.Message{Result: aerospike.Timeout}).Frame(), rest)
 }
 
-// Bytes of sound requests are changed at random. Goroutines other than the session's run parts of
-// them, and there a panic ends the process.
+// Bytes of sound requests are changed at random.
 func TestDamagedRequests(t *testing.T) {
 	s, _ := alone(t)
 	s.createIndex()

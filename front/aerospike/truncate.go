@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -50,7 +51,7 @@ func (s *session) truncate(_ *view, q *question) string {
 	// The known shards only divide the work. Where gossip misses one, the range before it is the longer.
 	for _, shard := range slices.Backward(append([]route.Shard{{}}, s.front.o.Router.Shards(s.front.table(r.Named))...)) {
 		slots := key.Slots{From: shard.Slots.From, To: to}
-		group.Go(func() error { return s.truncateSlots(r, slots, before, until) })
+		group.Go(panics.AsError("aerospike", func() error { return s.truncateSlots(r, slots, before, until) }))
 		to = slots.From
 	}
 	switch err := group.Wait(); {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/load"
@@ -56,7 +57,8 @@ func (p parts) each(do func(i int, r *reader) error) error {
 	var group errgroup.Group
 	group.SetLimit(maxFanOut)
 	for i, r := range p {
-		group.Go(func() error { return do(i, &reader{service: r.service, ctx: r.ctx, shard: r.shard}) })
+		own := &reader{service: r.service, ctx: r.ctx, shard: r.shard}
+		group.Go(panics.AsError("oxia", func() error { return do(i, own) }))
 	}
 	return group.Wait()
 }

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // This file connects grpc to the accounts of memory.go. A request is charged in two stages: its
@@ -186,7 +188,8 @@ func compressed(ctx context.Context) bool {
 // meterStream wraps a handler so that the call and its messages are charged to the connection's
 // account. A call for which there is no room is refused before its request is read.
 func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
-	return func(srv any, ss grpc.ServerStream) error {
+	return func(srv any, ss grpc.ServerStream) (err error) {
+		defer panics.Contain("oxia", func() { err = status.Error(codes.Internal, panics.ErrInternal.Error()) })
 		if compressed(ss.Context()) {
 			return errCompressed
 		}

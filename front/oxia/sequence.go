@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -62,7 +63,7 @@ func (p parts) followSequence(q *wire.GetSequenceUpdatesRequest, stream grpc.Ser
 	changed := make(chan struct{}, 1)
 	for _, part := range p {
 		r, seen := &reader{service: part.service, ctx: ctx, shard: part.shard}, ""
-		group.Go(func() error {
+		group.Go(panics.AsError("oxia", func() error {
 			return r.follow(func() error {
 				last, err := r.lastOf(q.Key)
 				if err == nil && last != seen {
@@ -74,9 +75,9 @@ func (p parts) followSequence(q *wire.GetSequenceUpdatesRequest, stream grpc.Ser
 				}
 				return err
 			})
-		})
+		}))
 	}
-	group.Go(func() error {
+	group.Go(panics.AsError("oxia", func() error {
 		for told := ""; ; {
 			select {
 			case <-changed:
@@ -91,7 +92,7 @@ func (p parts) followSequence(q *wire.GetSequenceUpdatesRequest, stream grpc.Ser
 				return err
 			}
 		}
-	})
+	}))
 	return group.Wait()
 }
 

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -57,7 +58,7 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 	w := s.newWriteStream(stream, shard)
 	go func() { // ends with the stream's context
 		defer close(w.pending)
-		w.err = w.receive()
+		w.err = panics.AsError("oxia", w.receive)()
 	}()
 	here, look := s.tenureOf(shard), time.NewTicker(followPause)
 	defer look.Stop()

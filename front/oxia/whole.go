@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -139,7 +140,7 @@ func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerSt
 			defer mu.Unlock()
 			mark.advance(i, s.clock.UnixMS(at))
 		}
-		group.Go(func() error {
+		group.Go(panics.AsError("oxia", func() error {
 			return r.changes(after[i], func(b *wire.NotificationBatch) error {
 				mu.Lock()
 				defer mu.Unlock()
@@ -147,7 +148,7 @@ func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerSt
 				b.Shard, b.Offset = q.Shard, mark.next()
 				return stream.Send(b)
 			})
-		})
+		}))
 	}
 	return group.Wait()
 }

@@ -53,7 +53,7 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 
 // travel returns once p has its outcome. If p comes to lead a convoy, run carries it out.
 func (cs *convoys) travel(class string, p *passenger, run func(*convoy) ([]kv.PartResult, error)) {
-	cs.serve(p, queueNames(class, p.parts), func(q *queue[*passenger]) int {
+	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*passenger]) int {
 		if time.Now().After(p.deadline) {
 			p.err = errContended
 			return 1
@@ -68,6 +68,9 @@ func (cs *convoys) travel(class string, p *passenger, run func(*convoy) ([]kv.Pa
 		c.distribute(run(c))
 		return len(c.members)
 	})
+	if err != nil {
+		p.err = err
+	}
 }
 
 func queueNames(class string, parts []kv.Part) []queueName {

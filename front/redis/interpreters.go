@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/overload"
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // interpreters bounds the scripts that run at once, and so their threads. Tables take turns, and one of them never
@@ -28,11 +29,13 @@ func (in *interpreters) init() {
 // run waits for a table's turn and runs scripts. It reports false if they have not begun by the deadline, and never will.
 func (in *interpreters) run(table int32, deadline time.Time, scripts func()) bool {
 	var claimed atomic.Bool
+	var relay panics.Relay
 	done := make(chan struct{})
 	task := func() {
 		if !claimed.Swap(true) {
+			defer close(done)
+			defer relay.Catch()
 			scripts()
-			close(done)
 		}
 	}
 	// Redis's clients do not try again, so a slow queue rejects nothing before the deadline.
@@ -54,6 +57,7 @@ func (in *interpreters) run(table int32, deadline time.Time, scripts func()) boo
 		}
 		<-done
 	}
+	relay.Raise()
 	return true
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
@@ -42,15 +43,18 @@ func concurrently(n int, call func(i int)) {
 		return
 	}
 	var calls errgroup.Group
+	var relay panics.Relay
 	calls.SetLimit(maxInFlight)
 	for i := range n - 1 {
 		calls.Go(func() error {
+			defer relay.Catch()
 			call(i)
 			return nil
 		})
 	}
 	call(n - 1)
 	_ = calls.Wait() // none fails
+	relay.Raise()
 }
 
 // mayLockFor reports whether operations on one large hash are better run as a transaction than as a kv.Edit. Below

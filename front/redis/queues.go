@@ -3,6 +3,8 @@ package redis
 import (
 	"slices"
 	"sync"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // queues combine the work of connections that would otherwise contend for the same keys. The first member of a queue
@@ -25,11 +27,26 @@ type queue[T any] struct {
 
 // serve adds a member to the queue that has one of some names, or to a new one, and returns when its work is done.
 // If the member becomes the first, lead is called, and returns for how many members it has done the work.
-func (qs *queues[T]) serve(member T, names []queueName, lead func(*queue[T]) (done int)) {
+// It fails if the lead of another member has panicked, which may have done this member's work or not.
+func (qs *queues[T]) serve(member T, names []queueName, lead func(*queue[T]) (done int)) error {
 	q, turn := qs.join(member, names)
-	if <-turn {
-		q.release(lead(q))
+	first, open := <-turn
+	if !open {
+		return replyError(errUnknown + ": " + panics.ErrInternal.Error())
 	}
+	if !first {
+		return nil
+	}
+	returned := false
+	defer func() {
+		if !returned {
+			q.abandon()
+		}
+	}()
+	done := lead(q)
+	returned = true
+	q.release(done)
+	return nil
 }
 
 func (qs *queues[T]) join(member T, names []queueName) (q *queue[T], turn chan bool) {
@@ -95,4 +112,14 @@ func (q *queue[T]) release(done int) {
 	} else {
 		q.turns[0] <- true
 	}
+}
+
+// abandon ends the queue, and fails all members that wait in it.
+func (q *queue[T]) abandon() {
+	q.all.mu.Lock()
+	defer q.all.mu.Unlock()
+	for _, turn := range q.turns {
+		close(turn)
+	}
+	q.renameLocked(nil)
 }

@@ -52,9 +52,12 @@ func (j *job) queueName() string {
 func (q *jobQueues) run(j *job) {
 	defer j.noteEndedScripts()
 	self := &waitingJob{j, j.s.front.jobDeadline()}
-	q.serve(self, []queueName{{class: j.queueName()}}, func(jobs *queue[*waitingJob]) int {
+	err := q.serve(self, []queueName{{class: j.queueName()}}, func(jobs *queue[*waitingJob]) int {
 		return q.runGroup(jobs, self)
 	})
+	if err != nil {
+		j.err = err
+	}
 }
 
 // runGroup gives an outcome to the head of a queue and to some of the jobs behind it, and returns their number.

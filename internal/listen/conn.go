@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // greetTimeout bounds a TLS handshake, and the wait for the rest of the identifying bytes once the
@@ -35,6 +37,7 @@ func (c *conn) current() Session {
 
 // run serves the connection until it ends.
 func (c *conn) run() {
+	defer panics.Contain("connection", func() { _ = c.nc.Close() })
 	nc, first, why := c.greet()
 	if why != "" {
 		c.srv.refuse(c.nc, why)

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/socket"
 )
 
@@ -43,7 +44,7 @@ type HTTP struct {
 // NewHTTP makes the front.
 func NewHTTP(h http.Handler) *HTTP {
 	return &HTTP{conns: NewHanded(), served: make(chan struct{}), server: &http.Server{
-		Handler:           inTurn(h),
+		Handler:           reportingPanics(inTurn(h)),
 		ReadHeaderTimeout: httpHeaderTimeout,
 		IdleTimeout:       httpIdleTimeout,
 		WriteTimeout:      httpWriteTimeout,
@@ -55,6 +56,15 @@ func NewHTTP(h http.Handler) *HTTP {
 		// net/http reports every half-closed connection; nobody wants to know.
 		ErrorLog: log.New(io.Discard, "", 0),
 	}}
+}
+
+// reportingPanics logs and counts a handler's panic, and then has net/http close the connection. A part of the answer
+// may have been sent, and a write may have been applied.
+func reportingPanics(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer panics.Contain("http", func() { panic(http.ErrAbortHandler) })
+		h.ServeHTTP(w, r)
+	})
 }
 
 type connKey struct{}

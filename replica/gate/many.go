@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/read"
@@ -17,7 +18,7 @@ import (
 type Burst struct {
 	now    time.Time // one for all: a look at the clock costs a fifth of a cached get
 	passes []*Pass   // nil once answered
-	group  []*Pass   // of one replica
+	group  []*Pass   // of one replica; nil once handed on
 	keys   [][]byte
 	view   read.View
 	memory read.Memory
@@ -66,7 +67,11 @@ func (b *Burst) take(p *Pass) {
 }
 
 // leave queues the i-th get of the group on its own, after its record has turned out to be large.
-func (b *Burst) leave(i int) { b.group[i].caller.Queue(b.group[i].onTask) }
+func (b *Burst) leave(i int) {
+	p := b.group[i]
+	b.group[i] = nil
+	p.caller.Queue(p.onTask)
+}
 
 // Answer performs the collected gets, grouped by replica. It returns b to a pool, so b must not be
 // used afterwards.
@@ -94,9 +99,7 @@ func (b *Burst) Answer() {
 // read answers b.group, whose gets are all for r, with one batched lookup.
 func (b *Burst) read(r *host.Replica) {
 	if len(b.group) == 1 || r.HasLocks() {
-		for _, p := range b.group {
-			p.read()
-		}
+		b.readSingly()
 		return
 	}
 	b.ended, b.view = time.Time{}, b.group[0].view()
@@ -110,13 +113,25 @@ func (b *Burst) read(r *host.Replica) {
 	defer eng.Release()
 	b.memory = read.Memory{Engine: eng.Engine, Repeatable: true, RowCacheOnly: r.Reads.Cold()}
 	b.view.Engine = &b.memory
+	defer panics.Contain("read", b.readSingly) // so that only the get which causes it fails
 	r.Reads.GetMany(b.view, b.keys, &b.record, b.onAnswer, b.onLarge)
+}
+
+// readSingly answers the remaining gets of the group one by one.
+func (b *Burst) readSingly() {
+	for _, p := range b.group {
+		if p != nil {
+			p.read()
+		}
+	}
 }
 
 // found answers the i-th get of the group. b.record is overwritten for the next one. The clock is
 // read only for the first, so all gets of a group are accounted with the same latency.
 func (b *Burst) found(i int, s kv.Status, err error) {
 	p := b.group[i]
+	b.group[i] = nil
+	defer panics.Contain("read", p.abort)
 	if p.unreadable(err) {
 		return
 	}

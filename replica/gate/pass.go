@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/quota"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -363,6 +364,7 @@ func (p *Pass) dispatch(inline bool) {
 // written is the shard's callback for a write. A nil err means that out is the outcome, which may
 // well be a failed condition. After kv.ErrTimeout the write may still be applied.
 func (p *Pass) written(out kv.Outcome, err error) {
+	defer panics.Contain("write", p.abort)
 	if p.handover != nil {
 		defer p.handover.Submitted.Add(-1) // after it has been parked, if it is to be
 	}
@@ -446,8 +448,21 @@ func (p *Pass) conclude(slow *ops.SlowRequest) {
 	p.end()
 }
 
+// abort ends a request after a panic. It leaves out the accounting of refuse, which may be what has panicked.
+func (p *Pass) abort() {
+	defer p.end()
+	defer panics.Contain("refusal", nil)
+	p.gate.failures.Add(1)
+	err := panics.ErrInternal
+	if p.Op.Write() {
+		err = fmt.Errorf("%w: %w", kv.ErrTimeout, err)
+	}
+	p.caller.Refuse(err)
+}
+
 // end resets the Pass for reuse and returns it to the front. p must not be touched afterwards.
 func (p *Pass) end() {
+	defer panics.Contain("end of a request", nil) // abort must not get a Pass that may serve another request
 	c := p.caller
 	p.disk.Release()
 	*p = Pass{

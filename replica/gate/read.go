@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/host"
@@ -28,6 +29,7 @@ func (p *Pass) start(now time.Time) bool {
 // unless the request accepts stale data. The reference from Acquire keeps the engine open if the
 // replica is closed meanwhile.
 func (p *Pass) read() {
+	defer panics.Contain("read", p.abort)
 	if p.heldUp() || p.awaitsFeed() {
 		return
 	}

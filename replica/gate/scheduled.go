@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/overload"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/engine"
@@ -19,7 +20,12 @@ func (s *scheduled) Shard() *read.Reader      { return s.replica.Reads }
 func (s *scheduled) Start(now time.Time) bool { return (*Pass)(s).start(now) }
 func (s *scheduled) Run()                     { (*Pass)(s).read() }
 func (s *scheduled) Reject(err error)         { (*Pass)(s).refuse(err) }
-func (s *scheduled) Answer(now time.Time)     { (*Pass)(s).found(s.status, &s.record, s.readSec, now) }
+
+func (s *scheduled) Answer(now time.Time) {
+	p := (*Pass)(s)
+	defer panics.Contain("read", p.abort)
+	p.found(p.status, &p.record, p.readSec, now)
+}
 
 func (s *scheduled) Kind() diskread.Kind {
 	switch {
@@ -40,6 +46,7 @@ func (s *scheduled) Terms() (int32, overload.Ticket, time.Time) {
 
 func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
 	p := (*Pass)(s)
+	defer panics.Contain("read", p.abort)
 	_, large := p.replica.Reads.Large()
 	if large && !fetched { // which was not known when it was queued
 		p.caller.Queue(p.onTask)

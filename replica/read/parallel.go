@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -35,6 +36,7 @@ func (w *walk) matchAhead() {
 	}
 	job.work()
 	job.unfinished.Wait()
+	job.relay.Raise()
 }
 
 // matching is a batch that is being filtered. Only a goroutine that has claimed a share may touch the plan and the
@@ -45,6 +47,7 @@ type matching struct {
 	shares     int
 	claimed    atomic.Int32
 	unfinished sync.WaitGroup
+	relay      panics.Relay
 }
 
 func (m *matching) work() {
@@ -55,11 +58,12 @@ func (m *matching) work() {
 			return
 		}
 		m.match(m.batch[(n-1)*len(m.batch)/m.shares : n*len(m.batch)/m.shares])
-		m.unfinished.Done()
 	}
 }
 
 func (m *matching) match(share []candidate) {
+	defer m.unfinished.Done()
+	defer m.relay.Catch()
 	var rec kv.Record
 	for i := range share {
 		c := &share[i]

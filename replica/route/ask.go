@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/cursor"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -67,6 +68,7 @@ func (a *asking) Abandon() bool { return a.ctx.Err() != nil || !a.worthwhile() }
 func isQuestion(request []byte) bool { return len(request) > 0 && request[0] == questionFormat }
 
 func (rt *Router) answer(from Forwarded) {
+	defer panics.Contain("question", func() { from.Answer(appendError(nil, InDoubt(panics.ErrInternal)), true) })
 	c := cursor.New(from.Payload()[1:], kv.ErrWire)
 	topic := string(c.Field())
 	if f, ok := rt.topics.Load(topic); ok {

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/load"
@@ -63,7 +64,7 @@ func (a *attempt) rehearse(ctx context.Context, large []largePart) (kv.Verdict, 
 		var reads errgroup.Group
 		for _, p := range some {
 			a.room += a.results[p.place].Size()
-			reads.Go(func() error { return a.rehearsePart(ctx, p) })
+			reads.Go(panics.AsError("rehearsal", func() error { return a.rehearsePart(ctx, p) }))
 		}
 		if err := reads.Wait(); err != nil {
 			return kv.Verdict{}, a.rehearsalError(err)
