@@ -184,6 +184,7 @@ func (r *feedRequest) await(ctx context.Context, end time.Time) error {
 		case err != nil && !isUnavailable(err), !time.Now().Before(end):
 			return err
 		}
+		r.giveBack()
 		if !wait.Sleep(ctx, min(backoff.Next(), time.Until(end))) {
 			return err
 		}

@@ -50,6 +50,7 @@ type Handler struct {
 	admin  http.Handler
 
 	maxBytes int64 // of memory
+	uploads  uploads
 
 	layouts   layouts
 	delegates auth.Delegates // the clients for whom other servers ask

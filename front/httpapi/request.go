@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -17,9 +16,6 @@ import (
 const (
 	// maxBody is the largest request body. It has room for the largest value, 16 MiB, in base64.
 	maxBody = 32 << 20
-	// answerReserve is the memory that each request sets aside for its answer. A larger answer
-	// asks for more when its size is known.
-	answerReserve = 64 << 10
 	// bodyTimeout is how long a client may take to send its body, while it holds memory for it.
 	bodyTimeout = 10 * time.Second
 	// callTimeout is how long one call of the router waits for a leader and its answer.
@@ -48,68 +44,8 @@ type request struct {
 	held  int64      // of Handler.memory
 	spare int64      // the part of held that no answer uses yet
 	ended bool
-}
 
-var errNoMemory = errUnavailable.because("the server's memory for requests is in use; try again")
-
-// reserveMemory waits until there is memory for the body and for a small answer.
-func (r *request) reserveMemory(ctx context.Context) error {
-	size := r.http.ContentLength
-	if size > maxBody {
-		return errBodyTooLarge
-	}
-	if size < 0 { // chunked
-		size = maxBody
-	}
-	size += answerReserve
-	if !r.memory.TryAcquire(size) && r.memory.Acquire(ctx, size) != nil { // Acquire alone would start ctx's timer
-		return errNoMemory
-	}
-	r.held, r.spare = size, answerReserve
-	return nil
-}
-
-// afford takes memory for a part of the answer. It does not wait, since requests that hold some
-// memory and wait for more could block each other.
-func (r *request) afford(bytes int) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if more := int64(bytes) - r.spare; more > 0 {
-		if r.ended || !r.memory.TryAcquire(more) {
-			return false
-		}
-		r.held, r.spare = r.held+more, r.spare+more
-	}
-	r.spare -= int64(bytes)
-	return true
-}
-
-// refund makes memory that afford has taken available to the rest of the request.
-func (r *request) refund(bytes int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.spare += bytes
-}
-
-// reserveAnew gives back the request's memory, and waits until there is enough for an answer of some size.
-func (r *request) reserveAnew(ctx context.Context, bytes int64) error {
-	r.releaseMemory()
-	bytes = min(bytes, r.maxBytes)
-	if r.memory.Acquire(ctx, bytes) != nil {
-		return errNoMemory
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.held, r.spare = bytes, bytes
-	r.ended = false
-	return nil
-}
-
-func (r *request) releaseMemory() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.memory.Release(r.held)
-	r.held, r.spare, r.ended = 0, 0, true
+	end time.Time // of its waits for memory
 }
 
 var errBodyTooLarge = errTooLarge.because("the body is larger than %d MiB", maxBody>>20)
@@ -127,13 +63,9 @@ func (r *request) body() ([]byte, error) {
 		r.noteBody(nil)
 		return []byte{}, nil
 	}
-	_ = http.NewResponseController(r.w).SetReadDeadline(time.Now().Add(bodyTimeout)) // fails for none of our connections
-	body, err := io.ReadAll(http.MaxBytesReader(r.w, r.http.Body, maxBody))
-	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		return nil, errBodyTooLarge
-	}
+	body, err := r.receive()
 	if err != nil {
-		return nil, errInvalid.because("the body did not arrive whole, so nothing was done: %v", err)
+		return nil, err
 	}
 	r.noteBody(body)
 	return body, nil

@@ -18,7 +18,7 @@ type Reader interface {
 
 // Intake receives the messages of one connection, on one goroutine. It charges their memory to a
 // budget step by step, so a peer that announces a huge message and sends nothing ties up at most
-// stepBytes for one Step.
+// Modest for one Step.
 type Intake struct {
 	From   Reader
 	Budget *Budget
@@ -33,6 +33,8 @@ const (
 	// stepBytes must arrive within one Step: a peer that stalls is dropped, one that is
 	// slow with a large message is not.
 	stepBytes = 1 << 20
+	// maxLead is how many times the bytes that have arrived are allocated for those to come.
+	maxLead = 7
 	// keptBytes of memory wait for the next message, more only while there is enough.
 	keptBytes = 64 << 10
 	maxKept   = 4 * stepBytes
@@ -47,7 +49,8 @@ func (in *Intake) Next(n int) ([]byte, error) {
 	}
 	in.buf = in.buf[:0]
 	for len(in.buf) < n {
-		step := min(n-len(in.buf), stepBytes)
+		room := max(cap(in.buf)-len(in.buf), Modest, maxLead*len(in.buf))
+		step := min(n-len(in.buf), stepBytes, room)
 		if err := in.grow(step, n); err != nil {
 			return nil, err
 		}

@@ -115,3 +115,10 @@ func TestWhatAnIntakeKeepsBetweenMessages(t *testing.T) {
 		require.Equal(t, tc.atRest, in.Budget.Used()-tc.others, "%+v", tc)
 	}
 }
+
+func TestAnnouncedLengthTakesLittleMemory(t *testing.T) {
+	in := &Intake{From: source{bytes.NewReader([]byte("x"))}, Budget: NewBudget(1 << 30)}
+	_, err := in.Next(16 * stepBytes)
+	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	require.EqualValues(t, Modest, in.Budget.Used())
+}
