@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type ProcessOptions struct {
 	// OwnDisk are servers that get a small disk of their own where root allows;
 	// of StartHosts and StartNetworked only.
 	OwnDisk []string
+	// Dir holds the files of all servers of StartProcesses, "" = a temporary directory.
+	Dir string
 }
 
 var build struct {
@@ -111,7 +114,7 @@ func StartProcesses(t testing.TB, o ProcessOptions) *Processes {
 		o.Binary = Binary(t)
 	}
 	first := ports.Reserve(t, o.Metas+o.Replicas+o.Spare)
-	p := &Processes{t: t, Dir: t.TempDir(), arion: o.Binary, addrs: map[string]string{}}
+	p := &Processes{t: t, Dir: cmp.Or(o.Dir, t.TempDir()), arion: o.Binary, addrs: map[string]string{}}
 	p.env = append(append(os.Environ(), "ARION="+o.Binary, launch.SmallDisk), o.Env...)
 	for i := range o.Metas {
 		p.metas = append(p.metas, fmt.Sprintf("meta%d", i+1))
