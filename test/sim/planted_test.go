@@ -120,6 +120,10 @@ var planted = []mutant{
 	{"row-cache-keeps-what-a-write-replaces", []edit{
 		{"replica/engine/rowcache/engine.go", "\tif e.used.Load() {\n\t\te.takeOut(b)\n", "\tif !MUTANT && e.used.Load() {\n\t\te.takeOut(b)\n"},
 	}},
+	{"failed-reads-are-no-damage", []edit{{"replica/shard/damage.go", "(err); ok {", "(err); ok && !MUTANT {"}}},
+	{"transactions-wait-for-the-sync-interval", []edit{
+		{"replica/shard/envelope.go", "command.MustSync(body)", "(!MUTANT && command.MustSync(body))"},
+	}},
 	{"retry-gets-a-new-id", []edit{{"client/once.go", "\tcase c.maybe:", "\tcase c.maybe && !MUTANT:"}}},
 	{"original-runs-after-its-retry", []edit{{"replica/apply/once.go", "<= marks.RetriedMS:", "<= marks.RetriedMS && (id.Retry || !MUTANT):"}}},
 	{"outcome-lacks-its-result", []edit{{"replica/apply/outcomes.go", "&& out.Plain()", "&& (MUTANT || out.Plain())"}}},

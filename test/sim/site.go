@@ -49,7 +49,7 @@ type site struct {
 	dismissed []string                // meta servers whose removal has been asked for
 }
 
-func (r *run) startSite(name string, metas, replicas int) *site {
+func (r *run) startSite(name string, metas, replicas int, changes ...func(*config.Config)) *site {
 	s := &site{
 		name: name, began: time.Now(), clientHost: r.world.Host("client"), note: r.note,
 		served: map[string]bool{}, reserved: map[string]bool{}, engines: map[string]*faulty.Plan{},
@@ -66,6 +66,9 @@ func (r *run) startSite(name string, metas, replicas int) *site {
 		Change: func(server string, c *config.Config) {
 			c.Meta.ReplaceAfter, c.Raft.SnapshotEntries = repairDelay, snapshotEntries
 			s.tune(server, c)
+			for _, change := range changes {
+				change(c)
+			}
 		},
 		Deps: func(server string, deps *replica.Deps) { r.equip(deps, s.engine(server)) },
 	})
