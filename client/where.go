@@ -20,6 +20,12 @@ type BulkOptions struct {
 	// Progress, unless nil, gets the totals after every few hundred records. It may wait in order to limit the rate.
 	// Its error ends the run, and is returned as it is.
 	Progress func(BulkResult) error
+	// Batch, if positive, is the most records between two calls of Progress.
+	Batch int
+	// Checkpoint, unless nil, gets a cursor after each batch of an UpdateWhere without a limit. If the run stops early,
+	// the last one, as Query.Cursor, continues it with the records that it has not tried. The cursor is empty if a write
+	// has ended the run, which then cannot be continued.
+	Checkpoint func(cursor string)
 }
 
 // BulkResult counts the records of DeleteWhere, UpdateWhere or BatchDelIf. It is also valid with an error.
@@ -32,6 +38,9 @@ type BulkResult struct {
 	Unknown int64 // whose writes have an unknown outcome
 	// Index is the name of the index that was used, if any.
 	Index string
+	// MayHaveMissed says that other writers can have moved matching records past the run, by changing their indexed
+	// fields. See docs/reference/queries.md for the queries that rule this out.
+	MayHaveMissed bool
 }
 
 var (
@@ -75,7 +84,7 @@ func failingBulk(err error) bulkCall {
 
 func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bulkCall {
 	w := &guardedWriter{t: t.Pinned(), spec: spec}
-	change := &query.Change{DryRun: o.DryRun, Write: w.write}
+	change := &query.Change{DryRun: o.DryRun, Write: w.write, Batch: o.Batch, Checkpoint: o.Checkpoint}
 	q, err := ownedQuery(q)
 	if err == nil && u != nil {
 		change.Update, err = u.onlyActions()
@@ -128,6 +137,7 @@ func (u *Update) onlyActions() (*expr.Update, error) {
 func bulkResultOf(t *query.Tally) BulkResult {
 	return BulkResult{
 		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown, Index: t.Index,
+		MayHaveMissed: t.MayHaveMissed,
 	}
 }
 

@@ -33,6 +33,8 @@ type tallyJSON struct {
 	Stopped bool   `json:"stopped,omitempty"`
 	Code    string `json:"code,omitempty"`
 	Error   string `json:"error,omitempty"`
+
+	MayHaveMissed bool `json:"may_have_missed,omitempty"`
 }
 
 // updateWhere updates the records that pass a filter.
@@ -124,7 +126,7 @@ func outcomeAfter(err error) query.Outcome {
 func (r *request) writeTally(t query.Tally, stoppedBy error) {
 	answer := tallyJSON{
 		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown,
-		Index: t.Index, Cursor: t.Cursor, Stopped: stoppedBy != nil,
+		Index: t.Index, Cursor: t.Cursor, Stopped: stoppedBy != nil, MayHaveMissed: t.MayHaveMissed,
 	}
 	status := http.StatusOK
 	if err := cmp.Or(stoppedBy, t.FirstFailure); err != nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -28,6 +30,8 @@ const (
 
 // Change deletes or updates the records of a query. Each record gets a write of its own, whose condition is the query's
 // filter, so a record that has stopped matching since it was read stays as it is.
+//
+// Every record that matches throughout is reached once, or else Tally.MayHaveMissed is set. See changekeys.go.
 type Change struct {
 	// Update is nil to delete.
 	Update *expr.Update
@@ -39,6 +43,11 @@ type Change struct {
 	Write func(context.Context, *kv.Txn) (Outcome, error)
 	// Progress, unless nil, gets the totals after each batch. Its error ends the run.
 	Progress func(Tally) error
+	// Batch, if positive, lowers the number of records in a batch.
+	Batch int
+	// Checkpoint, unless nil, is called after each batch of an update without a limit, also if that was cut short. It
+	// gets the Query.Cursor for the records that have not been tried, or "" if a write has ended the run.
+	Checkpoint func(cursor string)
 	// Timeout, unless 0, pauses the run after about that time with a Tally.Cursor. A query with a limit never pauses.
 	Timeout time.Duration
 }
@@ -62,6 +71,8 @@ type Tally struct {
 	Index string
 	// Cursor is set if the run has paused, and continues it as Query.Cursor.
 	Cursor string
+	// MayHaveMissed says that writers can have moved matching records past the run, which was not allowed to scan.
+	MayHaveMissed bool
 	// FirstFailure is the error of the first rejected record, and names it.
 	FirstFailure error
 }
@@ -93,6 +104,8 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 		return Tally{}, &Refusal{ErrInvalid, err}
 	}
 	q.NoValue = true
+	var owesSweep bool
+	q.Cursor, owesSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
 	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
 	switch {
 	case c.DryRun:
@@ -100,7 +113,7 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	case strings.HasPrefix(q.Cursor, keyCursorMark):
 		err = r.byKeys(ctx, q.Cursor)
 	default:
-		err = r.byPages(ctx)
+		err = r.byPages(ctx, q.Cursor, owesSweep)
 	}
 	return r.tally, err
 }
@@ -115,39 +128,62 @@ func (r *changeRun) count(ctx context.Context) error {
 	return err
 }
 
-// byPages alternates between reading a page and changing its records.
-func (r *changeRun) byPages(ctx context.Context) error {
-	q := r.query
-	q.Patience = r.Timeout
-	for left := cmp.Or(q.Limit, math.MaxInt); ; {
-		q.Limit = min(left, r.step(defaultPage))
-		run, err := NewWith(r.table, q, r.Options)
+// sweepCursorMark precedes the cursor of a delete that has begun without a cursor, and has to end with a sweep.
+const sweepCursorMark = "s."
+
+// left returns the number of matches that the query's limit still allows.
+func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int(r.tally.Matched) }
+
+// byPages alternates between reading a page and changing its records. If a delete may have missed records that way,
+// it ends with a sweep: byKeys deletes the matches that are left.
+func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) error {
+	fromStart := cursor == "" || owesSweep // the records before a query's cursor must stay
+	for {
+		run, keys, next, err := r.readPage(ctx, cursor)
 		if err != nil {
 			return err
 		}
-		records, cursor, err := run.Page(ctx)
-		if err != nil {
+		if r.Update != nil && (run.Index != "" || len(r.query.OrderBy) > 0) {
+			return r.byKeys(ctx, cursor)
+		}
+		r.tally.Index = cmp.Or(run.Index, r.tally.Index)
+		err = r.change(ctx, keys, func(last []byte) string {
+			return run.cursorAt(boundOf(startingBehind(last, r.query.Reverse), r.query.Reverse))
+		})
+		if err != nil || r.left() == 0 {
 			return err
 		}
-		r.tally.Index = run.Index
-		left -= len(records)
-		last := cursor == "" || left == 0
-		if r.Update != nil && (run.Index != "" || len(q.OrderBy) > 0) {
-			return r.byKeys(ctx, q.Cursor)
+		paged := cursor != "" || next != ""
+		owesSweep = owesSweep || run.torn || (paged && (run.movesInIndex() || run.movesInOrder()))
+		sweeps := owesSweep && fromStart && r.tally.Failed == 0 // it would count rejected records again
+		switch {
+		case next != "" && !r.shouldPause():
+			cursor = next
+			continue
+		case sweeps && next == "":
+			return r.byKeys(ctx, "")
+		case sweeps && release.ElementWise.In(run.description.Level): // so every server knows the mark
+			r.tally.Cursor = sweepCursorMark + next
+		default:
+			r.tally.Cursor, r.tally.MayHaveMissed = next, owesSweep
 		}
-		keys := make([]Key, len(records))
-		for i := range records {
-			keys[i] = Key{records[i].HashKey, records[i].SortKey}
-		}
-		if err := r.change(ctx, keys); err != nil || last {
-			return err
-		}
-		if r.shouldPause() {
-			r.tally.Cursor = cursor
-			return nil
-		}
-		q.Cursor = cursor
+		return nil
 	}
+}
+
+func (r *changeRun) readPage(ctx context.Context, cursor string) (run *Run, keys []Key, next string, err error) {
+	q := r.query
+	q.Cursor, q.Patience = cursor, r.Timeout
+	q.Limit = min(r.left(), r.step(defaultPage))
+	if run, err = NewWith(r.table, q, r.Options); err != nil {
+		return nil, nil, "", err
+	}
+	records, next, err := run.Page(ctx)
+	keys = make([]Key, len(records))
+	for i := range records {
+		keys[i] = Key{records[i].HashKey, records[i].SortKey}
+	}
+	return run, keys, next, err
 }
 
 func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0 }
@@ -163,9 +199,24 @@ func (r *changeRun) step(full int) int {
 	return min(full, firstStep+int(r.tally.Matched))
 }
 
-func (r *changeRun) change(ctx context.Context, keys []Key) error {
-	for batch := range slices.Chunk(keys, changeBatch) {
+// change writes records in batches. cursorBehind returns the cursor by which an update goes on after a stored key.
+func (r *changeRun) change(ctx context.Context, keys []Key, cursorBehind func(last []byte) string) error {
+	size := changeBatch
+	if r.Batch > 0 {
+		size = min(size, r.Batch)
+	}
+	for batch := range slices.Chunk(keys, size) {
+		before := r.tally
 		err := r.tally.WriteEach(ctx, batch, r.write)
+		tried := batch[:r.tally.Matched-before.Matched]
+		switch {
+		case r.Checkpoint == nil || r.Update == nil || r.query.Limit > 0 || len(tried) == 0:
+		case err != nil && (r.tally.Unknown > 0 || r.tally.Failed > before.Failed):
+			r.Checkpoint("")
+		default:
+			last := tried[len(tried)-1]
+			r.Checkpoint(cursorBehind(key.AppendStored(nil, last.HashKey, last.SortKey)))
+		}
 		if err == nil && r.Progress != nil {
 			err = r.Progress(r.tally)
 		}

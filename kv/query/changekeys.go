@@ -2,7 +2,9 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +16,8 @@ import (
 // other writers. An update by an index therefore collects the keys first, and changes the records in the order of their
 // keys, which never change. If the keys do not fit in memory, it takes the lowest, and then runs the query again for
 // those above them.
+//
+// The keys are complete unless the read was torn; see moved.go. The change then scans, if the query allows it.
 
 const (
 	// maxKeyBytes bounds the memory of the collected keys.
@@ -22,12 +26,11 @@ const (
 	keyOverhead = 32
 )
 
-// keyCursorMark begins the cursor of byKeys, which is a Token whose bound is a stored key. No other cursor has a dot.
+// keyCursorMark begins the cursor of byKeys, which is a Token whose bound is a stored key. No query's cursor has a dot.
 const keyCursorMark = "k."
 
 // byKeys changes the records of the query in the order of their keys, from one of its own cursors on.
 func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
-	r.query.Cursor = ""
 	for {
 		run, from, err := r.resumeKeys(cursor)
 		if err != nil {
@@ -37,12 +40,19 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 		if err != nil {
 			return err
 		}
+		if run.torn && len(set.keys) < r.left() {
+			if r.mayScan(run) {
+				return r.byPages(ctx, run.cursorAt(from), false)
+			}
+			r.tally.MayHaveMissed = true
+		}
+		r.tally.Index = cmp.Or(r.tally.Index, run.Index)
 		r.began = time.Now() // a slow query must not leave the writes without time
-		next, err := r.changeSet(ctx, set)
+		next, err := r.changeSet(ctx, run, set)
 		if err != nil || next == nil {
 			return err
 		}
-		cursor = keyCursorMark + Token{Table: TagOf(run.description.Number), Bound: next}.Encode(run.selection)
+		cursor = keyCursorMark + run.cursorAt(next)
 		if r.Timeout > 0 {
 			r.tally.Cursor = cursor
 			return nil
@@ -50,9 +60,16 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 	}
 }
 
+// mayScan reports whether the query may read the same records in the order of their keys, without an index.
+func (r *changeRun) mayScan(run *Run) bool {
+	return run.request.MayScan && r.query.Index == "" && len(r.query.OrderBy) == 0 && !r.query.Reverse
+}
+
 // resumeKeys returns the whole query, and the stored key at which the cursor stands.
 func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error) {
-	run, err = NewWith(r.table, r.query, r.Options)
+	q := r.query
+	q.Cursor, q.Limit = "", min(q.Limit, r.left())
+	run, err = NewWith(r.table, q, r.Options)
 	if err != nil || cursor == "" {
 		return run, nil, err
 	}
@@ -69,10 +86,11 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 }
 
 // changeSet changes records until it is time to pause. It returns the stored key to go on with, or nil at the end.
-func (r *changeRun) changeSet(ctx context.Context, set *keySet) (next []byte, _ error) {
+func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next []byte, _ error) {
+	cursorBehind := func(last []byte) string { return keyCursorMark + run.cursorAt(above(last)) }
 	for keys := set.keys; len(keys) > 0; {
 		n := min(len(keys), r.step(changeBatch))
-		if err := r.change(ctx, decodeKeys(keys[:n])); err != nil {
+		if err := r.change(ctx, decodeKeys(keys[:n]), cursorBehind); err != nil {
 			return nil, err
 		}
 		keys = keys[n:]
@@ -86,18 +104,20 @@ func (r *changeRun) changeSet(ctx context.Context, set *keySet) (next []byte, _ 
 // collect runs the query, and returns the lowest of its stored keys from a bound on.
 func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet, error) {
 	set := &keySet{from: from, maxBytes: maxKeyBytes}
+	run.perShard = true
+	// A scan has no use for the remaining keys, and a sweep that may pause has no time for them.
+	run.stopIfTorn = (r.mayScan(run) && r.query.Limit == 0) || (r.Update == nil && r.mayPause())
 	err := run.Each(ctx, func(record Record) bool {
 		set.add(key.AppendStored(nil, record.HashKey, record.SortKey))
 		return true
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, errTorn) {
 		return nil, err
 	}
 	if set.below != nil && r.query.Limit > 0 { // another run would find other records within the limit
 		return nil, refuse(ErrInvalid, "the keys of %d records exceed %d MiB; lower the limit or leave it out",
 			r.query.Limit, set.maxBytes>>20)
 	}
-	r.tally.Index = run.Index
 	set.sort()
 	return set, nil
 }

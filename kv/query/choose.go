@@ -43,6 +43,17 @@ func (c *candidate) paths() []string {
 	return c.index.Fields.Paths.Strings()
 }
 
+// fixesPositions reports whether each path of an index is a key, or has only one value that passes the filter.
+func (c *candidate) fixesPositions() bool {
+	for i, path := range c.paths() {
+		single := i < len(c.Equal) && c.Equal[i] == 1
+		if !single && path != hashKeyPath && path != sortKeyPath {
+			return false
+		}
+	}
+	return c.index != nil
+}
+
 // compareRanks puts more equalities first, then the wanted order, then a range, then a field that must exist.
 func compareRanks(a, b *candidate) int {
 	return cmp.Or(
@@ -152,11 +163,16 @@ func (p *Plan) withStoredKeys(ranked []*candidate) []*candidate {
 	return ranked
 }
 
-func (p *Plan) indexCandidate(x *setting.Index) *candidate {
-	var hashKey []byte
+// onlyHashKey returns the hash key of a query that has exactly one, or nil.
+func (p *Plan) onlyHashKey() []byte {
 	if len(p.hashKeys) == 1 {
-		hashKey = p.hashKeys[0]
+		return p.hashKeys[0]
 	}
+	return nil
+}
+
+func (p *Plan) indexCandidate(x *setting.Index) *candidate {
+	hashKey := p.onlyHashKey()
 	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey)}
 	switch {
 	case hashKey == nil:

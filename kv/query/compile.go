@@ -164,7 +164,14 @@ func (r *Run) findSlots() {
 func (r *Run) checkLevel() error {
 	s := &r.request
 	var feature string
+	needed := release.Scans
 	switch {
+	case release.ElementWise.In(r.description.Level):
+		return nil
+	case release.ElementWise.In(r.where.Level()):
+		feature, needed = "a test for null in the elements of an array", release.ElementWise
+	case r.fold.elementWise():
+		feature, needed = "an aggregate over the array that is grouped by", release.ElementWise
 	case r.extended():
 		return nil
 	case s.Mode == kv.SelectPlan:
@@ -179,7 +186,7 @@ func (r *Run) checkLevel() error {
 		return nil
 	}
 	return refuse(ErrNeedsUpgrade, "%s needs release level %d: upgrade all servers, and run `cluster finalize`",
-		feature, release.Scans.Level())
+		feature, needed.Level())
 }
 
 // fitLevel9 takes over the tests for suffixes of keys, which servers before release.Arrays lack.

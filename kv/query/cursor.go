@@ -110,6 +110,11 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 	return t.Encode(r.selection)
 }
 
+// cursorAt returns the cursor by which the query goes on at a bound of stored keys, without an index.
+func (r *Run) cursorAt(bound []byte) string {
+	return Token{Table: TagOf(r.description.Number), Bound: bound}.Encode(r.selection)
+}
+
 // encodeProgress returns the places of the streams whose work is worth keeping. If time has ended the page, any is.
 func (r *Run) encodeProgress(paused bool) (progress []byte) {
 	if !r.byIndex() || r.ordering.has(needsSort) {

@@ -128,7 +128,9 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 		q.MaxRows, q.MaxBytes = r.wanted, max(r.options.MaxBytes/len(streams), 1)
 		if (r.byIndex() || !q.Settled) && !r.reduces() && s.width() < width {
 			share := float64(s.width()) / float64(width)
-			q.MaxRows = s.shareOf(r.wanted, share)
+			if !r.perShard {
+				q.MaxRows = s.shareOf(r.wanted, share)
+			}
 			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
 			q.Strict = r.extended() && s != due && q.Mode == kv.SelectRecords
 		}
@@ -163,7 +165,7 @@ func (r *Run) settle(a *Answer) {
 	r.Index, r.planned = a.Index, true
 	r.ordering = decodeOrdering(a.Ordering)
 	if r.order == nil {
-		r.ordering.flags &= tentative
+		r.ordering.flags &= tentative | fixedPositions
 	}
 }
 
@@ -205,6 +207,9 @@ func (r *Run) chooseAgain(q *kv.Select, a *Answer, err error) error {
 
 // take moves a stream on by its answer.
 func (r *Run) take(s *shardStream, a *Answer) error {
+	if err := r.noteTear(a); err != nil {
+		return err
+	}
 	r.keepServed(s, a)
 	if r.testsKeys {
 		a.Rows = slices.DeleteFunc(a.Rows, r.failsKeyTests)

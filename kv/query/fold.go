@@ -160,12 +160,15 @@ type grouping struct {
 	bytes  int
 
 	spread       int // which path of groupBy has [*], or -1
+	scopes       []scope
 	document     expr.Document
 	key, scratch []byte
 }
 
 func newGrouping(f *fold) *grouping {
-	return &grouping{fold: f, groups: map[string][]accumulator{}, spread: expr.FirstMultivalued(f.groupBy)}
+	return &grouping{
+		fold: f, groups: map[string][]accumulator{}, spread: expr.FirstMultivalued(f.groupBy), scopes: f.findScopes(),
+	}
 }
 
 func (g *grouping) newGroup() []accumulator {
@@ -176,17 +179,25 @@ func (g *grouping) newGroup() []accumulator {
 	return group
 }
 
-// change runs a function on a group, which it creates if need be, and keeps count of the bytes.
+// change runs a function on a group, which it creates if need be.
 func (g *grouping) change(key []byte, f func(group []accumulator)) {
-	if g.exceeded() {
-		return
+	if !g.exceeded() {
+		g.update(g.groupOf(key), f)
 	}
+}
+
+func (g *grouping) groupOf(key []byte) []accumulator {
 	group, ok := g.groups[string(key)]
 	if !ok {
 		group = g.newGroup()
 		g.groups[string(key)] = group
 		g.bytes += len(key)
 	}
+	return group
+}
+
+// update runs a function on a group, and keeps count of the bytes.
+func (g *grouping) update(group []accumulator, f func(group []accumulator)) {
 	for i := range group {
 		g.bytes -= group[i].size()
 	}
@@ -232,31 +243,6 @@ func (g *grouping) Add(stored []byte, r *kv.Record) {
 	}
 	g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
 	g.change(g.key, g.accumulate)
-}
-
-// addToElements adds the current record to one group for each distinct element. It reads the record only once.
-func (g *grouping) addToElements() {
-	elements := map[string]bool{}
-	g.document.Each(g.groupBy, g.spread, func(v expr.Value) bool {
-		elements[string(g.appendValue(nil, v))] = true
-		return len(elements) <= MaxGroups
-	})
-	if len(elements) == 0 {
-		elements[string(g.appendValue(nil, expr.Value{}))] = true
-	}
-	own := g.newGroup()
-	g.accumulate(own)
-	before, after := g.appendKey(nil, 0, g.spread), g.appendKey(nil, g.spread+1, g.groupBy.Len())
-	for element := range elements {
-		g.change(slices.Concat(before, []byte(element), after), func(group []accumulator) {
-			for i := range group {
-				group[i].merge(own[i].count, own[i].skipped, own[i].partial())
-			}
-		})
-		if g.exceeded() {
-			return
-		}
-	}
 }
 
 // accumulatorBytes is about the memory of an accumulator without its values.

@@ -156,6 +156,8 @@ const (
 	tentative
 	// throttled says that the request has counted against a throttle; see MarkThrottled.
 	throttled
+	// fixedPositions says that no write can move a record within the index while it passes the filter.
+	fixedPositions
 )
 
 func (o ordering) has(flag uint8) bool { return o.flags&flag != 0 }

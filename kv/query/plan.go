@@ -70,6 +70,8 @@ type Plan struct {
 	fold     *fold
 	allSpans []expr.Span // ascending, and not narrowed by Positions
 	scratch  []byte
+
+	ofHashKey bool // see candidate
 }
 
 // PlanFor plans q for a shard that has q's first slot, in a table with the declared indexes. Unless Answer has an
@@ -137,6 +139,10 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
 	}
+	if p.NoValues && c.fixesPositions() { // only a Change needs to know
+		c.flags |= fixedPositions
+	}
+	p.ofHashKey = c.ofHashKey
 	p.ordering, p.Answer.Ordering = c.ordering, c.encode()
 	p.allSpans = c.Spans
 	switch {
@@ -153,14 +159,15 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 		p.Reducer = newTopReducer(p)
 	}
 	p.Decided = p.ByIndex() && p.Where.DecidedBy(p.Used.Paths, &c.Narrowing)
-	p.findStreams(c.skip)
+	p.findStreams(p.allSpans)
 }
 
-// findStreams makes one stream for each value that the first skip paths of the index have.
-func (p *Plan) findStreams(skip int) {
+// findStreams divides ascending spans into one stream for each value that the skipped paths of the index have.
+func (p *Plan) findStreams(spans []expr.Span) {
+	p.Streams = nil
 	var last []byte
-	for _, s := range p.allSpans {
-		prefix := s.From[:expr.KeyLen(s.From, skip)]
+	for _, s := range spans {
+		prefix := s.From[:expr.KeyLen(s.From, p.ordering.skip)]
 		s = s.And(behind(prefix, p.Positions))
 		if s.Empty() {
 			continue
@@ -230,7 +237,7 @@ func (p *Plan) Cost() int {
 		passes += expr.CostOf(p.order.paths)
 	}
 	if p.fold != nil {
-		passes += expr.CostOf(p.fold.groupBy) + expr.CostOf(p.fold.arguments)
+		passes += expr.CostOf(p.fold.groupBy)*max(len(p.fold.findScopes()), 1) + expr.CostOf(p.fold.arguments)
 	}
 	return passes
 }

@@ -130,6 +130,11 @@ type Run struct {
 	refusedBy key.Slots // the last of those shards
 	notReady  error     // of an index that was passed over
 
+	// Whether writers can have hidden a match; see moved.go.
+	perShard   bool // each shard is asked for all that is wanted, in a request of its own
+	stopIfTorn bool
+	torn       bool
+
 	// What has been read.
 	began    time.Time
 	turn     kv.Turn // of the next request

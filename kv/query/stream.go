@@ -60,7 +60,7 @@ func (r *Run) restart() {
 
 // addStreams adds copies of a stream for some shards. With byServer, those of one server may share a stream.
 func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
-	byServer = byServer && len(shards) > 1 && r.mayMergeAtServers()
+	byServer = byServer && !r.perShard && len(shards) > 1 && r.mayMergeAtServers()
 	ofServer := map[string]*shardStream{}
 	for _, slots := range shards {
 		if r.hashSlots != nil && !slices.ContainsFunc(r.hashSlots, slots.Has) {

@@ -134,6 +134,7 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 
 // sortRest prepares another pass over all matches, for the best of those within some ranks.
 func (r *Run) sortRest(ranks expr.Span) {
+	r.torn = r.torn || r.movesInOrder()
 	r.order.ranks, r.order.mustSort = ranks, true
 	r.request.Positions, r.progress = expr.Span{}, nil
 	r.request.Settled, r.request.Chosen = r.options.NoIndex, 0

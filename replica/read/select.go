@@ -19,6 +19,9 @@ const (
 	// countWork takes its place for a plain count of a whole hash key, and is enough for about two million records.
 	// The row cache learns a count only from a walk that has reached the end.
 	countWork = 64 * selectWork
+	// keysWork takes its place for a listing of keys by an index, and is enough for about 14,000 small records.
+	// A change by filter has to scan unless it gets the keys of each shard in one page.
+	keysWork = 8 * selectWork
 	// maxStreams is the number of open iterators beyond which a page takes in no further shard.
 	maxStreams = 256
 	// maxSharedPositions is the same for the bytes of Select.Positions, which each iterator copies.
@@ -221,10 +224,17 @@ func (s *selection) planRecords() error {
 // planEntries merges the entries of the home shard with those of the neighbours that can be read at once.
 func (s *selection) planEntries() error {
 	p, w := s.query, s.walk
+	confined, err := s.confineToShortlist()
+	if err != nil {
+		return err
+	}
+	if p.Mode == kv.SelectRecords && p.NoValues && p.MaxRows == 0 {
+		w.maxCost = keysWork
+	}
 	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
 	w.source = e
 	shards := []*shard{&w.home}
-	alone := s.view.Neighbour == nil || query.SizeOfSpan(p.Positions) > maxSharedPositions
+	alone := confined || s.view.Neighbour == nil || query.SizeOfSpan(p.Positions) > maxSharedPositions
 	for _, slots := range s.request.Also {
 		if alone || (len(shards)+1)*len(p.Streams) > maxStreams {
 			break
@@ -270,8 +280,12 @@ func (s *selection) stateOfEntries(of *shard) candidateState {
 	return unfetched
 }
 
+// wantsEntry leaves out hidden entries. It rejects those of other keys, which thus count as examined.
 func (s *selection) wantsEntry(c *candidate) bool {
-	return s.query.Concerns(c.stored) && (!s.walk.conceals || !s.walk.hides(c))
+	if !s.query.Concerns(c.stored) {
+		c.state = rejected
+	}
+	return !s.walk.conceals || !s.walk.hides(c)
 }
 
 // accepts is the last test of a record that passes the filter, and projects its value.

@@ -1,0 +1,121 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// Grouping by a path with [*] puts a record into several groups. An aggregate over the same array gives each group only
+// its own elements. Any other aggregate counts the whole record once in each of its groups.
+
+// scope is the aggregates that share one array with the path to group by.
+type scope struct {
+	depth      int // see expr.SharedDepth; 0 stands for the whole record
+	aggregates []scopedAggregate
+}
+
+// scopedAggregate has the places of an aggregate in fold.functions and in fold.arguments.
+type scopedAggregate struct{ function, argument int }
+
+// findScopes returns the scope of the whole record first, and nothing unless a path to group by has [*].
+func (f *fold) findScopes() []scope {
+	spread := expr.FirstMultivalued(f.groupBy)
+	if spread < 0 {
+		return nil
+	}
+	scopes := []scope{{}}
+	argument := -1
+	for i, function := range f.functions {
+		depth := 0
+		if function != countRecords {
+			argument++
+			depth = expr.SharedDepth(f.groupBy, spread, f.arguments, argument)
+		}
+		at := slices.IndexFunc(scopes, func(s scope) bool { return s.depth == depth })
+		if at < 0 {
+			at = len(scopes)
+			scopes = append(scopes, scope{depth: depth})
+		}
+		scopes[at].aggregates = append(scopes[at].aggregates, scopedAggregate{i, argument})
+	}
+	return scopes
+}
+
+// elementWise reports whether an aggregate runs over the array that is grouped by.
+func (f *fold) elementWise() bool { return f != nil && len(f.findScopes()) > 1 }
+
+// recordGroups are the groups of one record, by their values of the path with [*]. The other parts of their keys may be
+// long, so each whole key is built only once.
+type recordGroups struct {
+	*grouping
+	before, after []byte
+	byValue       map[string]*recordGroup
+	elements      int // that have been added
+}
+
+type recordGroup struct {
+	accumulators []accumulator
+	lastElement  int // so that an element with a repeated value counts once
+}
+
+// addToElements adds the current record to the groups of its elements.
+func (g *grouping) addToElements() {
+	groups := recordGroups{
+		grouping: g, before: g.appendKey(nil, 0, g.spread), after: g.appendKey(nil, g.spread+1, g.groupBy.Len()),
+		byValue: map[string]*recordGroup{},
+	}
+	own := g.newGroup()
+	for _, s := range g.scopes {
+		g.document.Elements(g.groupBy, g.spread, s.depth, func(e expr.Element) bool {
+			g.accumulateIn(e, s, own)
+			groups.addElement(e, s, own)
+			return !g.exceeded()
+		})
+	}
+}
+
+// accumulateIn sets the aggregates of a scope to their values for one element.
+func (g *grouping) accumulateIn(e expr.Element, s scope, own []accumulator) {
+	for _, a := range s.aggregates {
+		total := &own[a.function]
+		*total = accumulator{function: total.function}
+		if total.function == countRecords {
+			total.count = 1
+		} else {
+			g.document.EachIn(e, g.arguments, a.argument, total.add)
+		}
+	}
+}
+
+// addElement merges the aggregates of an element into each group to which it belongs.
+func (r *recordGroups) addElement(e expr.Element, s scope, own []accumulator) {
+	merge := func(group []accumulator) {
+		for _, a := range s.aggregates {
+			total := &own[a.function]
+			group[a.function].merge(total.count, total.skipped, total.partial())
+		}
+	}
+	r.elements++
+	r.document.EachIn(e, r.groupBy, r.spread, func(v expr.Value) bool {
+		if r.exceeded() {
+			return false
+		}
+		group := r.groupOfValue(v)
+		if group.lastElement != r.elements {
+			group.lastElement = r.elements
+			r.update(group.accumulators, merge)
+		}
+		return true
+	})
+}
+
+func (r *recordGroups) groupOfValue(v expr.Value) *recordGroup {
+	r.key = r.appendValue(r.key[:0], v)
+	group := r.byValue[string(r.key)]
+	if group == nil {
+		group = &recordGroup{accumulators: r.groupOf(slices.Concat(r.before, r.key, r.after))}
+		r.byValue[string(r.key)] = group
+	}
+	return group
+}

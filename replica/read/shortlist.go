@@ -1,0 +1,68 @@
+package read
+
+import (
+	"errors"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/fieldindex"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// shortlistWork bounds the kv.Work.Cost of reading a shortlist, whose records may be large.
+const shortlistWork = selectWork / 2
+
+var errLongShortlist = errors.New("the shortlist takes too much work")
+
+// confineToShortlist narrows a walk by an index to the entries of a few records, if the plan knows of such a
+// query.Shortlist. It reports whether it has. The plan then fits only the home shard.
+func (s *selection) confineToShortlist() (bool, error) {
+	list := s.query.FindShortlist(s)
+	if list == nil || s.probeErr != nil {
+		return false, s.probeErr
+	}
+	home := &s.walk.home
+	rows := stream{shard: home, options: home.entryOptions(false), rest: engineSpans(list.Index, list.Spans)}
+	var positions [][]byte
+	err := rows.each(s.walk.timer, func(stored, _ []byte) (bool, error) {
+		if home.work.Cost() > shortlistWork {
+			return false, errLongShortlist
+		}
+		if list.Index != 0 {
+			stored = fieldindex.RecordAt(stored[engine.FieldEntryHeadLen:])
+		}
+		position, err := s.positionOf(stored)
+		if position != nil {
+			positions = append(positions, position)
+		}
+		return true, err
+	})
+	if errors.Is(err, errLongShortlist) || errors.Is(err, errLate) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	s.query.ConfineTo(positions)
+	return true, nil
+}
+
+// positionOf returns the position at which the walk would find a record, or nil.
+func (s *selection) positionOf(stored []byte) ([]byte, error) {
+	home := &s.walk.home
+	if !home.slots.Owns(stored) {
+		return nil, nil
+	}
+	row, found, err := home.src.Get(stored, nil)
+	home.work.Lookups++
+	home.work.Bytes += len(row)
+	if err != nil || !found {
+		return nil, err
+	}
+	var rec kv.Record
+	status, err := decodeLive(stored, row, home.now, &rec)
+	if status != kv.OK {
+		return nil, err
+	}
+	home.work.Filtered += s.walk.passes * len(rec.Value)
+	return s.query.PositionOf(stored, rec.Value), nil
+}
