@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -35,11 +36,12 @@ func (a *Admin) Indexes(ctx context.Context, table string) ([]Index, error) {
 	return t.Indexes()
 }
 
-// Indexes lists the indexes that the table had when it was read.
+// Indexes lists the indexes that the table had when it was read. Of those that only a later release understands, it
+// returns the fields that it knows.
 func (t Table) Indexes() (declared []Index, _ error) {
-	all, err := setting.ParseRecordIndexes(t.Envs[setting.RecordIndexesName])
+	all, err := readIndexList(t.Envs[setting.RecordIndexesName])
 	for _, x := range all {
-		declared = append(declared, setting.DeclarationOf(x))
+		declared = append(declared, x.Index)
 	}
 	return declared, err
 }
@@ -63,14 +65,18 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	if err != nil {
 		return failure(client.ErrInvalidArgument, "%v", err)
 	}
-	err = a.editIndexes(ctx, table, x.Name, func(all []setting.Index, i int) ([]setting.Index, error) {
+	err = a.editIndexes(ctx, table, x.Name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		switch {
+		case i < 0 && len(all) >= fieldindex.MaxPerTable:
+			return nil, failure(client.ErrInvalidArgument, "a table has at most %d indexes", fieldindex.MaxPerTable)
 		case i < 0:
-			return append(all, added), nil
-		case all[i].Same(added):
+			return append(all, newListedIndex(added)), nil
+		case all[i].parsed == nil:
+			return nil, failure(ErrIndexExists, "index %s of %s exists with a definition of a later release", x.Name, table)
+		case all[i].parsed.Same(added):
 			return all, nil
 		}
-		old := setting.DeclarationOf(all[i])
+		old := all[i].Index
 		return nil, failure(ErrIndexExists, "index %s of %s exists with the paths %s and the sort key prefix %q; drop it, or choose another name",
 			x.Name, table, strings.Join(old.Paths, ", "), old.SortKeyPrefix)
 	})
@@ -96,7 +102,7 @@ func (a *Admin) WaitIndex(ctx context.Context, table, name string) error {
 
 // DropIndex removes an index, built or not. It fails with client.ErrNoIndex if there is none.
 func (a *Admin) DropIndex(ctx context.Context, table, name string) error {
-	return a.editIndexes(ctx, table, name, func(all []setting.Index, i int) ([]setting.Index, error) {
+	return a.editIndexes(ctx, table, name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		if i < 0 {
 			return nil, failure(client.ErrNoIndex, "table %s has no index %q", table, name)
 		}
@@ -106,7 +112,9 @@ func (a *Admin) DropIndex(ctx context.Context, table, name string) error {
 
 // editIndexes changes the list by compare-and-set, and tries again if somebody else has changed it. edit is told the place
 // of the named index, or -1.
-func (a *Admin) editIndexes(ctx context.Context, table, name string, edit func(all []setting.Index, i int) ([]setting.Index, error)) error {
+func (a *Admin) editIndexes(ctx context.Context, table, name string,
+	edit func(all []listedIndex, i int) ([]listedIndex, error),
+) error {
 	var refused error
 	for tried := ""; ; {
 		t, err := a.GetTable(ctx, table)
@@ -117,16 +125,14 @@ func (a *Admin) editIndexes(ctx context.Context, table, name string, edit func(a
 		if refused != nil && before == tried {
 			return refused
 		}
-		all, err := setting.ParseRecordIndexes(before)
+		all, err := readIndexList(before)
+		unchanged := indexListText(all)
 		if err == nil {
-			all, err = edit(all, slices.IndexFunc(all, func(x setting.Index) bool { return x.Name == name }))
+			all, err = edit(all, slices.IndexFunc(all, func(x listedIndex) bool { return x.Name == name }))
 		}
-		after := setting.RecordIndexesText(all)
-		if err != nil || after == before {
+		after := indexListText(all)
+		if err != nil || after == unchanged {
 			return err
-		}
-		if _, err := setting.ParseRecordIndexes(after); err != nil {
-			return failure(client.ErrInvalidArgument, "%v", err)
 		}
 		if tried, refused = before, a.replaceEnvOf(ctx, &t, setting.RecordIndexesName, after); refused == nil {
 			return nil
@@ -189,7 +195,7 @@ const indexProbes = 16
 func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
 	var objects []string
 	for i := range tables {
-		all, _ := setting.ParseRecordIndexes(tables[i].Envs[setting.RecordIndexesName]) // the meta server has checked it
+		all, _ := tables[i].Indexes() // the meta server has checked it
 		for _, x := range all {
 			objects = append(objects, IndexJob(tables[i].Name, x.Name).Object)
 		}

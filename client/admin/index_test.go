@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -50,4 +51,29 @@ func TestIndexFromCreationToDrop(t *testing.T) {
 	require.NoError(t, a.DropIndex(ctx, "orders", x.Name))
 	require.ErrorIs(t, a.DropIndex(ctx, "orders", x.Name), client.ErrNoIndex)
 	require.ErrorIs(t, a.WaitIndex(ctx, "orders", x.Name), client.ErrNoIndex)
+}
+
+func TestIndexesOfALaterReleaseAreKept(t *testing.T) {
+	const later = `[{"name":"a","paths":["words(text)"]},{"name":"b","paths":["n"],"unique":true},{"paths":1,"name":"c"}]`
+	fake, ctx := fakekv.Start(t, fakekv.Options{}), t.Context()
+	c, err := client.Open(ctx, fake.Metas())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	a, own := admin.New(c), admin.Index{Name: "own", Paths: []string{"n"}}
+	fake.CreateTable("orders", 2)
+	require.NoError(t, a.SetEnvs(ctx, "orders", map[string]string{setting.RecordIndexesName: later}))
+
+	for range 2 {
+		require.NoError(t, a.StartIndex(ctx, "orders", own))
+	}
+	require.ErrorIs(t, a.StartIndex(ctx, "orders", admin.Index{Name: "b", Paths: own.Paths}), admin.ErrIndexExists)
+	listed, err := a.Indexes(ctx, "orders")
+	require.NoError(t, err)
+	require.Equal(t, []admin.Index{
+		{Name: "a", Paths: []string{"words(text)"}}, {Name: "b", Paths: own.Paths}, {Name: "c"}, own,
+	}, listed)
+	require.NoError(t, a.DropIndex(ctx, "orders", own.Name))
+	table, err := a.GetTable(ctx, "orders")
+	require.NoError(t, err)
+	require.Equal(t, later, table.Envs[setting.RecordIndexesName])
 }

@@ -51,19 +51,6 @@ func DeclarationOf(x Index) RecordIndex {
 	return RecordIndex{x.Name, x.Fields.Paths.Strings(), string(x.Fields.Prefix)}
 }
 
-// RecordIndexesText writes the setting, which is empty for no indexes.
-func RecordIndexesText(all []Index) string {
-	if len(all) == 0 {
-		return ""
-	}
-	declared := make([]RecordIndex, len(all))
-	for i, x := range all {
-		declared[i] = DeclarationOf(x)
-	}
-	b, _ := json.Marshal(declared) // plain texts always encode
-	return string(b)
-}
-
 // ParseRecordIndexes reads the setting. One invalid or repeated index rejects the whole list.
 func ParseRecordIndexes(text string) (all []Index, _ error) {
 	if text == "" {
