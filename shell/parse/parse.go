@@ -119,15 +119,15 @@ func (s *scanner) command() ([]Word, error) {
 		if s.at >= len(s.text) || s.text[s.at] == ';' || s.text[s.at] == '\n' {
 			return words, nil
 		}
-		read := s.word
-		if s.atStatement(words) {
-			read = s.statement
-		}
-		word, err := read()
+		word, err := s.word()
 		if err != nil {
 			return nil, err
 		}
 		words = append(words, word)
+		if len(words) <= longestLead && BeginsStatement(Texts(words)) {
+			rest, err := (&statementReader{scanner: s}).readAll()
+			return append(words, rest...), err
+		}
 	}
 }
 

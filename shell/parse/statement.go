@@ -3,11 +3,12 @@ package parse
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // The text after the command select has the quotes of an expression, which tell texts from numbers and fields. It
-// therefore becomes one word, as it was typed.
+// therefore becomes one word, as it was typed. Flags cut it into several such words.
 
 // BeginsStatement reports whether a statement follows these words of a command.
 func BeginsStatement(words []string) bool {
@@ -24,22 +25,126 @@ func BeginsStatement(words []string) bool {
 const longestLead = 4
 
 var (
-	// statementEnd matches the end of the command, a comment or a flag.
-	statementEnd = regexp.MustCompile(`^([;\n]|(\s|\\\n)(#|--|-[a-zA-Z]))`)
-	// wrapped matches a flag, and a whole statement in quotes, as on a command line.
-	wrapped = regexp.MustCompile(`(?i)^(-|'|"[^"]*\sfrom\s)`)
+	// statementEnd matches the end of a line or of the command, a comment or a flag.
+	statementEnd = regexp.MustCompile(`^([;\n]|--(\s|$)|(\s|\\\n)(#|--|-[a-zA-Z]))`)
+	sqlComment   = regexp.MustCompile(`^--([ \t\r][^\n]*|(?m:$))`)
+	flagStart    = regexp.MustCompile(`^-[-a-zA-Z]`)
+
+	// wrapped matches a statement in quotes, as on a command line, unless quotedColumn matches too.
+	wrapped      = regexp.MustCompile(`(?i)^('|"[^"]*\sfrom\s)`)
+	quotedColumn = regexp.MustCompile(`(?i)^"[^"]*"\s*(,|(from|as)\s)`)
+	// wrappedAfterFlag matches a statement that is one text in double quotes.
+	wrappedAfterFlag = regexp.MustCompile(`^"(\\.|[^"\\])*"[ \t\r]*($|[-;#\n])`)
+
+	// A statement goes on after an openLine, and in a line that begins with a clause. No command ends or begins so.
+	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where))\s*$`)
+	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--(\s|$)|(from|where|and|or|(group|order)\s+by|limit)\b)`)
+
 	// plainValue is what a variable may hold outside quotes, where anything else could change the statement's meaning.
 	plainValue = regexp.MustCompile(`^[\w.-]+$`)
 )
 
-func (s *scanner) atStatement(before []Word) bool {
-	return len(before) <= longestLead && BeginsStatement(Texts(before)) && !wrapped.MatchString(s.text[s.at:])
+// switches are the flags of a statement that take no value. The empty name belongs to "--".
+var switches = []string{"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal"}
+
+// takesValue reports whether the word after a flag of a statement is its value.
+func takesValue(flag string) bool {
+	if name, ok := strings.CutPrefix(flag, "--"); ok {
+		return !strings.Contains(name, "=") && !slices.Contains(switches, strings.ReplaceAll(name, "-", "_"))
+	}
+	return strings.TrimLeft(flag, "-qh") == "o"
 }
 
+// HasStatement reports whether a command has a statement, which a further line may continue.
+func HasStatement(command []Word) bool {
+	for n := range min(len(command), longestLead) {
+		if BeginsStatement(Texts(command[:n+1])) {
+			return true
+		}
+	}
+	return false
+}
+
+// Continues reports whether a line belongs to the statement with which a text ends.
+func Continues(text, line string) bool {
+	s := scanner{text: text + "\n" + line}
+	for ; s.at <= len(text); s.at++ {
+		_, err := s.command()
+		if err != nil || s.at > len(text) {
+			return s.at > len(text)
+		}
+	}
+	return false
+}
+
+// statementReader reads the words of a command from its statement on.
+type statementReader struct {
+	*scanner
+	words    []Word
+	last     string // the latest part of the statement
+	verbatim bool   // that part was not wrapped in quotes
+	valueDue bool   // of a flag
+}
+
+func (r *statementReader) readAll() ([]Word, error) {
+	for r.skipToWord() {
+		word, err := r.read()
+		if err != nil {
+			return nil, err
+		}
+		r.words = append(r.words, word)
+	}
+	return r.words, nil
+}
+
+// skipToWord passes over blanks, comments and the line ends within a statement. It reports whether a word follows.
+func (r *statementReader) skipToWord() bool {
+	for {
+		r.skipBlanks()
+		if r.last != "" && !r.valueDue { // before the statement, "--" only ends the flags
+			r.at += len(sqlComment.FindString(r.text[r.at:]))
+		}
+		rest, atLineEnd := strings.CutPrefix(r.text[r.at:], "\n")
+		if !atLineEnd {
+			return rest != "" && rest[0] != ';'
+		}
+		if len(r.words) > 0 && !openLine.MatchString(r.last) && !clauseStart.MatchString(rest) {
+			return false
+		}
+		r.at++
+	}
+}
+
+func (r *statementReader) read() (word Word, err error) {
+	rest := r.text[r.at:]
+	if r.valueDue || flagStart.MatchString(rest) {
+		word, err = r.word()
+		r.valueDue = !r.valueDue && takesValue(word.Text)
+		return word, err
+	}
+	r.verbatim = r.verbatim || !r.isWrapped(rest)
+	if r.verbatim {
+		word, err = r.statement()
+	} else {
+		word, err = r.word()
+	}
+	r.last = word.Text
+	return word, err
+}
+
+func (r *statementReader) isWrapped(rest string) bool {
+	if len(r.words) > 0 && r.last == "" && wrappedAfterFlag.MatchString(rest) {
+		return true
+	}
+	return wrapped.MatchString(rest) && !quotedColumn.MatchString(rest)
+}
+
+// statement reads at least one byte of a statement, and keeps its quotes.
 func (s *scanner) statement() (Word, error) {
 	var out []byte
 	var quote byte
-	for s.at < len(s.text) && (quote != 0 || !statementEnd.MatchString(s.text[s.at:])) {
+	start := s.at
+	for s.at < len(s.text) && (quote != 0 || s.at == start || !statementEnd.MatchString(s.text[s.at:])) {
 		c := s.text[s.at]
 		length := 1
 		switch {

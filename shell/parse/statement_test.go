@@ -10,10 +10,17 @@ import (
 func TestStatementKeepsItsQuotesAndConfinesVariables(t *testing.T) {
 	variables := map[string]string{"n": "5", "text": `" x`}
 	for line, want := range map[string]string{
-		`select a where b="x;\"" -o csv; ls`:    `select|a where b="x;\""|-o|csv`,
-		"explain select a \\\nfrom t # comment": "explain|select|a from t",
-		`select a where b in (${n}, "${text}")`: `select|a where b in (5, "\x22\x20\x78")`,
-		`set select "a" b`:                      "set|select|a|b",
+		`select a where b="x;\"" -o csv; ls`:          `select|a where b="x;\""|-o|csv`,
+		"explain select a \\\nfrom t # comment":       "explain|select|a from t",
+		`select a where b in (${n}, "${text}")`:       `select|a where b in (5, "\x22\x20\x78")`,
+		"select a where b = 1 -- it's; or b = 2":      "select|a where b = 1",
+		"select a-- note\n-- more\nfrom t\nls":        "select|a|from t",
+		"select\n a,\n 'b'\ngroup by\n a\ngroup list": "select|a,|'b'|group by|a",
+		`select -o csv a -q where b = "1"`:            `select|-o|csv|a|-q|where b = "1"`,
+		`select -qo csv "a where b = 1"`:              `select|-qo|csv|a where b = 1`,
+		`select --arg -- -- 'a where b = ?'`:          `select|--arg|--|--|a where b = ?`,
+		`select "sent from port" from t`:              `select|"sent from port" from t`,
+		`set select "a" b`:                            "set|select|a|b",
 	} {
 		commands, err := Expand(line, variables)
 		require.NoError(t, err, line)

@@ -32,6 +32,8 @@ type Options struct {
 	Variables map[string]string // what ${name} stands for; nil = nothing is replaced
 	KeepGoing bool              // run what comes after an error
 	Encoding  string            // as textfile.NewReader takes it
+	// Whole says that the next line never has to be waited for, so a select can look whether it goes on there.
+	Whole bool
 }
 
 // place names a line in errors.
@@ -102,10 +104,35 @@ type lines struct {
 	number   int
 	end      string // of the last line read
 	broken   bool   // nothing more can be read
+	ahead    *lineAhead
+}
+
+// lineAhead is the result of a read whose line has not been used yet.
+type lineAhead struct {
+	line textfile.Piece
+	err  error
+}
+
+func (l *lines) peek() (textfile.Piece, error) {
+	if l.ahead == nil {
+		line, err := l.in.Line(maxLine)
+		l.ahead = &lineAhead{line, err}
+	}
+	return l.ahead.line, l.ahead.err
+}
+
+// statementGoesOn reports whether the next line continues a select at the end of text.
+func (l *lines) statementGoesOn(text string, commands [][]parse.Word) bool {
+	if !l.options.Whole || len(commands) == 0 || !parse.HasStatement(commands[len(commands)-1]) {
+		return false
+	}
+	line, err := l.peek()
+	return err == nil && parse.Continues(text, string(line.Text))
 }
 
 func (l *lines) next() (string, error) {
-	line, err := l.in.Line(maxLine)
+	line, err := l.peek()
+	l.ahead = nil
 	if errors.Is(err, io.EOF) {
 		return "", err
 	}
@@ -133,21 +160,22 @@ func (l *lines) commands() (text string, commands [][]parse.Word, err error) {
 	}
 	for {
 		commands, err = parse.Expand(text, l.options.Variables)
-		if !errors.Is(err, parse.ErrIncomplete) {
+		incomplete := errors.Is(err, parse.ErrIncomplete)
+		if !incomplete && !l.statementGoesOn(text, commands) {
 			return text, commands, err
 		}
-		if text, err = l.continued(text); err != nil {
+		if text, err = l.continued(text, incomplete && !strings.HasSuffix(text, `\`)); err != nil {
 			return text, nil, err
 		}
 	}
 }
 
 // continued adds lines to an incomplete command, up to the first that can complete it.
-func (l *lines) continued(text string) (string, error) {
+func (l *lines) continued(text string, quoted bool) (string, error) {
 	all := []byte(text)
-	for quoted := !strings.HasSuffix(text, `\`); ; {
+	for {
 		joint := "\n"
-		if l.end == "\r" && !bytes.HasSuffix(all, []byte(`\`)) { // a part of a quoted value
+		if quoted && l.end == "\r" && !bytes.HasSuffix(all, []byte(`\`)) { // a part of a quoted value
 			joint = l.end
 		}
 		more, err := l.next()

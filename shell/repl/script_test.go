@@ -213,3 +213,11 @@ func TestScriptThatEndsInAContinuation(t *testing.T) {
 		})
 	}
 }
+
+func TestSelectGoesOnInTheNextLineOfAFile(t *testing.T) {
+	const script = "select a,\n b\n-- it's a note\nwhere a = 1\nset a s v\nselect a;\nwhere a = 1"
+	exit, records, errs := play(t, Options{Whole: true}, strings.NewReader(script))
+	require.Equal(t, command.ExitUsage, exit)
+	require.Equal(t, 1, records)
+	require.Contains(t, errs, "f:7")
+}
