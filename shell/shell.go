@@ -121,6 +121,7 @@ func Run(ctx context.Context, o Options) int {
 	switch {
 	case o.Command != "":
 		s.Stdin, script.Name = os.Stdin, "-e"
+		script.Whole = true
 		return repl.Script(ctx, s, script, strings.NewReader(o.Command))
 	case o.File != "":
 		f, err := os.Open(o.File)
@@ -129,9 +130,16 @@ func Run(ctx context.Context, o Options) int {
 		}
 		defer f.Close()
 		s.Stdin, script.Name = os.Stdin, o.File
+		script.Whole = isRegular(f)
 		return repl.Script(ctx, s, script, f)
 	}
+	script.Whole = isRegular(os.Stdin)
 	return repl.Script(ctx, s, script, os.Stdin)
+}
+
+func isRegular(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular()
 }
 
 // RunWords runs one command whose words the system's shell has parted already.
@@ -190,10 +198,14 @@ func CompleteWords(o Options, words []string, last string) []string {
 // A script that waits for its next line cannot notice, so the process ends then.
 const interruptGrace = time.Second
 
-// interruptible returns a context that ends on SIGINT or SIGTERM. Unless the returned function is
+// interruptible returns a context that ends on SIGINT, SIGTERM or SIGHUP. Unless the returned function is
 // called within interruptGrace after that, the process exits without running deferred calls.
 func interruptible(ctx context.Context) (context.Context, func()) {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup has it ignored
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(ctx, signals...)
 	done := make(chan struct{})
 	context.AfterFunc(ctx, func() {
 		select {

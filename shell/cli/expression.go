@@ -61,6 +61,11 @@ func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
 	return parseExpression(p, place, text, expr.ParseFilter)
 }
 
+// SQLFilter is Filter for a select, where a name in double quotes is a field.
+func (p *Parameters) SQLFilter(place, text string) (*expr.Filter, error) {
+	return parseExpression(p, place, text, expr.ParseSQLFilter)
+}
+
 // Update parses the actions of an update.
 func (p *Parameters) Update(place, text string) (*expr.Update, error) {
 	return parseExpression(p, place, text, expr.ParseUpdate)

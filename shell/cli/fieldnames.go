@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/parse"
 )
 
@@ -28,10 +29,9 @@ var fieldFlags = []string{
 }
 
 var (
-	pathAtEnd   = regexp.MustCompile(`[\w$.\[\]*]*$`)
-	tableAtEnd  = regexp.MustCompile(`(?i)\sfrom\s+(\S*)$`)
-	fromClause  = regexp.MustCompile(`(?i)\sfrom\s+(\S+)`)
-	plainMember = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	pathAtEnd  = regexp.MustCompile(`[\w$.\[\]*]*$`)
+	tableAtEnd = regexp.MustCompile(`(?i)\sfrom\s+(\S*)$`)
+	fromClause = regexp.MustCompile(`(?i)\sfrom\s+(\S+)`)
 )
 
 // TakesFields reports whether the word after these may name fields, so that it is completed also within quotes.
@@ -69,20 +69,23 @@ func (s *Session) sampleFields(table string) []string {
 	}
 	defer func() { _ = conn.Close() }()
 	page, _ := conn.Table(table).Query(ctx, client.Query{Scan: true, Limit: sampledRecords})
+	// A name in brackets needs quotes, within which nothing is completed.
+	return slices.DeleteFunc(pathsIn(page.Records), func(path string) bool { return strings.Contains(path, `"`) })
+}
+
+// pathsIn returns the paths that some records have, in order.
+func pathsIn(records []client.Match) []string {
 	paths := map[string]bool{"$hash_key": true, "$sort_key": true}
-	for i := range page.Records {
-		var document map[string]any
-		if json.Unmarshal(page.Records[i].Value, &document) == nil {
-			collectPaths(paths, "", document, sampledDepth)
-		}
+	for i := range records {
+		var document any
+		_ = json.Unmarshal(records[i].Value, &document) // a value that is not JSON has no fields
+		collectPaths(paths, "$value", document, sampledDepth)
 	}
-	return slices.Collect(maps.Keys(paths))
+	return slices.Sorted(maps.Keys(paths))
 }
 
 func collectPaths(paths map[string]bool, path string, value any, depth int) {
-	if path != "" {
-		paths[path[len("."):]] = true
-	}
+	paths[path] = true
 	if depth == 0 {
 		return
 	}
@@ -93,9 +96,7 @@ func collectPaths(paths map[string]bool, path string, value any, depth int) {
 		}
 	case map[string]any:
 		for name, member := range value {
-			if plainMember.MatchString(name) {
-				collectPaths(paths, path+"."+name, member, depth-1)
-			}
+			collectPaths(paths, expr.MemberPath(path, name), member, depth-1)
 		}
 	}
 }

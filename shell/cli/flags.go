@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -147,7 +146,7 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	p.Quiet = commonSwitch(flags, "quiet") || p.Quiet
 	p.Exact = commonSwitch(flags, "bytes") || p.Exact
 	if text, ok := commonFlag(flags, "columns"); ok {
-		p.View.Columns = expr.SplitList(text)
+		p.View.Columns = render.SplitColumns(text)
 	}
 	if text, ok := commonFlag(flags, "sort"); ok {
 		p.View.Sort = text

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -151,7 +150,7 @@ func widens(flag string, values []string) bool {
 
 // repeatsItem reports whether lists with commas have an item in common, and so were not meant to be joined.
 func repeatsItem(lists []string) bool {
-	items := expr.SplitList(strings.Join(lists, ","))
+	items := render.SplitColumns(strings.Join(lists, ","))
 	slices.Sort(items)
 	return len(slices.Compact(items)) < len(items)
 }

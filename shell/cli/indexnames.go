@@ -6,14 +6,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/kv/setting"
 )
 
 // indexNames returns the names of the indexes of each table of model records.
 func indexNames(tables []admin.Table) map[string][]string {
 	names := map[string][]string{}
 	for _, t := range tables {
-		all, _ := setting.ParseRecordIndexes(t.Envs[setting.RecordIndexesName]) // completion has nobody to tell
+		all, _ := t.Indexes() // completion has nobody to tell
 		for _, x := range all {
 			names[t.Name] = append(names[t.Name], x.Name)
 		}

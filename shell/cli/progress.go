@@ -123,6 +123,9 @@ func (p *Pace) Wait(n int) time.Duration {
 	return debt
 }
 
+// Batch returns the number of records that take about a tenth of a second, or 0 without a limit.
+func (p *Pace) Batch() int { return int(min(math.Ceil(p.rate/10), math.MaxInt32)) }
+
 // Pace is that of --rate.
 func (c *Run) Pace() Pace {
 	rate, _ := c.Flags.GetFloat64("rate") // parsed by pflag

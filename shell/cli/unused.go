@@ -169,6 +169,9 @@ func (c *Run) usesTable(v *Verb) bool {
 	return v.Model != "" || v.Deletes || c.Session.scope.usesTable
 }
 
+// Shown returns how many of the result's rows are left after --like.
+func (c *Run) Shown(rows int) int { return rows - c.Session.Printer.View.Effect.Hidden }
+
 // warnOfPartialView says that --sort or --like has seen only the rows before a limit.
 func (c *Run) warnOfPartialView() {
 	view := c.Session.Printer.View

@@ -1,12 +1,20 @@
 package command
 
 import (
+	"cmp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func (s *testShell) tickets() {
@@ -146,5 +154,81 @@ func TestFieldsAreCompleted(t *testing.T) {
 		} {
 			assert.Equal(t, tc[2], strings.Join(s.Complete(strings.Fields(tc[0]), tc[1]), "|"), tc[1])
 		}
+	})
+}
+
+func TestNameWithASpaceWorksInEveryClause(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("a", 2, `{"Product line":"Food","Unit price":2,"in":{"a b":1}}`)
+		s.fill("b", 1, `{"Product line":"Toys","Unit price":9,"in":{"a b":1}}`)
+		require.Equal(t, "Product line,total Toys,9 Food,4", s.csv(`select "Product line", sum("Unit price") as total
+			where nocase("Product line") in ("food", 'toys') and "in"."a b" = 1
+			group by "Product line" order by max("Unit price") desc`))
+	})
+}
+
+func TestStatementKeepsItsQuotesAfterEveryFlag(t *testing.T) {
+	v, _ := cli.Find([]string{"select"})
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	v.AddFlags(flags)
+	flags.VisitAll(func(f *pflag.Flag) {
+		for _, flag := range []string{"--" + f.Name, "-" + cmp.Or(f.Shorthand, "-"+f.Name)} {
+			if f.NoOptDefVal == "" {
+				flag += " x"
+			}
+			commands, err := parse.Line("select " + flag + ` a where b = "1"`)
+			require.NoError(t, err)
+			assert.Contains(t, parse.Texts(commands[0]), `a where b = "1"`, flag)
+		}
+	})
+}
+
+func TestTimeoutBoundsEachRequestOfATopList(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.tickets()
+		s.kv.Script(fakekv.Match{RPC: frame.RPCArionSelect}, 0, fakekv.Action{Delay: 300 * time.Millisecond})
+		require.Equal(t, "id 3", s.csv("select id order by minutes desc limit 1 --timeout 500ms"))
+	})
+}
+
+func TestFilterOnAddedElementsGetsAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set k s '{"items":[{"sku":"pen","n":1},{"sku":"ink","n":10}]}'`)
+		const pens = `select sum(items[*].n) as n where items[*].sku = "pen"`
+		require.Contains(t, s.ok(pens), "group by items[*].sku")
+		require.Equal(t, "n 10 1", s.csv(pens+" group by items[*].sku"))
+	})
+}
+
+func TestMembersAsColumns(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Put("temp", []byte("k"), []byte("s"), []byte(`{"y":{"2024":[5]},"01":7,"it's":1,"(":2,"a,b":3,"t":"\t\\t"}`))
+		for column, want := range map[string]string{
+			"value.y.2024[0]": "5", "value.y[2024]": "[5]", "value.01": "7", "value.it's": "1", "value.(": "2",
+			`value["a,b"]`: "3", "value.t": `\t\\t`,
+		} {
+			_, row, _ := strings.Cut(s.ok("scan -o csv --columns "+strconv.Quote(column+",sort_key")), "\n")
+			assert.Equal(t, want+",s", row, column)
+		}
+	})
+}
+
+func TestFootersLeaveOutHiddenRows(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a keep b junk c junk")
+		for _, line := range []string{"scan", "multi_get k", "select *", "batch_get k a k b", "select distinct $value"} {
+			assert.Regexp(t, `\n1 (record|key-value|group)`, s.ok(line+" --like keep"), line)
+		}
+	})
+}
+
+func TestTableListFitsANarrowTerminal(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("create supermarket_sales_2024")
+		s.Printer.Width = 80
+		for _, line := range []string{"table list", "table list -d"} {
+			assert.Regexp(t, `^table_id .{1,71}(\n.{1,80}){3,4}$`, s.ok(line))
+		}
+		require.Contains(t, s.ok("table list -o wide"), "created")
 	})
 }

@@ -146,7 +146,11 @@ func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 		s.ok("envs set changes.keep 60")
 		s.rejects(map[string]string{"envs del other changes.keep": "--table other"})
 		s.Origins.Set("table", "flag --table") // before the command
-		s.ok("envs del other changes.keep default_ttl")
+		s.rejects(map[string]string{
+			"envs del other changes.keep default_ttl":  "envs del changes.keep default_ttl --table temp",
+			"envs del other changes.keep --table temp": "envs del changes.keep --table other",
+		})
+		s.ok("envs del changes.keep default_ttl --table temp")
 		require.Empty(t, s.cells("value", "envs get temp"))
 		require.Equal(t, "60", s.cells("value", "envs get other"))
 		s.Origins.Set("table", "environment ARION_TABLE")

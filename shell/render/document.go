@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,7 +45,8 @@ func (p *Printer) Indented(value any) string {
 // memberColumn is a column such as value.items[0].price, which is taken from the JSON in another.
 type memberColumn struct {
 	of    int
-	paths *expr.Paths // the first that the value has counts
+	exact *expr.Paths // nil unless the column is a path as expressions have them
+	steps []*expr.Paths
 }
 
 // pick returns a result that applies the View, with the member columns that this names.
@@ -55,31 +58,60 @@ func (p *Printer) pick(shape Shape) *pickedResult {
 			continue
 		}
 		of, err := r.column(name[:at])
-		paths := memberPaths(name[at:])
-		if err == nil && paths != nil {
-			r.members = append(r.members, memberColumn{of, paths})
+		steps := looseSteps(name[at:])
+		if err == nil && len(steps) > 0 {
+			exact, _ := expr.ParsePaths("$value" + name[at:])
+			r.members = append(r.members, memberColumn{of, exact, steps})
 			r.shape.Columns = append(slices.Clip(r.shape.Columns), Column{Name: name})
 		}
 	}
 	return r
 }
 
-// memberPaths reads the steps after a column's name, or returns nil. Columns also take names without quotes, as in
-// value.first-name, where a number may be a position or a name.
-func memberPaths(steps string) *expr.Paths {
-	if paths, err := expr.ParsePaths("$value" + steps); err == nil {
-		return paths
-	}
-	byPosition, byName := "$value", "$value"
-	for _, step := range strings.FieldsFunc(steps, func(c rune) bool { return strings.ContainsRune(".[]", c) }) {
-		byName += "[" + strconv.Quote(step) + "]"
-		if _, err := strconv.ParseUint(step, 10, 30); err != nil {
-			step = strconv.Quote(step)
+// looseSteps reads the steps after a column's name. Columns also take names without quotes, as in value.first-name.
+// A number gets two paths, since only the value tells whether it is a name or a position.
+func looseSteps(text string) (steps []*expr.Paths) {
+	for _, step := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(".[]", c) }) {
+		name, _ := json.Marshal(step) // a string always encodes
+		readings := []string{fmt.Sprintf("$value[%s]", name)}
+		if position, err := strconv.ParseUint(step, 10, 30); err == nil {
+			readings = append(readings, fmt.Sprintf("$value[%d]", position))
 		}
-		byPosition += "[" + step + "]"
+		paths, _ := expr.ParsePaths(readings...) // only an overlong name fails, and nil finds nothing
+		steps = append(steps, paths)
 	}
-	paths, _ := expr.ParsePaths(byPosition, byName) // nil makes it an unknown column
-	return paths
+	return steps
+}
+
+// extract returns the column's JSON within a document, or nil.
+func (m *memberColumn) extract(document []byte) []byte {
+	if member := firstFound(m.exact, document); member != nil {
+		return member
+	}
+	for _, step := range m.steps {
+		document = firstFound(step, document)
+	}
+	return document
+}
+
+func firstFound(paths *expr.Paths, document []byte) (member []byte) {
+	for i := 0; i < paths.Len() && member == nil; i++ {
+		member = expr.Extract(paths, i, expr.Row{Value: document})
+	}
+	return member
+}
+
+// listedColumn matches up to the next comma outside a quoted name. A quote counts only after a bracket or parenthesis.
+var listedColumn = regexp.MustCompile(`^([\[(]\s*("(\\.|[^"\\])*"|'(\\.|[^'\\])*')|[^,])*`)
+
+// SplitColumns splits a list of columns at its commas, and trims the names. Empty names are kept.
+func SplitColumns(list string) (names []string) {
+	for more := true; more; {
+		name := listedColumn.FindString(list)
+		names = append(names, strings.TrimSpace(name))
+		list, more = strings.CutPrefix(list[len(name):], ",")
+	}
+	return names
 }
 
 func (r *pickedResult) withMembers(row []any) []any {
@@ -89,18 +121,17 @@ func (r *pickedResult) withMembers(row []any) []any {
 		if b, ok := row[m.of].(Bytes); ok {
 			document = json.RawMessage(b)
 		}
-		var member []byte
-		for i := 0; i < m.paths.Len() && member == nil; i++ {
-			member = expr.Extract(m.paths, i, expr.Row{Value: document})
-		}
-		row = append(row, JSONCell(member))
+		row = append(row, JSONCell(m.extract(document)))
 	}
 	return row
 }
 
+// storedText is a text within a record's value. CSV escapes it as it does the value.
+type storedText string
+
 // JSONCell converts valid JSON to the value of a row. Numbers stay exact, and empty input is an absent value.
 func JSONCell(encoded []byte) any {
-	var text string
+	var text storedText
 	switch {
 	case len(encoded) == 0:
 		return nil

@@ -122,6 +122,9 @@ func (p *Printer) csvCell(value any) string {
 	if b, ok := value.(Bytes); ok && cmp.Or(p.Bytes, Quoted) == Quoted {
 		return CSVField(b)
 	}
+	if text, ok := value.(storedText); ok {
+		return CSVField([]byte(text))
+	}
 	return defuse(p.cell(value))
 }
 

@@ -91,14 +91,17 @@ type Column struct {
 	Name string // snake_case, also the JSON name
 	// Wide columns are left out of the format table.
 	Wide bool
+	// Minor columns are left out of it as far as the terminal is too narrow, the last one first.
+	Minor bool
 }
 
-// Columns makes columns from names. A name that begins with + is a wide one.
+// Columns makes columns from names. A name that begins with + is a wide one, and one with ? a minor one.
 func Columns(names ...string) []Column {
 	columns := make([]Column, len(names))
 	for i, name := range names {
 		plain, wide := strings.CutPrefix(name, "+")
-		columns[i] = Column{Name: plain, Wide: wide}
+		plain, minor := strings.CutPrefix(plain, "?")
+		columns[i] = Column{Name: plain, Wide: wide, Minor: minor}
 	}
 	return columns
 }
@@ -215,6 +218,8 @@ func (p *Printer) Text(value any) string {
 		return p.Quote(v)
 	case string:
 		return SafeText(v)
+	case storedText:
+		return SafeText(string(v))
 	case json.RawMessage:
 		return SafeText(string(v))
 	case []string:

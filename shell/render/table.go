@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -48,7 +49,7 @@ func (r *tableResult) Fail(f Failure, _ time.Duration) error {
 }
 
 // flush prints the kept rows as a table. Two blanks part the columns; numbers
-// stand to the right. What is too wide for the terminal stands on its side.
+// stand to the right. What is too wide even without its minor columns stands on its side.
 func (r *tableResult) flush() error {
 	if r.shape.Line != nil || len(r.rows) == 0 {
 		return nil
@@ -63,10 +64,19 @@ func (r *tableResult) flush() error {
 		}
 		total += widths[i] + 2
 	}
-	if r.p.Width > 0 && total > r.p.Width {
+	if r.p.Width == 0 || total <= r.p.Width {
+		return r.upright(columns, cells, widths)
+	}
+	for i := len(columns) - 1; i >= 0 && total > r.p.Width && r.p.Format != Wide; i-- {
+		if r.shape.Columns[columns[i]].Minor {
+			total -= widths[i] + 2
+			columns, widths = slices.Delete(columns, i, i+1), slices.Delete(widths, i, i+1)
+		}
+	}
+	if total > r.p.Width {
 		return r.onSide(cells)
 	}
-	return r.upright(columns, cells, widths)
+	return r.upright(columns, r.cells(columns), widths)
 }
 
 func (r *tableResult) upright(columns []int, cells [][]string, widths []int) error {

@@ -129,6 +129,7 @@ func (r *pickedResult) begin() error {
 	for i, column := range picked {
 		shape.Columns[i] = r.shape.Columns[column]
 		shape.Columns[i].Wide = shape.Columns[i].Wide && len(r.p.View.Columns) == 0
+		shape.Columns[i].Minor = shape.Columns[i].Minor && len(r.p.View.Columns) == 0
 	}
 	shape.Alone = 1 + slices.Index(picked, r.shape.Alone-1)
 	if len(r.p.View.Columns) > 1 { // more was asked for than that value

@@ -206,6 +206,7 @@ func setMissing(ctx context.Context, t *client.Table, rows []client.Row) (kept i
 func clearDataFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
+	cli.AsWrittenFlag(f)
 	f.String("before", "", "only records last written before this time, or more than this long ago, such as 30d; cannot be combined with filters")
 	f.IntP("max_batch_count", "b", 500, "records per batch")
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
@@ -255,6 +256,9 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	table := c.Session.Table
 	if table == "" {
 		return cli.Usagef("no table is in use; choose one: use <table>")
+	}
+	if err := c.CheckChange(ctx, selected.Query(), nil); err != nil {
+		return err
 	}
 	what, wipe, err := clearing(ctx, c, selected)
 	if err != nil {

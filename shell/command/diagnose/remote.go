@@ -128,12 +128,16 @@ func runRemote(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 // runOnServers prints one row for each chosen server. If any of them fails, the other answers are still
 // shown and the status is ExitFailed.
 func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command string, args []string) error {
+	columns := render.Columns("node", "role", "acked", "message")
+	if err := c.Session.Printer.CheckView(columns); err != nil { // the command may change something
+		return err
+	}
 	servers, err := chosenServers(ctx, c, a)
 	if err != nil {
 		return err
 	}
 	answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
-	c.Open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
+	c.Open(columns, func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
 	})
 	failed := 0

@@ -13,6 +13,8 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
@@ -78,7 +80,8 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	table, x := c.Text(0), admin.Index{Name: c.Text(1), Paths: c.Texts(2), SortKeyPrefix: string(prefix)}
-	if _, err := setting.ParseRecordIndex(x); err != nil {
+	parsed, err := setting.ParseRecordIndex(x)
+	if err != nil {
 		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
 	}
 	if err := doubtDirections(c, x.Paths); err != nil {
@@ -99,6 +102,9 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) }); err != nil {
 			return err
+		}
+		if release.Arrays.In(expr.LevelOf(parsed.Fields.Paths)) {
+			c.Say("note: with this index, Go clients and shells of 0.11.0 cannot list, create or drop the table's indexes")
 		}
 		job := admin.IndexJob(table, x.Name)
 		if c.FlagOn("no_wait") {
@@ -157,7 +163,7 @@ func runList(ctx context.Context, c *cli.Run) error {
 			warnings = append(warnings, "building waits for disk space, since a replica has less than twice "+
 				"replica.disk_low_water; node disk shows the disks")
 		}
-		return c.DoneWithWarnings(render.Summary{Text: plural.Count(len(all), "index")}, warnings)
+		return c.DoneWithWarnings(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, warnings)
 	})
 }
 

@@ -68,7 +68,11 @@ func runUse(_ context.Context, c *cli.Run) error {
 	if c.Session.Interactive {
 		known := c.Session.Known()
 		if len(known.Tables) > 0 && !known.Stale && !slices.Contains(known.Tables, c.Session.Table) {
-			c.Say("no table %s was there a moment ago; table list shows the tables", cli.Quoted(c.Session.Table))
+			text := "no table " + cli.Quoted(c.Session.Table) + " exists yet; table create makes it, and table list shows others"
+			if !c.Session.Printer.People() {
+				c.Say("%s", text)
+			}
+			return c.Done(render.Summary{Text: text, Local: true})
 		}
 	}
 	return c.Ok()

@@ -78,7 +78,8 @@ func runBatchGet(ctx context.Context, c *cli.Run) error {
 				return err
 			}
 		}
-		return c.Done(cli.SummaryWith(fmt.Sprintf("%s, %d not found", plural.Count(found, "record"), len(keys)-found), "not_found", len(keys)-found))
+		text := fmt.Sprintf("%s, %d not found", plural.Count(c.Shown(found), "record"), len(keys)-found)
+		return c.Done(cli.SummaryWith(text, "not_found", len(keys)-found))
 	})
 }
 

@@ -38,7 +38,10 @@ func changeWhereFlags(f *pflag.FlagSet) {
 	f.String("prefix", "", "confine --where to sort keys that begin with it")
 	f.Int("limit", 0, "stop after so many matches of --where")
 	f.Float64("rate", 0, "maximum matches of --where per second; 0 = no limit")
+	cli.AsWrittenFlag(f)
 }
+
+var changeColumns = render.Columns("matched", "changed", "skipped", "failed", "unknown", "by_index")
 
 // change is an update or a delete by a filter.
 type change struct {
@@ -46,6 +49,8 @@ type change struct {
 	run        func(*client.Table, client.Query, client.BulkOptions) (client.BulkResult, error)
 	// repeatable is false if a second run would change the same records further.
 	repeatable bool
+	targets    []string // the paths that an update changes
+	cursor     string   // continues an update that has stopped early
 }
 
 func runDeleteWhere(ctx context.Context, c *cli.Run) error {
@@ -69,16 +74,22 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
 		return t.UpdateWhere(ctx, q, client.Update{Set: actions.String()}, o)
 	}
-	return changeWhere(ctx, c, where, change{verb: "update", done: "updated", run: run, repeatable: actions.Idempotent()})
+	return changeWhere(ctx, c, where, change{
+		verb: "update", done: "updated", run: run, repeatable: actions.Idempotent(), targets: actions.Targets(),
+	})
 }
 
 // readChangeQuery refuses empty limits, which would widen the change.
 func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	hashKey, hashErr := confiningKey(c, "hash_key")
 	prefix, prefixErr := confiningKey(c, "prefix")
+	cursor, cursorErr := confiningKey(c, "cursor")
 	q := client.Query{
 		Where: where, Scan: true, Index: c.FlagText("index"), HashKey: hashKey, SortKeyPrefix: prefix,
-		Limit: c.FlagInt("limit"),
+		Limit: c.FlagInt("limit"), Cursor: string(cursor),
+	}
+	if q.Cursor != "" && c.FlagOn("dry_run") {
+		return q, cli.Usagef("--dry-run counts all matches, so it takes no --cursor")
 	}
 	if q.Limit == 0 && c.Flags.Changed("limit") {
 		return q, cli.Usagef("--limit is 0; to change all matches, leave it out")
@@ -86,7 +97,7 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	if len(c.Args) > 0 && c.Flags.Changed("table") && c.Text(0) != c.TableInUse() {
 		return q, cli.Usagef("--table and the argument name different tables; leave out one of them")
 	}
-	return q, cmp.Or(hashErr, prefixErr, c.RefuseEmpty("index"))
+	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
 }
 
 // confiningKey reads a flag that must not be empty, also if it comes from a file or from hex:.
@@ -100,6 +111,9 @@ func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 
 func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error {
 	q, err := readChangeQuery(c, where)
+	if err == nil && !c.FlagOn("dry_run") { // a usage error promises that nothing was sent
+		err = c.Session.Printer.CheckView(changeColumns)
+	}
 	if err != nil {
 		return err
 	}
@@ -108,17 +122,22 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	if err != nil {
 		return err
 	}
+	if err := c.CheckChange(ctx, q, ch.targets); err != nil {
+		return err
+	}
 	if allowed, err := ch.approve(c, t, q); !allowed {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
 	bar, pace := c.Progress("records"), c.Pace()
 	var before client.BulkResult
-	result, err := ch.run(t, q, client.BulkOptions{Progress: func(now client.BulkResult) error {
+	o := client.BulkOptions{Batch: pace.Batch(), Checkpoint: func(cursor string) { ch.cursor = cursor }}
+	o.Progress = func(now client.BulkResult) error {
 		bar.Add(now.Matched-before.Matched, now.Failed-before.Failed)
 		pace.Wait(int(now.Matched - before.Matched))
 		before = now
 		return cli.Sleep(ctx, pace.Wait(0)) // the batch is done already, so it pays for itself
-	}})
+	}
+	result, err := ch.run(t, q, o)
 	bar.End()
 	if err != nil && result.Matched == 0 {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
@@ -153,11 +172,15 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	if err != nil {
 		text += fmt.Sprintf(", %d failed, %d unknown", r.Failed, r.Unknown)
 	}
-	columns := render.Columns("matched", "changed", "skipped", "failed", "unknown", "by_index")
-	c.Open(columns, func(*render.Printer, []any) string { return text + "; found " + byIndex(r.Index) })
+	c.Open(changeColumns, func(*render.Printer, []any) string { return text + "; found " + byIndex(r.Index) })
 	c.Row(r.Matched, r.Changed, r.Skipped, r.Failed, r.Unknown, cli.OrNil(r.Index))
+	var warnings []string
+	if r.MayHaveMissed {
+		warnings = append(warnings, "records whose indexed fields were changed meanwhile may have been missed; "+
+			"without --index, the command reaches them all")
+	}
 	if err == nil {
-		return c.Done(render.Summary{})
+		return c.DoneWithWarnings(render.Summary{}, warnings)
 	}
 	partly := &cli.Refusal{
 		Code: "INCOMPLETE", What: c.Verb + ": not all matches were " + ch.done, Cause: err.Error(), Exit: cli.ExitFailed,
@@ -168,6 +191,9 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	}
 	if _, reachedEnd := errors.AsType[*client.BatchError](err); !reachedEnd {
 		partly.What += "; it stopped early, so further records may match"
+		if ch.cursor != "" {
+			partly.Try = "to leave out the records that are done, repeat it with --cursor " + ch.cursor
+		}
 	}
 	if errors.Is(err, client.ErrTableReplaced) {
 		partly.Exit = cli.ExitNotFound

@@ -209,6 +209,7 @@ func showRecords(c *cli.Run, hashKey []byte, got client.Records, noValue bool) e
 // fetched returns the closing line of a multi-get. A result is incomplete if a limit on count or
 // size has cut it off. That is not an error, and there is no cursor; scan reads any amount.
 func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.Summary {
+	n = c.Shown(n)
 	plain, ending := plural.Count(n, noun), "fetch completed."
 	if !complete {
 		plain, ending = plain+"; a limit was reached, and scan reads the rest", "fetch not completed."

@@ -77,17 +77,26 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 		if err == nil {
 			warnOfUselessIndex(ctx, c, r)
 		}
-		if errors.Is(err, client.ErrTooLarge) { // the usual advice is about values
-			return &cli.Refusal{
-				Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: err.Error(), Exit: cli.ExitFailed,
-				Try: "narrow the filter; for an order, give a limit or create an index",
-			}
+		if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(e, client.ErrTooLarge) {
+			return r.tooLarge(c, cmp.Or(e.Cause, err))
 		}
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
 }
 
+// tooLarge replaces the usual advice, which is about the values of writes.
+func (r *request) tooLarge(c *cli.Run, cause error) error {
+	try := "narrow the filter; for an order, give a limit or create an index"
+	if r.grouped() {
+		try = "ask for one range of the grouped field at a time; a limit applies only after all groups are formed"
+	}
+	return &cli.Refusal{
+		Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: cause.Error(), Try: try, Exit: cli.ExitFailed,
+	}
+}
+
 func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	c.CheckRead(ctx, r.Query)
 	switch {
 	case r.grouped():
 		return showGroups(ctx, c, t, r)
@@ -184,10 +193,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		if q.Limit = size; limit > 0 {
 			q.Limit = min(size, limit-shown)
 		}
-		err := c.Brief(ctx, func(ctx context.Context) (err error) {
-			page, err = t.Query(ctx, q)
-			return err
-		})
+		page, err = readPage(ctx, c, t, q)
 		for i := 0; i < len(page.Records) && err == nil; i++ {
 			r := &page.Records[i]
 			err = show(client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires})
@@ -208,9 +214,20 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	}
 }
 
+// readPage bounds a page by the timeout. For an order the servers may have to read every match, so then only each
+// request is bounded, by the client.
+func readPage(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) (client.QueryPage, error) {
+	if len(q.OrderBy) > 0 {
+		return t.Query(ctx, q)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	return t.Query(ctx, q)
+}
+
 // endQuery says how the records were found, and how to go on behind the last page.
 func endQuery(c *cli.Run, last *client.QueryPage, shown int, examined int64) error {
-	s := foundBy(plural.Count(shown, "record"), last.Index, examined)
+	s := foundBy(plural.Count(c.Shown(shown), "record"), last.Index, examined)
 	s.Fields = slices.Insert(s.Fields, 0, render.Field{Name: "completed", Value: last.Cursor == ""})
 	if last.Cursor != "" {
 		s.Fields = append(s.Fields, render.Field{Name: "cursor", Value: last.Cursor})

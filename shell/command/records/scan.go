@@ -57,6 +57,7 @@ func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	if err != nil {
 		return err
 	}
+	c.CheckRead(ctx, selected.Query())
 	if c.FlagOn("count") {
 		return countScan(ctx, c, s, selected)
 	}

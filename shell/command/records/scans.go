@@ -145,6 +145,7 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	if shown == 0 {
 		c.HintAtTable(ctx, "scan")
 	}
+	shown = c.Shown(shown)
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
 		cursor := selected.Mark(string(s.Cursor()))
@@ -251,6 +252,7 @@ func runCountData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	c.CheckRead(ctx, selected.Query())
 	var mu sync.Mutex
 	err = w.Run(ctx, func(_ context.Context, rows []client.Row) error {
 		mu.Lock()

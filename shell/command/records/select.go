@@ -20,7 +20,7 @@ const selectHelp = selectForm + `
   FIELDS are *, or paths and count(*), count, sum, min, max and avg of a path, each perhaps with "as NAME".
   It is query with --scan: it uses an index if one fits, and otherwise reads the whole table.
   There are no joins, subqueries, unions, computed values, having or offset. help query shows the filters.
-  Flags follow the statement. On a command line, put the statement in single quotes.`
+  A name with blanks goes in double quotes. On a command line, put the statement in single quotes.`
 
 func selectVerbs() []cli.Verb {
 	return []cli.Verb{{
@@ -54,6 +54,9 @@ func readSelect(c *cli.Run) (*request, error) {
 	cursor, err := positionOf(c)
 	if err := cmp.Or(err, c.RefuseEmpty("index")); err != nil {
 		return nil, err
+	}
+	if dash := c.Flags.ArgsLenAtDash(); dash > 0 && dash < len(c.Args) && !strings.HasPrefix(c.Text(dash), "-") {
+		return nil, cli.Usagef("-- begins no comment on a command line; leave it out, with the words after it")
 	}
 	r := &request{table: c.TableInUse()}
 	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Limit: c.FlagInt("limit"), Cursor: cursor}
@@ -136,16 +139,36 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	if len(result.Rows) > 0 && result.Examined > 0 {
 		warnOfAbsent(c, absent)
 	}
-	var warnings []string
+	warnings := r.doubtsOnElements()
 	for _, aggregate := range r.Aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s has skipped %s of another type; import --types stores cells as numbers",
 				aggregate, plural.Count(n, "value")))
 		}
 	}
-	s := foundBy(plural.Count(len(result.Rows), "group"), result.Index, result.Examined)
+	s := foundBy(plural.Count(c.Shown(len(result.Rows)), "group"), result.Index, result.Examined)
 	s.Fields = append(s.Fields, render.Field{Name: "skipped", Value: skipped})
 	return c.DoneWithWarnings(s, warnings)
+}
+
+// doubtsOnElements warns of a filter that seems to choose the elements that are added up, although it chooses records.
+func (r *request) doubtsOnElements() (warnings []string) {
+	where, _ := expr.ParseFilter(r.Where) // only the empty text fails here, and nil has no terms
+	for _, aggregate := range r.Aggregates {
+		argument, err := expr.ParsePaths(argumentOf(aggregate))
+		if err != nil { // count(*)
+			continue
+		}
+		for _, term := range where.Terms() {
+			tested, _ := expr.ParsePaths(term.Path) // it comes from a filter
+			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
+				warnings = append(warnings, fmt.Sprintf("the filter chooses whole records, so %s includes their elements "+
+					"that fail it; group by %s to tell them apart", aggregate, term.Path))
+				break
+			}
+		}
+	}
+	return warnings
 }
 
 func explainRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {

@@ -33,6 +33,7 @@ func masked(text string) string {
 
 // lacking lists the parts of SQL that select does not have.
 var lacking = []struct{ pattern, what, try string }{
+	{`--\s|/\*`, "comments within quotes or between /* and */", "leave the comment out"},
 	{`\(\s*select\b`, "subqueries", "run the inner select first, and pass its values to in"},
 	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with or, and, or not"},
 	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins", "it reads one table; keep related records under one hash key"},
@@ -132,13 +133,21 @@ func canonical(item string) string {
 	if strings.EqualFold(item, "count(1)") {
 		return "count(*)"
 	}
-	if strings.HasPrefix(item, `"`) {
-		item = "$value[" + item + "]"
+	if query.IsAggregate(item) {
+		argument := argumentOf(item)
+		if _, err := expr.ParsePaths(argument); err != nil { // any other spelling stays, since it names a member of JSON
+			return strings.Replace(item, "("+argument, "("+canonical(argument), 1)
+		}
 	}
-	if paths, err := expr.ParsePaths(item); err == nil {
-		return paths.Strings()[0]
+	if path, err := expr.CanonicalSQLPath(item); err == nil {
+		return path
 	}
 	return item
+}
+
+func argumentOf(aggregate string) string {
+	_, argument, _ := strings.Cut(strings.TrimSuffix(aggregate, ")"), "(")
+	return argument
 }
 
 // resolve replaces the name or number of a column by its source.
@@ -187,13 +196,13 @@ func (r *request) checkPaths() error {
 	for _, source := range slices.Concat(r.sources(), r.GroupBy, r.orderSources()) {
 		path := source
 		if query.IsAggregate(source) {
-			_, path, _ = strings.Cut(strings.TrimSuffix(source, ")"), "(")
+			path = argumentOf(source)
 			if strings.TrimSpace(path) == "*" {
 				continue
 			}
 		}
 		if _, err := expr.ParsePaths(path); err != nil {
-			try := selectForm + `; write a name with blanks as $value["first name"]`
+			try := selectForm + `; write a name with blanks in double quotes`
 			return &cli.UsageError{Text: cli.Quoted(source) + ": " + err.Error(), Try: try}
 		}
 	}
@@ -218,7 +227,7 @@ func (r *request) readFilter(c *cli.Run, text string) error {
 		return err
 	}
 	if text != "" {
-		where, err := p.Filter("where", text)
+		where, err := p.SQLFilter("where", text)
 		if err != nil {
 			return err
 		}

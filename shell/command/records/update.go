@@ -44,6 +44,7 @@ func updateFlags(f *pflag.FlagSet) {
 	f.String("if", "", "only if the record passes this filter")
 	cli.WhereFlags(f)
 	changeWhereFlags(f)
+	f.String("cursor", "", "continue an interrupted --where from the cursor that it has printed")
 	cli.DryRunFlag(f)
 	f.Bool("yes", false, "accepted as on delete; an update needs no confirmation")
 	f.Bool("create", false, "let a record that does not exist start as {}")
@@ -97,7 +98,8 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 	case len(c.Args) < 2:
 		return cli.Usagef("no record is named; give a hash key and a sort key, or --where")
 	}
-	if err := c.RefuseFlags("needs --where", "dry_run", "index", "hash_key", "prefix", "limit", "rate"); err != nil {
+	err = c.RefuseFlags("needs --where", "dry_run", "index", "hash_key", "prefix", "limit", "rate", "cursor")
+	if err != nil {
 		return err
 	}
 	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}

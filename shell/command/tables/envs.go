@@ -150,9 +150,12 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	case envs[table][first] != "":
 	case isTable && !hasAny && c.TableIsDefault():
 		return first, keys[1:], nil
-	case isTable && !given && (c.Session.Interactive || losesForGood(envs[table], keys)):
-		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; choose with --table %s or --table %s",
-			first, table, cli.AsWord(first), cli.AsWord(table)))
+	case isTable && ((c.Session.Interactive && !given) || losesForGood(envs[table], keys)):
+		command := "envs del " + strings.Join(cli.Mapped(keys[1:], cli.AsWord), " ") + " --table "
+		return "", nil, &cli.UsageError{
+			Text: fmt.Sprintf("%q is a table, but %q is in use", first, table),
+			Try:  command + cli.AsWord(first) + ", or " + command + cli.AsWord(table),
+		}
 	case isTable:
 		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q; to change the table %[1]q, "+
 			"give --table %[3]s", first, table, cli.AsWord(first))})
@@ -165,6 +168,9 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 // losesForGood reports whether deleting settings would remove records, or end a feed, an index or a protection.
 func losesForGood(envs map[string]string, keys []string) bool {
 	named := func(key string) bool { return slices.Contains(keys, key) }
+	if named(setting.RecordIndexesName) && envs[setting.RecordIndexesName] != "" { // perhaps of a later release
+		return true
+	}
 	return len(endsWith(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
 }
 

@@ -102,9 +102,10 @@ func indexesOf(t admin.Table) cli.Listing {
 	for _, x := range values.IndexesInForce() {
 		if x.Fields == nil {
 			all.add(x.Name+" on "+x.Bin, map[string]string{"name": x.Name, "bin": x.Bin})
-			continue
 		}
-		d := setting.DeclarationOf(x)
+	}
+	declared, _ := t.Indexes() // the meta server has checked the list
+	for _, d := range declared {
 		line := d.Name + " on " + strings.Join(d.Paths, ", ")
 		if d.SortKeyPrefix != "" {
 			line += ", for sort keys that begin with " + cli.Quoted(d.SortKeyPrefix)

@@ -140,7 +140,12 @@ func runLs(ctx context.Context, c *cli.Run) error {
 		if c.FlagOn("detailed") {
 			return showHealth(ctx, c, a, tables)
 		}
-		c.Columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent", "model")
+		dropped := "dropped"
+		if !slices.ContainsFunc(tables, func(t admin.Table) bool { return !t.Dropped.IsZero() }) {
+			dropped = "?dropped"
+		}
+		c.Columns("table_id", "table", "status", "?partitions", "?replicas", "?envs", "?created", dropped,
+			"+recall_until", "+atomic_idempotent", "model")
 		for _, t := range tables {
 			c.Row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
 				cli.OptionalTime(t.Created), cli.OptionalTime(t.Dropped), cli.OptionalTime(t.Purged), t.AtomicIdempotent, t.Model())
@@ -167,7 +172,7 @@ func nameFilter(c *cli.Run) (func(string) bool, error) {
 // showHealth counts the partitions of each available table that lack a replica (unhealthy), a
 // leader with a majority (write_unhealthy), or a leader (read_unhealthy).
 func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.Table) error {
-	c.Columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
+	c.Columns("table_id", "table", "?partitions", "?fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
 	sick := 0
 	for _, t := range tables {
 		if t.Status != admin.StatusAvailable {

@@ -55,6 +55,11 @@ func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, row
 	return result.Skipped, err
 }
 
+// Query returns the hash key and the expression, for cli.Run.CheckRead and CheckChange.
+func (s *Selection) Query() client.Query {
+	return client.Query{HashKey: s.HashKey, Where: s.where.String()}
+}
+
 // HasWhere reports whether the servers are to test an expression.
 func (s *Selection) HasWhere() bool { return s.where != nil }
 

@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// Tables declare no fields, so the servers cannot tell a mistake in a filter from its meaning. The shell compares the
+// filter with some records instead.
+
+// checkedRecords is the size of the sample from which a check takes the names of fields.
+const checkedRecords = 100
+
+// AsWrittenFlag adds the flag that turns Run.CheckChange off.
+func AsWrittenFlag(f *pflag.FlagSet) {
+	f.Bool("as_written", false, "do not check the fields and times of --where against the records")
+}
+
+// doubt is a likely mistake in a filter.
+type doubt struct {
+	cause string
+	fix   string
+	stops bool // a change
+}
+
+// filterCheck looks for mistakes in the filter of a query on the table in use.
+type filterCheck struct {
+	c       *Run
+	query   client.Query
+	changes bool
+	doubts  []doubt
+	err     error // of the first read that has failed
+}
+
+// CheckRead warns if a filter spells a time in another way than the records do.
+func (c *Run) CheckRead(ctx context.Context, q client.Query) {
+	if c.Position != "" || c.Flags.Changed("cursor") { // the first page has had the warning
+		return
+	}
+	check := filterCheck{c: c, query: q}
+	check.times(ctx)
+	check.warn()
+}
+
+// CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields that no
+// sampled record has. It returns a refusal if the filter evidently selects other records than were meant.
+func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
+	if c.FlagOn("as_written") {
+		return nil
+	}
+	check := filterCheck{c: c, query: q, changes: true}
+	check.negatedFields(ctx, updated)
+	check.times(ctx)
+	for _, d := range check.doubts {
+		if d.stops {
+			return &Refusal{
+				Code: "NOT_CONFIRMED", What: c.Verb + ": the filter seems to have a mistake, so nothing was changed",
+				Cause: d.cause, Try: d.fix + ", or add --as_written if the filter is right",
+			}
+		}
+	}
+	check.warn()
+	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
+		c.PrintWarnings([]string{"the filter could not be checked against the records: " + check.err.Error()})
+	}
+	return nil
+}
+
+func (f *filterCheck) terms() []expr.Term {
+	where, _ := expr.ParseFilter(f.query.Where) // only the empty text fails here, and nil has no terms
+	return where.Terms()
+}
+
+func (f *filterCheck) note(d doubt) {
+	if !slices.Contains(f.doubts, d) {
+		f.doubts = append(f.doubts, d)
+	}
+}
+
+func (f *filterCheck) warn() {
+	f.c.PrintWarnings(Mapped(f.doubts, func(d doubt) string { return d.cause + "; " + d.fix }))
+}
+
+// search returns some records within the query's keys that pass a filter, as far as a short search finds them.
+func (f *filterCheck) search(ctx context.Context, where string, limit int) []client.Match {
+	if f.err != nil {
+		return nil
+	}
+	var page client.QueryPage
+	f.err = f.c.Brief(ctx, func(ctx context.Context) error {
+		t, err := f.c.Session.CurrentTable(ctx)
+		if err != nil {
+			return err
+		}
+		page, err = t.Query(ctx, client.Query{
+			HashKey: f.query.HashKey, SortKeyPrefix: f.query.SortKeyPrefix,
+			Where: where, Scan: true, Limit: limit, Patience: f.c.Session.Timeout / 10,
+		})
+		return err
+	})
+	return page.Records
+}
+
+// negatedFields looks for tests that hold only because no record has their field.
+func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
+	terms := slices.DeleteFunc(f.terms(), func(t expr.Term) bool { return !t.IfMissing })
+	if len(terms) == 0 {
+		return
+	}
+	sample := f.search(ctx, "", checkedRecords)
+	known := pathsIn(sample)
+	for _, term := range terms {
+		if len(sample) == 0 || slices.Contains(known, term.Path) {
+			continue
+		}
+		if found := f.search(ctx, "exists("+term.Path+")", 1); len(found) > 0 {
+			continue
+		}
+		d := doubt{
+			cause: fmt.Sprintf("no sampled record has the field %s, and its test holds wherever it is missing", term.Path),
+			fix:   "check its spelling and case",
+		}
+		if meant := meantField(term.Path, f.c.Session.Table, known); meant != "" {
+			d.fix = "write " + meant
+			d.stops = !slices.Contains(updated, term.Path) // the update may introduce the field
+		}
+		f.note(d)
+	}
+}
+
+var (
+	arrayPosition = regexp.MustCompile(`\[\d+\]`)
+	punctuation   = regexp.MustCompile(`^\$value[.\[]|[^\pL\pN]`)
+)
+
+// shortestTypo is the length from which two names that differ in one letter are unlikely to be two fields.
+const shortestTypo = 5
+
+// meantField returns the known path for which an unknown one is an evident slip, or "".
+func meantField(path, table string, known []string) string {
+	path = arrayPosition.ReplaceAllString(path, "[*]")
+	if slices.Contains(known, path) { // the arrays are merely shorter
+		return ""
+	}
+	if at := strings.IndexAny(path, ".["); at > 0 && !slices.Contains(known, path[:at]) {
+		isAlias := at == 1 // as in SQL's "from orders o"
+		if isAlias || path[:at] == "value" || path[:at] == table {
+			path = path[at:]
+		}
+	}
+	letters := func(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
+	typed, near := letters(path), ""
+	for _, candidate := range known {
+		name := letters(candidate)
+		if name == typed {
+			return candidate
+		}
+		numbered := strings.ContainsAny(name+typed, "0123456789")
+		long := utf8.RuneCountInString(name) >= shortestTypo
+		if long && !numbered && candidate != "$value" && EditDistance(name, typed) == 1 {
+			near = candidate
+		}
+	}
+	return near
+}

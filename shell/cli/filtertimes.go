@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// Times are texts, and compare by their bytes. A bound in another spelling than the stored times therefore cuts them
+// at another moment than it names.
+
+var (
+	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
+	// anyDate also matches dates whose order of day and month is not known.
+	anyDate = regexp.MustCompile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}([T ]\d\d?:\d\d|$)`)
+)
+
+// spelledTime is a time with the way in which it is written. Without a zone, it counts as UTC.
+type spelledTime struct {
+	time.Time
+	layout, zone string
+}
+
+func parseSpelledTime(text string) (t spelledTime, ok bool) {
+	parts := isoTime.FindStringSubmatch(text)
+	if parts == nil {
+		return t, false
+	}
+	t.layout, t.zone = time.DateOnly, parts[4]
+	if separator := parts[1]; separator != "" {
+		t.layout += separator + "15:04"
+	}
+	if seconds := parts[2]; seconds != "" {
+		t.layout += ":05"
+	}
+	if decimals := parts[3]; decimals != "" {
+		t.layout += "." + strings.Repeat("0", len(decimals))
+	}
+	for _, zone := range []string{"Z", "-07", "-0700", "-07:00"} {
+		if len(zone) == len(t.zone) {
+			t.layout += zone
+		}
+	}
+	var err error
+	t.Time, err = time.ParseInLocation(t.layout, text, time.UTC)
+	return t, err == nil
+}
+
+// respell returns the comparison that means the same among times that are spelled like t, if there is one.
+func (t spelledTime) respell(written expr.Comparison) (right expr.Comparison, ok bool) {
+	bound, ok := parseSpelledTime(written.Text)
+	if !ok {
+		return right, false
+	}
+	if bound.zone != "" { // otherwise it is meant in the zone of the records
+		bound.Time = bound.In(t.Location())
+	} else {
+		bound.Time, _ = time.ParseInLocation(bound.layout, written.Text, t.Location()) // it has parsed before
+	}
+	right = expr.Comparison{Operator: written.Operator, Text: bound.Format(t.layout)}
+	if cut, _ := parseSpelledTime(right.Text); !cut.Equal(bound.Time) { // the records are less precise
+		right.Operator = map[string]string{"<": "<=", "<=": "<=", ">": ">", ">=": ">"}[written.Operator]
+	}
+	return right, right.Operator != ""
+}
+
+// times looks for times that the filter spells in another way than the records.
+func (f *filterCheck) times(ctx context.Context) {
+	for _, term := range f.terms() {
+		dates := slices.DeleteFunc(term.Comparisons, func(c expr.Comparison) bool { return !anyDate.MatchString(c.Text) })
+		if len(dates) == 0 {
+			continue
+		}
+		if stored, ok := f.storedSpelling(ctx, term.Path); ok {
+			for _, written := range dates {
+				f.checkTime(ctx, term, written, stored)
+			}
+		}
+	}
+}
+
+// storedSpelling returns one of the times at a path, if all sampled ones are spelled alike.
+func (f *filterCheck) storedSpelling(ctx context.Context, path string) (spelledTime, bool) {
+	parsed, _ := expr.ParsePaths(path) // it comes from a filter
+	var times []spelledTime
+	var document expr.Document
+	for _, r := range f.search(ctx, "exists("+path+") and size("+path+") > 0", sampledRecords) {
+		document.Reset(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
+		document.Each(parsed, 0, func(v expr.Value) bool {
+			var text string
+			_ = json.Unmarshal(v.JSON(), &text) // other values are no times
+			if t, ok := parseSpelledTime(text); ok {
+				times = append(times, t)
+			}
+			return true
+		})
+	}
+	times = slices.CompactFunc(times, func(a, b spelledTime) bool { return a.layout == b.layout && a.zone == b.zone })
+	if len(times) != 1 {
+		return spelledTime{}, false
+	}
+	return times[0], true
+}
+
+func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written expr.Comparison, stored spelledTime) {
+	right, ok := stored.respell(written)
+	// A prefix, such as a date alone, sorts just below the first time that begins with it.
+	cutsBelow := written.Operator == "<" || written.Operator == ">="
+	if right == written || (cutsBelow && strings.HasPrefix(right.Text, written.Text)) {
+		return
+	}
+	d := doubt{
+		cause: fmt.Sprintf("times compare as texts, and %q is not spelled like the stored %q",
+			written.Text, stored.Format(stored.layout)),
+		fix: "spell it in the same way",
+	}
+	if ok {
+		d.fix = "write " + testOf(term.Path, right, term.Negated)
+		d.stops = f.changes && f.selectsWrongly(ctx, term, written, right)
+	}
+	f.note(d)
+}
+
+// selectsWrongly reports whether a search finds a match of the filter for which a test holds only by its spelling. If
+// just the decimals differ, it must lie exactly at the bound: a script that deletes by age may be off within a second.
+func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
+	if written.Operator == "=" && !term.Negated { // which selects too little
+		return false
+	}
+	tests := []string{
+		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),
+	}
+	const seconds = len(time.DateTime)
+	if len(right.Text) >= seconds && strings.HasPrefix(written.Text, right.Text[:seconds]) {
+		tests = append(tests, testOf(term.Path, expr.Comparison{Operator: "=", Text: right.Text}, false))
+	}
+	return len(f.search(ctx, strings.Join(tests, " and "), 1)) > 0
+}
+
+func testOf(path string, c expr.Comparison, negated bool) string {
+	test := fmt.Sprintf("%s %s %q", path, c.Operator, c.Text)
+	if negated {
+		return "not " + test
+	}
+	return test
+}

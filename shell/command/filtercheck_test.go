@@ -1,0 +1,75 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestSlipUnderANegationStopsAChange(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s '{"status":"paid","line1":1,"first name":"a","items":[{"sku":"pen"}]}'`)
+		before := s.records("temp")
+		for where, meant := range map[string]string{
+			`hash_key <> "u1"`: "$hash_key", `temp.status <> "paid"`: "status", `value.status not in ("paid")`: "status",
+			`STATUS not like "p%"`: "status", `not (line1 = 2 or stauts = "paid")`: "status", `Status is null`: "status",
+			`items.sku != "pen"`: "items[*].sku", `items[*].SKU is null`: "items[*].sku",
+			`nocase(first_name) != "a"`: `$value["first name"]`, `status != $value.Status`: "status",
+		} {
+			for _, verb := range []string{"delete", "clear_data", "update --set 'n = 1'"} {
+				assert.Contains(t, s.ends(ExitRefused, verb+" --yes --where '"+where+"'"), "write "+meant+", or add --as_written")
+			}
+		}
+		require.Equal(t, before, s.records("temp"))
+		for _, where := range []string{"not exists(line2)", "archived != true", "items[3].sku is null"} {
+			assert.Contains(t, s.ok("delete --dry-run --where '"+where+"'"), "warning: no sampled record")
+		}
+		require.NotContains(t, s.ok(`delete --yes --where 'status != "paid" or Status = 1'`), "warning")
+		require.Contains(t, s.ok(`update --where 'not exists(item)' --set 'item = 1'`), "1 record updated")
+		require.Contains(t, s.ok(`delete --yes --as_written --where 'STATUS != 1'`), "1 record deleted")
+	})
+}
+
+func TestTimeInAnotherSpellingGetsTheRightBound(t *testing.T) {
+	const midnight = `"2024-03-02T00:00:00.000000000Z"`
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set b s '{"at":` + midnight + `,"day":"2024-03-02","local":"2024-03-02 01:00:00.500+01:00"}'`)
+		for where, right := range map[string]string{
+			`at < "2024-03-02T00:00:00Z"`:      "at < " + midnight,
+			`at < "2024-03-02T01:00:00+01:00"`: "at < " + midnight,
+			`at != "2024-03-02"`:               "not at = " + midnight,
+			`day < "2024-03-02T00:00:00Z"`:     `day < "2024-03-02"`,
+			`local < "2024-03-02T00:00Z"`:      `local < "2024-03-02 01:00:00.000+01:00"`,
+		} {
+			assert.Contains(t, s.ends(ExitRefused, "delete --yes --where '"+where+"'"), "write "+right)
+			assert.Contains(t, s.ok("select * where "+where), "write "+right)
+			assert.Contains(t, s.ok("scan --where '"+where+"'"), "write "+right)
+			assert.Regexp(t, "^0 records deleted[^\n]*$", s.ok("delete --yes --where '"+right+"'"))
+		}
+		for where, warning := range map[string]string{
+			`at < "2024-03-01T00:00:00Z"`:  `write at < "2024-03-01T00:00:00.000000000Z"`,
+			`day < "2024-03-02T12:00:00Z"`: `write day <= "2024-03-02"`,
+			`at = "3/2/24"`:                "spell it in the same way",
+		} {
+			assert.Contains(t, s.ok("delete --dry-run --where '"+where+"'"), warning)
+		}
+		require.Equal(t, "day 2024-03-02", s.csv(`select day where at >= "2024-03-02" and at < "2024-03-03"`))
+	})
+}
+
+func TestSlowedUpdateGoesOnAfterAnInterrupt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, `{"n":0}`)
+		const update = "update --where 'n >= 0' --set 'n += 1'"
+		s.ctrlCAfter(2500 * time.Millisecond)
+		out := s.ends(ExitInterrupted, update+" --rate 1")
+		require.Contains(t, out, "3 records updated")
+		_, cursor, _ := strings.Cut(out, "--cursor ")
+		s.rejects(map[string]string{update + " --cursor ''": "empty"})
+		require.Contains(t, s.ok(update+" --cursor "+cursor), "17 records updated")
+		require.Equal(t, "n 1", s.csv("select distinct n"))
+	})
+}
