@@ -1,4 +1,4 @@
-// Code that reaches a record over plain HTTP, with Python's requests, curl and Node's fetch. Unlike Redis's clients, these
+// Code that reaches a record over plain HTTP, with Arion's Python client, curl and Node's fetch. Unlike Redis's clients, these
 // work on every table and can write on the condition of a version. A key is a hash key and a sort key.
 import {hex, quote, textOf} from './format.js';
 
@@ -15,6 +15,8 @@ const forPrintf = raw => Array.from(raw, (c, i) => {
   return c >= 0x20 && c < 0x7f && !`'%\\`.includes(char) && (i > 0 || char !== '-') ? char : '\\' + c.toString(8).padStart(3, '0');
 }).join('');
 
+const forPython = texts => texts.map(raw => 'b' + quote(raw)).join(', ');
+
 function forNode(raw) {
   try {
     return JSON.stringify(textOf(raw));
@@ -26,11 +28,13 @@ function forNode(raw) {
 export function open(quotedTable, node) {
   const url = `${location.protocol}//${node}/api/v1/tables/${encodeURIComponent(JSON.parse(quotedTable))}/record`;
   const secured = mark => (location.protocol === 'https:' ? `${mark} Add the cluster's CA certificate, and the header "Authorization: Bearer TOKEN".\n` : '');
-  return {Python: `import requests\n${secured('#')}url = "${url}"`, curl: `${secured('#')}url=${url}`, Node: `${secured('//')}const url = "${url}";`};
+  const login = location.protocol === 'https:' ? ', tls=ssl.create_default_context(cafile="ca.crt"), token="TOKEN"' : '';
+  const python = `import arion${login && '\nimport ssl'}\ntable = arion.connect("${node}"${login}).table(${quotedTable}, arion.BYTES)`;
+  return {Python: python, curl: `${secured('#')}url=${url}`, Node: `${secured('//')}const url = "${url}";`};
 }
 
 export const get = key => ({
-  Python: `response = requests.get(url + "${query(key)}")\nresponse.raise_for_status()\nvalue = response.content`,
+  Python: `value = table.get(${forPython(key)})`,
   curl: `curl "$url${query(key)}"`,
   Node: `const value = await (await fetch(url + "${query(key)}")).text();`,
 });
@@ -38,11 +42,17 @@ export const get = key => ({
 function write(method, target, version, value) {
   const [header, text] = condition(version);
   return {
-    Python: `response = requests.${method.toLowerCase()}(url + "${target}", headers={"${header}": '${text}'}${value ? ', data=b' + quote(value) : ''})\nresponse.raise_for_status()`,
     curl: `${value ? `printf '${forPrintf(value)}' | ` : ''}curl -X ${method} -H '${header}: ${text}' ${value ? '--data-binary @- ' : ''}"$url${target}"`,
     Node: `const response = await fetch(url + "${target}", {method: "${method}", headers: {"${header}": '${text}'}${value ? ', body: ' + forNode(value) : ''}});`,
   };
 }
 
-export const put = (key, version, value, ttl) => write('PUT', query(key, ttl), version, value);
-export const del = (key, version) => write('DELETE', query(key), version);
+export const put = (key, version, value, ttl) => ({
+  Python: `table.set(${forPython([...key, value])}${ttl ? ', ttl=' + ttl : ''}, if_version=${version})`,
+  ...write('PUT', query(key, ttl), version, value),
+});
+
+export const del = (key, version) => ({
+  Python: `table.delete(${forPython(key)}, if_version=${version})`,
+  ...write('DELETE', query(key), version),
+});

@@ -62,7 +62,7 @@ func TestEditRecord(t *testing.T) {
 		s.press("Go")
 		s.shows("err :=")
 		s.press("Python")
-		s.shows(map[bool]string{true: "If-Match", false: "client = "}[m.model == "records"])
+		s.shows(map[bool]string{true: "if_version=", false: "client = "}[m.model == "records"])
 		require.Contains(t, s.run(m.model, m.get), "Lovelace")
 
 		s.openRecord(m.model)
