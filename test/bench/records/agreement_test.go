@@ -8,6 +8,8 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +32,10 @@ const agreementSchema = `create table docs (h text, d jsonb);
 	create view v as select h, d, (d->>'id')::int id, d->>'s' s, (d->>'n')::numeric n,
 		case when jsonb_typeof(d->'m') = 'number' then (d->>'m')::numeric end m from docs`
 
+// agreementItems has a row for each item, and one for each document without items.
+const agreementItems = `v left join lateral
+	(select e, (e->>'p')::numeric p from jsonb_array_elements(d->'items') e) items on true`
+
 var (
 	// In a test, # stands for a number and ~ for a word.
 	agreementTests = []phrase{
@@ -48,6 +54,9 @@ var (
 		{`tags[*] = '~'`, `d->'tags' ? '~'`},
 		{`tags[*] in ('~', 'a')`, `d->'tags' ?| array['~', 'a']`},
 		{`items[*].p between # and 5`, `d @? '$.items[*].p ? (@ >= # && @ <= 5)'`},
+		{`items[*].p is null`, `exists (select from jsonb_array_elements(d->'items') i where i->>'p' is null)`},
+		{`items[*].p is not null`, `exists (select from jsonb_array_elements(d->'items') i where i->>'p' is not null)`},
+		{`tags[*] is not null`, `jsonb_array_length(d->'tags') > 0`},
 		{`$hash_key in ('~', 'b')`, `h in ('~', 'b')`},
 	}
 	agreementOrders = []phrase{
@@ -62,6 +71,10 @@ var (
 	agreementTotals = phrase{
 		"sum(m),count(*),count(n),min(n),max(s),avg(n)",
 		"sum(m), count(*), count(n), min(n), max(s), avg(round(n, 30)), count(d->>'m') - count(m)",
+	}
+	agreementItemTotals = phrase{
+		"sum(items[*].p),count(*),count(items[*]),count(items[*].p),min(items[*].p),avg(items[*].p),max(n)",
+		"sum(p), count(distinct id), count(e), count(p), min(p), avg(round(p, 30)), max(n), 0",
 	}
 )
 
@@ -80,6 +93,16 @@ func (a *agreement) word() string { return oneOf(a.random, "a", "A", "ab", "aB",
 
 func (a *agreement) number() string {
 	return fmt.Sprint(a.random.IntN(12)-3, oneOf(a.random, "", "", ".0", ".1", ".25", "e-2", "e20"))
+}
+
+// items returns up to four objects, whose members may be null or missing.
+func (a *agreement) items() string {
+	items := make([]string, a.random.IntN(5))
+	for i := range items {
+		sku := oneOf(a.random, `"sku":"`+a.word()+`"`, `"sku":"a"`, `"sku":null`, `"other":1`)
+		items[i] = "{" + sku + oneOf(a.random, `,"p":`+a.number(), `,"p":`+a.number(), `,"p":null`, "") + "}"
+	}
+	return strings.Join(items, ",")
 }
 
 func (a *agreement) sql(format string, args ...any) [][][]byte {
@@ -106,7 +129,7 @@ func (a *agreement) load() {
 			`,"n":` + a.number(),
 			`,"m":` + oneOf(a.random, a.number(), a.number(), `"7"`, "null"),
 			`,"tags":[` + strings.Join(tags[:a.random.IntN(4)], ",") + "]",
-			fmt.Sprintf(`,"items":[{"p":%s},{},{"p":%s}]`, a.number(), a.number()),
+			`,"items":[` + a.items() + "]",
 		}, func(string) bool { return a.random.IntN(7) == 0 })
 		hashKey, document := a.word(), fmt.Sprintf(`{"id":%d%s}`, id, strings.Join(members, ""))
 		require.NoError(a.t, a.table.Set(a.t.Context(), []byte(hashKey), fmt.Append(nil, id), []byte(document)))
@@ -162,14 +185,20 @@ func comparableCell(cell []byte) string {
 
 func (a *agreement) compareGroups(where phrase) {
 	by := oneOf(a.random, agreementGroups...)
+	a.compareTotals("v", where, by, agreementTotals)
+	for _, by := range []phrase{by, {"items[*].sku", "e->>'sku'"}} {
+		a.compareTotals(agreementItems, where, by, agreementItemTotals)
+	}
+}
+
+func (a *agreement) compareTotals(from string, where, by, totals phrase) {
 	var want, got []string
-	rows := a.sql("select %s, %s from v where %s group by 1 order by 1 nulls first",
-		by.sql, agreementTotals.sql, where.sql)
+	rows := a.sql("select %s, %s from %s where %s group by 1 order by 1 nulls first", by.sql, totals.sql, from, where.sql)
 	for _, cell := range slices.Concat(rows...) {
 		want = append(want, comparableCell(cell))
 	}
 	result, err := a.table.Aggregate(a.t.Context(), client.Query{
-		Where: where.arion, Scan: true, GroupBy: []string{by.arion}, Aggregates: strings.Split(agreementTotals.arion, ","),
+		Where: where.arion, Scan: true, GroupBy: []string{by.arion}, Aggregates: strings.Split(totals.arion, ","),
 	})
 	require.NoError(a.t, err)
 	for _, g := range result.Rows {
@@ -180,14 +209,37 @@ func (a *agreement) compareGroups(where phrase) {
 	require.Equal(a.t, want, got, "%s group by %s", where.arion, by.arion)
 }
 
+// unpackedServers is where scripts/unpack-servers.sh puts Debian's packages.
+const unpackedServers = "../../../.build/servers/root"
+
+// postgresPrograms returns the directory of an unpacked or installed PostgreSQL, or "". It copies the former, because
+// PostgreSQL may run as a user who cannot reach the checkout.
+func postgresPrograms(t *testing.T) string {
+	if _, err := os.Stat(unpackedServers + "/usr/lib/postgresql"); err != nil {
+		return rig.FindPostgres()
+	}
+	root := t.TempDir()
+	require.NoError(t, os.Chmod(filepath.Dir(root), 0o711))
+	out, err := exec.CommandContext(t.Context(), "cp", "-a", unpackedServers+"/.", root).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	find := func(pattern string) []string {
+		found, err := filepath.Glob(filepath.Join(root, pattern))
+		require.NoError(t, err)
+		return found
+	}
+	t.Setenv("LD_LIBRARY_PATH", strings.Join(append(find("usr/lib/*-linux-*"), find("lib/*-linux-*")...), ":"))
+	return slices.Max(find("usr/lib/postgresql/*/bin"))
+}
+
 func TestQueriesAgreeWithPostgreSQL(t *testing.T) {
-	if rig.FindPostgres() == "" {
-		t.Skip("PostgreSQL is not installed in /usr/lib/postgresql")
+	programs := postgresPrograms(t)
+	if programs == "" {
+		t.Skip("PostgreSQL is missing; make test-deep provides it")
 	}
 	compare := rig.Case(func(l *rig.Lab) func(context.Context) error {
 		return func(ctx context.Context) error {
 			require.NoError(t, os.Chmod(l.Dir, 0o711)) // it may run as another user
-			postgres, err := l.Postgres(rig.FindPostgres(), "fsync=off", "jit=off")
+			postgres, err := l.Postgres(programs, "fsync=off", "jit=off")
 			require.NoError(t, err)
 			conn, err := pgconn.Connect(ctx, "postgres://"+rig.PostgresUser+"@"+postgres.Addrs[0]+"/postgres?sslmode=disable")
 			require.NoError(t, err)
