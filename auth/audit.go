@@ -15,6 +15,8 @@ type Event struct {
 	Want   acl.Rights // what the call needs
 	Err    error      // why it was refused or has failed
 
+	Settings []string // the names of the table settings that it changes
+
 	User     string // set by Audit, as is the next
 	Stranger bool
 }

@@ -49,3 +49,14 @@ func (c *Caller) standingUnder(r *acl.Rules) *standing {
 	}
 	return s
 }
+
+// MayRename returns a *Refusal if a table's new name would let the caller read or write more of it than the old one.
+func (g *Guard) MayRename(c *Caller, oldName, newName string) error {
+	if !g.On() || c == nil || c.mayAll() {
+		return nil
+	}
+	if gained := g.rules().Gains(g.Name(c), c.groups, c.from, oldName, newName); gained != 0 {
+		return &acl.Refusal{User: g.Name(c), Want: gained, Table: oldName}
+	}
+	return nil
+}

@@ -27,6 +27,8 @@ type Config struct {
 	Log      Log      `mapstructure:"log"`
 
 	given memoryParts // as they were written, if node.memory has replaced them
+
+	sharers int // see ShareProcess
 }
 
 // Node says who this server is and where its data lives.
@@ -102,6 +104,11 @@ type Meta struct {
 	ReplaceAfter time.Duration `mapstructure:"replace_after"` // its replicas are rebuilt elsewhere after this
 	DropReserve  time.Duration `mapstructure:"drop_reserve"`  // a dropped table can be recalled for this long
 	Join         bool          `mapstructure:"join"`          // this meta server enters a running group and never forms one
+
+	// TrustOwners lets users without the right control manage the duplications and archives of their tables.
+	TrustOwners bool `mapstructure:"trust_owners"`
+	// ProtectControls makes it take the right control to weaken a table's audit, denial or throttles.
+	ProtectControls bool `mapstructure:"protect_controls"`
 }
 
 // Replica configures the role that holds data.

@@ -102,3 +102,9 @@ func limitHeap(limit Size) Size {
 	}
 	return limit
 }
+
+// ShareProcess notes that so many replica servers run in one process, and share its memory and descriptors.
+func (c *Config) ShareProcess(servers int) { c.sharers = servers }
+
+// ServersInProcess is what ShareProcess was given, or 1.
+func (c *Config) ServersInProcess() int { return max(c.sharers, 1) }

@@ -31,6 +31,8 @@ var sharedSettings = []sharedSetting{
 	{"meta.suspect_after", false, true, Note, unequalPolicy},
 	{"meta.replace_after", false, true, Note, unequalPolicy},
 	{"meta.drop_reserve", false, true, Note, unequalPolicy},
+	{"meta.trust_owners", false, true, Warning, unequalPolicy},
+	{"meta.protect_controls", false, true, Warning, unequalPolicy},
 	{"tls.mode", true, true, Note, "some servers accept connections that others refuse"},
 }
 

@@ -107,6 +107,30 @@ func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 	return Parts{s, table, want}, some&want == want
 }
 
+// Gains returns the rights to read and write that a user would newly have, on any part of a table, if the table
+// changed its name. The user may go on from this address, or from one that all roles allow.
+func (r *Rules) Gains(user string, groups []string, from netip.Addr, oldName, newName string) Rights {
+	here := r.Effective(user, groups, from)
+	anywhere := r.collect(user, groups, func(Role) bool { return true })
+	return here.gains(oldName, newName) | anywhere.gains(oldName, newName)
+}
+
+func (s *Effective) gains(oldName, newName string) (gained Rights) {
+	for _, g := range s.grants {
+		if !fits(g.tables, newName) {
+			continue
+		}
+		rights := g.rights & (Read | Write)
+		for _, held := range s.grants {
+			if fits(held.tables, oldName) && held.part.covers(g.part) {
+				rights &^= held.rights
+			}
+		}
+		gained |= rights
+	}
+	return gained
+}
+
 // May reports whether a user has all these rights on the cluster, on a table, or on one hash key,
 // set or key of it. The address lists of roles are taken to be met.
 func (r *Rules) May(user string, want Rights, table, part string) bool {

@@ -161,8 +161,11 @@ func (h *handover) reachOther(ctx context.Context) error {
 			_, err = h.there.c.Table(h.to.Table).Partitions(ctx)
 			return err
 		}
-		var there Table
-		if there, _, err = h.planTakeOver(ctx); err == nil {
+		there, back, err := h.planTakeOver(ctx)
+		if err == nil {
+			err = h.checkRightsThere(ctx, &there, back)
+		}
+		if err == nil {
 			h.sayMissingIndexes(&there)
 			h.number, err = tableNumber(ctx, h.there.c, h.to.Table)
 		}
@@ -173,6 +176,22 @@ func (h *handover) reachOther(ctx context.Context) error {
 	}
 	if err != nil {
 		return errors.Join(err, h.there.Close())
+	}
+	return nil
+}
+
+// checkRightsThere fails if the other cluster would refuse the changes of takeOver. It sends them under a condition
+// that never holds, and servers report a missing right first.
+func (h *handover) checkRightsThere(ctx context.Context, t *Table, back []Destination) error {
+	const impossible = "only checking the rights"
+	for _, change := range [][2]string{{setting.DuplicateTo, setting.DuplicationsText(back)}, {setting.DenyClients, ""}} {
+		key, value := change[0], change[1]
+		if t.Envs[key] == value {
+			continue
+		}
+		if err := h.there.replaceEnv(ctx, t.Name, &t.ID, key, impossible, value); errors.Is(err, client.ErrDenied) {
+			return err
+		}
 	}
 	return nil
 }

@@ -104,7 +104,8 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	guard := s.front.o.Guard
 	own := m.Command == aerospike.AdminQueryUsers && user == guard.Name(s.who) && !guard.Stranger(s.who)
-	if !own && guard.May(s.who, acl.Grant, "") != nil {
+	if err := guard.May(s.who, acl.Grant, ""); err != nil && !own {
+		guard.Audit(s.who, auth.Event{Remote: s.remote, Call: fmt.Sprint("admin command ", m.Command), Err: err})
 		return []aerospike.Admin{{Result: aerospike.RoleViolation}}
 	}
 	rules, err := s.front.o.Rules()

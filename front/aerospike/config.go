@@ -88,7 +88,7 @@ func (s *session) setConfig(_ *view, q *question) string {
 	if _, known := s.survey(name); !known {
 		return unknownNamespace
 	}
-	if err := s.front.o.SetSetting(name, change.setting, strconv.FormatUint(change.value, 10)); err != nil {
+	if err := s.front.o.SetSetting(s.who, name, change.setting, strconv.FormatUint(change.value, 10)); err != nil {
 		return infoError(aerospike.ServerError, err)
 	}
 	s.awaitEverywhere("get-config:context=namespace;namespace="+name, func(config string) bool {

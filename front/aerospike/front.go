@@ -70,11 +70,11 @@ type Options struct {
 	Peers func() []Peer
 	// EditIndexes replaces the secondary indexes of a table by the result of edit, which must not
 	// retain its argument.
-	EditIndexes func(table string, edit func([]setting.Index) ([]setting.Index, error)) error
+	EditIndexes func(who *auth.Caller, table string, edit Edit[setting.Index]) error
 	// EditDuplications is the same for its duplications.
-	EditDuplications func(table string, edit func([]setting.Duplication) ([]setting.Duplication, error)) error
+	EditDuplications func(who *auth.Caller, table string, edit Edit[setting.Duplication]) error
 	// SetSetting changes one setting of a table of model bins.
-	SetSetting func(table, name, value string) error
+	SetSetting func(who *auth.Caller, table, name, value string) error
 	// Change applies a change to users or roles. The front has checked the caller's rights.
 	Change func(acl.Change) error
 	// Modules are the sources of user-defined functions by file name, as this node knows them.

@@ -74,7 +74,7 @@ func serve(t *testing.T, o gatetest.Options) *server {
 			}
 			return s.Host.ReleaseLevel()
 		},
-		SetSetting: func(_, name, value string) error { s.Set(name, value); return nil },
+		SetSetting: func(_ *auth.Caller, _, name, value string) error { s.Set(name, value); return nil },
 		PutModule:  s.putModule, Rules: func() (*acl.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
 	s.watches.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
@@ -127,7 +127,7 @@ func (s *server) putModule(file, source string) error {
 	return nil
 }
 
-func (s *server) editIndexes(_ string, edit func([]setting.Index) ([]setting.Index, error)) error {
+func (s *server) editIndexes(_ *auth.Caller, _ string, edit Edit[setting.Index]) error {
 	if s.metasDown.Load() {
 		return errMetasDown
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -45,6 +46,9 @@ func indexDefinition(q *question) (setting.Index, error) {
 	}.Parse()
 }
 
+// Edit returns the new value of a setting that holds a list.
+type Edit[T any] = func([]T) ([]T, error)
+
 // ErrNoNamespace is what Options.EditIndexes wraps if there is no such table of model bins.
 var ErrNoNamespace = errors.New("there is no namespace")
 
@@ -60,7 +64,7 @@ func (s *session) createIndex(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	err = s.front.o.EditIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
+	err = s.front.o.EditIndexes(s.who, q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 		switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
 		case i < 0 && len(all) >= kv.MaxIndexes:
 			return nil, errIndexCount
@@ -81,7 +85,7 @@ func (s *session) createIndex(_ *view, q *question) string {
 // alone identifies the index, although some clients send its set as well.
 func (s *session) deleteIndex(_ *view, q *question) string {
 	named := func(x setting.Index) bool { return x.Name == q.keys["indexname"] }
-	return editAnswer(s.front.o.EditIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
+	return editAnswer(s.front.o.EditIndexes(s.who, q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 		return slices.DeleteFunc(all, named), nil
 	}))
 }
@@ -91,6 +95,8 @@ func editAnswer(err error) string {
 	switch {
 	case err == nil:
 		return "ok"
+	case errors.Is(err, acl.ErrRefused):
+		code = aerospike.RoleViolation
 	case errors.Is(err, errIndexCount):
 		code = aerospike.TooManyIndexes
 	case errors.Is(err, errIndexExists):

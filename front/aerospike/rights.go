@@ -115,13 +115,17 @@ var auditedQuestions = map[string]bool{
 	"query-abort-all": true, "set-config": true, "config-set": true, "xdr-set-filter": true,
 }
 
-// auditQuestion records an info command with its answer.
+// refusedAnswer begins the answer to a caller who lacks a right.
+var refusedAnswer = infoError(aerospike.RoleViolation, "")
+
+// auditQuestion records an info command that administers or was refused, with its answer.
 func (s *session) auditQuestion(q *question, answer string) {
-	if !auditedQuestions[q.name] {
+	refused := strings.HasPrefix(answer, refusedAnswer)
+	if !refused && !auditedQuestions[q.name] {
 		return
 	}
 	var err error
-	if strings.HasPrefix(answer, infoError(aerospike.RoleViolation, "")) {
+	if refused {
 		err = acl.ErrRefused
 	} else if strings.HasPrefix(strings.ToUpper(answer), "ERROR") {
 		err = errors.New(answer)

@@ -40,14 +40,15 @@ func (s *session) setFilter(_ *view, q *question) string {
 		filter = nil
 	}
 	var refusal error
-	err = s.front.o.EditDuplications(q.namespace(), func(all []setting.Duplication) ([]setting.Duplication, error) {
+	edit := func(all []setting.Duplication) ([]setting.Duplication, error) {
 		refusal = errDatacenter
 		if i := findDatacenter(all, name); i >= 0 {
 			all[i].Name, all[i].Filter = name, filter
 			refusal = setting.CheckDuplications(all)
 		}
 		return all, refusal
-	})
+	}
+	err = s.front.o.EditDuplications(s.who, q.namespace(), edit)
 	if refusal != nil {
 		return infoError(aerospike.Parameter, refusal)
 	}

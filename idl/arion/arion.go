@@ -4999,11 +4999,13 @@ func (p *DiskStat) String() string {
 //   - Used
 //   - Unfit
 //   - Confined
+//   - MaxShards
 type NodeUsage struct {
-	Capacity float64 `thrift:"capacity,1" db:"capacity" json:"capacity"`
-	Used     float64 `thrift:"used,2" db:"used" json:"used"`
-	Unfit    bool    `thrift:"unfit,3" db:"unfit" json:"unfit"`
-	Confined bool    `thrift:"confined,4" db:"confined" json:"confined"`
+	Capacity  float64 `thrift:"capacity,1" db:"capacity" json:"capacity"`
+	Used      float64 `thrift:"used,2" db:"used" json:"used"`
+	Unfit     bool    `thrift:"unfit,3" db:"unfit" json:"unfit"`
+	Confined  bool    `thrift:"confined,4" db:"confined" json:"confined"`
+	MaxShards int32   `thrift:"max_shards,5" db:"max_shards" json:"max_shards"`
 }
 
 func NewNodeUsage() *NodeUsage {
@@ -5064,6 +5066,16 @@ func (p *NodeUsage) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 5:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -5115,6 +5127,15 @@ func (p *NodeUsage) ReadField4(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
+func (p *NodeUsage) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 5: ", err)
+	} else {
+		p.MaxShards = v
+	}
+	return nil
+}
+
 func (p *NodeUsage) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "node_usage"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -5130,6 +5151,9 @@ func (p *NodeUsage) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -5190,6 +5214,19 @@ func (p *NodeUsage) writeField4(ctx context.Context, oprot thrift.TProtocol) (er
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:confined: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeUsage) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "max_shards", thrift.I32, 5); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:max_shards: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.MaxShards)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.max_shards (5) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 5:max_shards: ", p), err)
 	}
 	return err
 }

@@ -190,6 +190,7 @@ struct node_usage {
   2: double used                // processors that it has kept busy in the last seconds
   3: bool unfit                 // it hands its leaders over, since its disk is full or slow
   4: bool confined              // a quota keeps it from using all processors of its machine
+  5: i32 max_shards             // replicas for which it has memory and descriptors; 0 = not known
 }
 
 // What a replica server has measured of the network to another one.

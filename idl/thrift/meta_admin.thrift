@@ -124,6 +124,7 @@ struct configuration_recall_app_request {
 struct configuration_recall_app_response {
   1: dsn.error_code err
   2: layer2.app_info info
+  100: optional string hint_message  // Arion's; others pass over it
 }
 
 // RPC_CM_LIST_APPS

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -39,6 +40,9 @@ func (n *Node) OpenGuard(rules func() *acl.Rules) {
 			line.Info("administration")
 		}
 	}
+	if console, ok := n.Console.(interface{ AuditTo(func(auth.Event)) }); ok {
+		console.AuditTo(n.Guard.Record)
+	}
 	obs.Registered(n.Registerer(), guardMetrics{n.Guard})
 }
 
@@ -47,7 +51,14 @@ func auditFields(e auth.Event) logrus.Fields {
 	if e.Err != nil {
 		outcome = shortened(e.Err.Error())
 	}
-	return logrus.Fields{"user": e.User, "remote": e.Remote, "call": shortened(e.Call), "table": shortened(e.Table), "allowed": !e.Refused(), "outcome": outcome}
+	fields := logrus.Fields{
+		"user": e.User, "remote": e.Remote, "call": shortened(e.Call), "table": shortened(e.Table),
+		"allowed": !e.Refused(), "outcome": outcome,
+	}
+	if len(e.Settings) > 0 { // not shortened, or harmless names could hide another
+		fields["settings"] = strings.Join(e.Settings, ",")
+	}
+	return fields
 }
 
 // shortened bounds a text that a caller has chosen.

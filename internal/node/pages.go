@@ -47,7 +47,8 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			http.Error(w, err.Error()+n.howToGetIn(r, who), status)
 			return
 		}
-		pages.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, n.Guard.Name(who))))
+		ctx := context.WithValue(auth.WithCaller(r.Context(), who), userKey{}, n.Guard.Name(who))
+		pages.ServeHTTP(w, r.WithContext(ctx))
 	})
 }
 

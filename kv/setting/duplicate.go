@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/kv/bins"
 )
@@ -86,8 +87,22 @@ func DuplicationsText(all []Duplication) string {
 
 // CheckDuplications returns why a list cannot be the setting, or nil.
 func CheckDuplications(all []Duplication) error {
-	_, err := ParseDuplications(DuplicationsText(all))
-	return err
+	if _, err := ParseDuplications(DuplicationsText(all)); err != nil {
+		return err
+	}
+	return refuseSockets(all)
+}
+
+// refuseSockets keeps a setting from making the servers open a path. Whoever reaches a meta server's socket is root.
+func refuseSockets(all []Duplication) error {
+	for _, d := range all {
+		for _, addr := range d.Metas {
+			if strings.HasPrefix(addr, "unix:") {
+				return fmt.Errorf("a duplication cannot go to the socket %q: name the meta servers as HOST:PORT", addr)
+			}
+		}
+	}
+	return nil
 }
 
 // ParseDuplications reads the setting.

@@ -123,11 +123,22 @@ func compactionRules(text string) (*Rules, error) {
 }
 
 // CheckNew is Check for a value that is being set. It also refuses an update of the TTL that has no value,
-// which stored rules take for 0, so that every matching record would expire.
+// which stored rules take for 0, so that every matching record would expire, and a duplication to a socket.
 func CheckNew(name, value string) error {
-	if err := Check(name, value); err != nil || name != rulesName {
+	if err := Check(name, value); err != nil {
 		return err
 	}
+	switch name {
+	case DuplicateTo:
+		all, _ := ParseDuplications(value) // Check has parsed it
+		return refuseSockets(all)
+	case rulesName:
+		return checkNewRules(name, value)
+	}
+	return nil
+}
+
+func checkNewRules(name, value string) error {
 	var doc rulesJSON
 	_ = json.Unmarshal([]byte(value), &doc) // Check has decoded it, or it is empty
 	for i, o := range doc.Ops {

@@ -5,8 +5,8 @@
 // the same table.
 //
 // The catalog stores settings as a map of strings, which [Parse] turns into [Values]. A new setting
-// needs a field in Values and an entry in [All]. Defaults are given as text and go through the same
-// parser, so the documented default is always the effective one.
+// needs a field in Values, an entry in [All], a [SwapRule] and an [Access]. Defaults are given as text and
+// go through the same parser, so the documented default is always the effective one.
 package setting
 
 import (

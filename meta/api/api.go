@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/clock"
@@ -32,6 +33,7 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/meta/rights"
 	"github.com/arionkv/arion/meta/track"
 	"github.com/arionkv/arion/ops"
 )
@@ -64,6 +66,7 @@ type Options struct {
 	Address func(replicaID uint64) string // RPC address of a meta server, "" if unknown
 	Reserve time.Duration                 // how long a dropped table stays recallable when the client names no time
 	Knobs   reconcile.Knobs               // where the catalog says nothing
+	Policy  rights.Policy
 	Backups *backups.Scheduler
 	Stores  store.Options
 	Log     *logrus.Entry
@@ -75,16 +78,20 @@ type Service struct {
 	Options
 	// Placeholders is nil, or is set before the first call.
 	Placeholders Placeholders
+	// Guard judges the caller that auth.WithCaller has put into the context of a call. nil allows everything.
+	Guard *auth.Guard
 
 	demand      demand
-	compacted   sync.Map            // by table id, the trigger of the last compaction that was seen to finish
-	drops       singleflight.Group  // by table
-	names       *semaphore.Weighted // see commitByName
-	cancelledMS atomic.Int64        // Unix time in the id of the latest cancelled backup; see unusedSecond
+	compacted   sync.Map           // by table id, the trigger of the last compaction that was seen to finish
+	drops       singleflight.Group // by table
+	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond
+
+	turn      *semaphore.Weighted // see commitInTurn; it guards unsettled
+	unsettled bool                // the outcome of the last turn is unknown
 }
 
 // New returns the API of one meta server.
-func New(o Options) *Service { return &Service{Options: o, names: semaphore.NewWeighted(allNames)} }
+func New(o Options) *Service { return &Service{Options: o, turn: semaphore.NewWeighted(1)} }
 
 var (
 	// ErrNotLeader means that this server does not lead, and that nothing was changed.

@@ -48,7 +48,8 @@ func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec Ta
 		SuccessIfExist: spec.IfNotExists, Envs: spec.Settings, NowUnixSec: s.Now().Unix(),
 	}
 	r := c.Check(state)
-	if id, err = r.TableID, r.Err(); err == nil && id == 0 {
+	id, err = r.TableID, s.errorFor(ctx, r)
+	if err == nil && id == 0 {
 		id, err = s.make(ctx, c)
 	}
 	if err == nil {
@@ -68,7 +69,7 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, e
 	}
 	// Bounded: a false report must not use the ids up.
 	c.Above = min(s.Tracker.HighestTable(), s.Group.State().Settings.NextTableID+maxLostTables)
-	r, err := s.commit(ctx, c)
+	r, err := s.commitTableCommand(ctx, c)
 	return r.TableID, err
 }
 

@@ -2,18 +2,13 @@ package api
 
 import (
 	"context"
-	"math"
 
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
 // The catalog's commands on tables carry a name and no id. Between the decision and the commit of one, the
-// table could be dropped or renamed and another take its name. Only the leader proposes such changes, so it
-// keeps them apart from the commands that are meant for one certain table.
-
-// allNames is the weight with which a command that frees a name excludes all others.
-const allNames = math.MaxInt32
+// table could be dropped or renamed and another take its name, so the id is checked again in the command's turn.
 
 // CheckID returns an error unless t, which may be nil, is the table with that id. The id 0 matches anything.
 func CheckID(t *catalog.Table, id int32) error {
@@ -25,19 +20,9 @@ func CheckID(t *catalog.Table, id int32) error {
 
 // commitByName commits c, which addresses a table by name, if that is still the table with the id.
 func (s *Service) commitByName(ctx context.Context, name string, id int32, c catalog.Command) (catalog.Result, error) {
-	weight := int64(1)
-	switch c.(type) {
-	case *catalog.DropTable, *catalog.RenameTable:
-		weight = allNames
-	}
-	if err := s.names.Acquire(ctx, weight); err != nil {
-		return catalog.Result{}, err
-	}
-	defer s.names.Release(weight)
-	if err := CheckID(s.Group.State().TableNamed(name), id); err != nil {
-		return catalog.Result{}, err
-	}
-	return s.commit(ctx, c)
+	return s.commitInTurn(ctx, func(state *catalog.State) (catalog.Command, error) {
+		return c, CheckID(state.TableNamed(name), id)
+	})
 }
 
 // changeTable is commitByName, and then waits briefly until the nodes of the table know of the change.

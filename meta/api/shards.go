@@ -82,7 +82,7 @@ func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error)
 // SplitShard records the request to split a shard at a slot, or in the middle if that is 0, and
 // returns the slot. The reconciler performs the split later.
 func (s *Service) SplitShard(ctx context.Context, t *catalog.Table, index int32, at uint16) (uint16, error) {
-	r, err := s.commit(ctx, &catalog.SplitShard{TableID: t.ID, Shard: index, At: int32(at)})
+	r, err := s.commitTableCommand(ctx, &catalog.SplitShard{TableID: t.ID, Shard: index, At: int32(at)})
 	return uint16(r.Value), err
 }
 

@@ -22,8 +22,11 @@ func tokenOf(c *catalog.SwapTables) string {
 
 // PlanSwap describes the swap of two tables, or returns why it would be refused. With a token it describes that
 // swap, which may have been made already.
-func PlanSwap(state *catalog.State, names [2]string, token string) (ops.Swap, error) {
+func (s *Service) PlanSwap(ctx context.Context, state *catalog.State, names [2]string, token string) (ops.Swap, error) {
 	c, err := swapCommand(state, names, token)
+	if err == nil {
+		_, err = s.check(ctx, state, c)
+	}
 	if err != nil {
 		return ops.Swap{}, err
 	}
@@ -51,21 +54,24 @@ func (s *Service) SwapTables(ctx context.Context, names [2]string, token string)
 	}
 }
 
-// commitSwap excludes all other commands on names, so that no setting changes between the checks and the commit.
+// commitSwap decides in its turn, so that no setting changes between the checks and the commit.
 func (s *Service) commitSwap(ctx context.Context, names [2]string, token string) (ops.Swap, error) {
-	if err := s.names.Acquire(ctx, allNames); err != nil {
-		return ops.Swap{}, err
-	}
-	defer s.names.Release(allNames)
-	state := s.Group.State()
-	c, err := swapCommand(state, names, token)
-	if err == nil && !c.Done(state) {
-		err = s.apply(ctx, c)
-	}
+	var swap ops.Swap
+	_, err := s.commitInTurn(ctx, func(state *catalog.State) (catalog.Command, error) {
+		c, err := swapCommand(state, names, token)
+		if err != nil {
+			return nil, err
+		}
+		swap = describeSwap(state, c)
+		if c.Done(state) {
+			return nil, nil //nolint:nilnil // there is nothing to do
+		}
+		return c, nil
+	})
 	if err != nil {
 		return ops.Swap{}, err
 	}
-	return describeSwap(state, c), nil
+	return swap, nil
 }
 
 // swapCommand returns the checked command for a token, or without one for the tables that have the names now.

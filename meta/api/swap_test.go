@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/test/metatest"
 )
@@ -19,7 +18,7 @@ func swapScene(t *testing.T) *metatest.Fake {
 	for _, name := range swapped {
 		l.Create(name, 1)
 	}
-	_, err := api.PlanSwap(l.Catalog, swapped, "")
+	_, err := l.PlanSwap(l.Context(), l.Catalog, swapped, "")
 	require.ErrorContains(t, err, "needs release level 8")
 	l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: metatest.Address(1), Version: "new", ReleaseLevel: release.Swaps.Level()}})
 	l.Must(&catalog.RaiseRelease{Level: release.Swaps.Level()})
@@ -31,7 +30,7 @@ func storeSetting(l *metatest.Fake, table, name, value string) {
 }
 
 func swapToken(l *metatest.Fake) string {
-	plan, err := api.PlanSwap(l.Catalog, swapped, "")
+	plan, err := l.PlanSwap(l.Context(), l.Catalog, swapped, "")
 	require.NoError(l.T, err)
 	return plan.Token
 }
@@ -96,7 +95,7 @@ func TestSwapNeedsTwoTablesThatServe(t *testing.T) {
 	})
 	require.NoError(t, r.Err())
 	for other, why := range map[string]string{"a": "with itself", "none": "does not exist", "restoring": "still being", "b": "bulk load"} {
-		_, err := api.PlanSwap(state, [2]string{"a", other}, "")
+		_, err := l.PlanSwap(l.Context(), state, [2]string{"a", other}, "")
 		require.ErrorContains(t, err, why)
 	}
 }

@@ -106,7 +106,7 @@ func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveS
 // RecallTable brings a dropped table back and waits until it is available. A timeout does not cancel
 // the recall. The result describes the table as it was when the recall began.
 func (s *Service) RecallTable(ctx context.Context, id int32, newName string) (*catalog.Table, error) {
-	r, err := s.commit(ctx, &catalog.RecallTable{TableID: id, NewName: newName})
+	r, err := s.commitTableCommand(ctx, &catalog.RecallTable{TableID: id, NewName: newName})
 	if err != nil {
 		return nil, err
 	}

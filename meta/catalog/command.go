@@ -133,6 +133,7 @@ type Result struct {
 	Value   int64    // a number whose meaning the command states
 	Hint    string   // a sentence for the operator
 	Keys    []string // env keys that were removed
+	Rival   string   // another table that is in the way, which Hint calls: the table "NAME"
 }
 
 // Err returns a refusal as a *fault.Error, and nil for success.

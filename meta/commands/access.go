@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 )
@@ -45,6 +46,14 @@ func audited(q *admin.Command) string {
 		}
 	}
 	return q.Cmd
+}
+
+// auditedOutcome is what the audit log says of a command's answer, in which the leader may have refused it.
+func auditedOutcome(answer string) error {
+	if _, err := remotecmd.Unwrap(answer); err != nil && fault.Parse(err.Error()).Code == fault.Denied {
+		return acl.ErrRefused
+	}
+	return remotecmd.Outcome(answer)
 }
 
 // Rights returns the rights on the cluster that a meta server requires for the command with this name.

@@ -20,7 +20,6 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
-	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -82,10 +81,11 @@ func (s *Server) accept(req *rpc.Request) {
 		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), f.codes)})
 		return
 	}
+	origin := s.OriginOf(req)
 	if !s.Go(func(ctx context.Context) {
 		defer req.Rescue()
-		answer := s.call(dispatch.WithPatience(events.WithActor(ctx, s.ActorOf(req)), &req.Header), q, f)
-		e.Err = remotecmd.Outcome(answer)
+		answer := s.call(dispatch.WithPatience(origin.In(ctx), &req.Header), q, f)
+		e.Err = auditedOutcome(answer)
 		s.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: answer})
 	}) {
@@ -104,7 +104,7 @@ func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
 	defer cancel()
 	var answer base.String
 	lost, err := s.OnLeader(ctx, dispatch.Call{
-		Name: frame.RPCCLICall, Arg: &dispatch.Envelope{Request: q, Codes: f.codes, Typed: f.typed}, Repeatable: !c.Once,
+		Name: frame.RPCCLICall, Arg: q, Codes: f.codes, Typed: f.typed, Repeatable: !c.Once,
 		Serve: s.serve(c, q.Arguments, f, &answer.V), NewReply: func() frame.Message { return &answer },
 	})
 	if lost && fault.Of(err) == fault.Unavailable {

@@ -3,16 +3,15 @@ package commands
 import (
 	"context"
 
-	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/ops"
 )
 
-func planSwap(_ context.Context, r request) (ops.Swap, error) {
+func planSwap(ctx context.Context, r request) (ops.Swap, error) {
 	token := ""
 	if len(r.args) > 2 {
 		token = r.args[2]
 	}
-	return api.PlanSwap(r.state, [2]string(r.args), token)
+	return r.PlanSwap(ctx, r.state, [2]string(r.args), token)
 }
 
 func swapTables(ctx context.Context, r request) (ops.Swap, error) {

@@ -146,7 +146,7 @@ func TestFollowerForwardsTheRequestForATypedReply(t *testing.T) {
 		l.Leads, l.Elsewhere = false, 2
 		asked := make(chan bool, 1)
 		l.Answer = func(_, _ string, arg, result frame.Message) (err error) {
-			typed := arg.(*dispatch.Envelope).Request.(*dispatch.Envelope).Typed
+			typed := arg.(*dispatch.Envelope).Typed
 			asked <- typed
 			result.(*base.String).V, err = metacmd.NodeList.Encode(want, typed && !olderLeader)
 			return err

@@ -6,8 +6,8 @@
 // leader. A forwarded request has an RPC name of its own and is never forwarded again, so it cannot
 // bounce between servers.
 //
-// Whatever depends on the client (rights, auditing, the form of the reply) is done by the server that
-// the client called. The leader trusts a forwarded request.
+// The server that the client called checks and audits the call, and shapes the reply. The leader checks and audits
+// what the call changes in a table, so a forwarded request names its client.
 package dispatch
 
 import (
@@ -35,7 +35,7 @@ const (
 // the leader. It is safe for concurrent use.
 type Dispatcher struct {
 	*api.Service
-	Guard *auth.Guard
+	delegates auth.Delegates
 
 	ctx     context.Context // of all requests; ends with Close
 	cancel  context.CancelFunc
@@ -46,9 +46,10 @@ type Dispatcher struct {
 	done   sync.WaitGroup
 }
 
-// New returns a dispatcher, which the caller must close.
+// New returns a dispatcher, which the caller must close. It sets s.Guard.
 func New(s *api.Service, guard *auth.Guard) *Dispatcher {
-	d := &Dispatcher{Service: s, Guard: guard}
+	s.Guard = guard
+	d := &Dispatcher{Service: s}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }

@@ -7,9 +7,12 @@ import (
 
 	"github.com/apache/thrift/lib/go/thrift"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/relay"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -26,6 +29,8 @@ type Envelope struct {
 	Actor   string
 	Codes   bool // the sender reads the codes of a text command's errors; see fault.AskField
 	Typed   bool // the sender reads the typed form of a command's reply; see metacmd.TypedField
+
+	caller *string // as relay.For has written it, if it has
 }
 
 // EnvelopeOf returns the additional fields of a request, which are zero if it has none. A client could
@@ -61,6 +66,9 @@ func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
 			e.Codes, err = p.ReadBool(ctx)
 		case kind == thrift.BOOL && id == metacmd.TypedField:
 			e.Typed, err = p.ReadBool(ctx)
+		case kind == thrift.STRING && id == relay.CallerField:
+			e.caller = new(string)
+			*e.caller, err = p.ReadString(ctx)
 		default:
 			return nil // the request's own fields begin
 		}
@@ -70,9 +78,36 @@ func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
 	}
 }
 
-// ActorOf names the sender of a request for the timeline.
-func (d *Dispatcher) ActorOf(req *rpc.Request) string {
-	return Actor(d.Guard.Name(req.Who()), req.Remote)
+// Origin is the client for whom a request is served.
+type Origin struct {
+	caller *auth.Caller
+	actor  string
+}
+
+// In returns a context under which changes are authorized, audited and put into the timeline in the client's name.
+func (o Origin) In(ctx context.Context) context.Context {
+	return events.WithActor(auth.WithCaller(ctx, o.caller), o.actor)
+}
+
+// OriginOf returns the sender of a request or, if a server has relayed it, that server's client. It reads the request's
+// bytes, so it must be called before the handler returns.
+func (d *Dispatcher) OriginOf(req *rpc.Request) Origin {
+	if req.Who().Node() {
+		if e := EnvelopeOf(req); e.caller != nil {
+			who := d.callerIn(e)
+			return Origin{who, d.Guard.Name(who) + "@" + who.Address()}
+		}
+	}
+	return Origin{req.Who(), Actor(d.Guard.Name(req.Who()), req.Remote)}
+}
+
+// callerIn returns the client for whom a server has sent e. Servers of earlier releases name none.
+func (d *Dispatcher) callerIn(e Envelope) *auth.Caller {
+	if e.caller == nil {
+		return auth.Server
+	}
+	who, _ := d.delegates.Caller([]byte(*e.caller)) // a malformed one is nil, which has no rights
+	return who
 }
 
 // Actor names a user at a remote address for the timeline.

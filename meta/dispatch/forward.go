@@ -7,9 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/relay"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/api"
@@ -29,9 +31,10 @@ var (
 
 // Call is a request for the leader.
 type Call struct {
-	Name       string // of the RPC
-	Arg        frame.Message
-	Repeatable bool // it may be sent again when its outcome is unknown
+	Name         string // of the RPC
+	Arg          frame.Message
+	Codes, Typed bool // as in Envelope
+	Repeatable   bool // it may be sent again when its outcome is unknown
 	// Serve carries it out on this server. After api.ErrNotLeader it must have changed nothing.
 	Serve func(ctx context.Context, state *catalog.State) error
 	// NewReply returns the message for the leader's answer, once for each attempt to forward.
@@ -91,7 +94,9 @@ func (d *Dispatcher) forward(ctx context.Context, addr string, changed <-chan st
 			wait.Sleep(ctx, formerLeaderGrace)
 		}
 	})
-	return d.Caller.Call(ctx, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply())
+	request := relay.For(auth.CallerOf(ctx), c.Arg)
+	envelope := &Envelope{Request: request, Actor: events.Actor(ctx), Codes: c.Codes, Typed: c.Typed}
+	return d.Caller.Call(ctx, addr, c.Name+Forwarded, envelope, c.NewReply())
 }
 
 // awaitOtherLeader reports whether a server other than that at addr became leader before ctx ended.
@@ -122,10 +127,11 @@ func (d *Dispatcher) Here(ctx context.Context, serve func(context.Context, *cata
 // error of serve into the answer. The frame error Busy means that the request was not executed, and
 // makes the sender look for the leader again.
 func (d *Dispatcher) ServeForwarded(req *rpc.Request, timeout time.Duration, serve func(context.Context, *catalog.State) error, reply func(error) frame.Message) {
-	actor := EnvelopeOf(req).Actor // only servers may call this RPC, so it can be believed
+	e := EnvelopeOf(req) // only servers may call this RPC, so it can be believed
+	origin := Origin{d.callerIn(e), e.Actor}
 	if !d.Go(func(ctx context.Context) {
 		defer req.Rescue()
-		ctx, cancel := context.WithTimeout(events.WithActor(ctx, actor), timeout)
+		ctx, cancel := context.WithTimeout(origin.In(ctx), timeout)
 		defer cancel()
 		if err := d.Here(ctx, serve); errors.Is(err, api.ErrNotLeader) {
 			req.Fail(code.Busy)

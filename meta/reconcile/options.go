@@ -18,6 +18,7 @@ type Knobs struct {
 	BalanceMoves  int           // of those, how many for balance, 0 = an eighth
 	ShardSize     int64         // bytes beyond which a shard splits, 0 = never
 	ShardWrites   int64         // writes a second for which one splits while processors idle, 0 = never
+	ShardsPerNode int           // beyond which requests for more are refused, 0 = what each node reports
 	HideContents  bool          // the web console shows no records
 }
 
@@ -68,6 +69,9 @@ var options = map[string]Option{
 		func(k *Knobs) *int64 { return &k.ShardSize }),
 	"shard_writes": number("writes a second for which a shard splits by itself, while there are processors without a busy shard; 0 = no load ever splits a shard", 0, 1e9, 1,
 		func(k *Knobs) *int64 { return &k.ShardWrites }),
+	"shards_per_node": number("shards on one node beyond which new tables and replicas are refused; "+
+		"0 = what its memory and descriptors allow", 0, 1e9, 1,
+		func(k *Knobs) *int { return &k.ShardsPerNode }),
 }
 
 // number returns a setting that operators write as a number from least to most, and that is stored

@@ -21,6 +21,7 @@ type Usage struct {
 	Confined    bool          // a quota keeps it from using all processors of its machine
 	Strained    time.Duration // for how long it has been short of processors
 	Unfit       bool          // it hands its leaders over by itself
+	MaxShards   int           // that its memory and descriptors allow; 0 if it does not tell
 }
 
 func (n *node) noteUsage(u *arion.NodeUsage, now time.Time) {
@@ -41,7 +42,7 @@ func (t *Tracker) Usage(id int64) Usage {
 	if n == nil {
 		return Usage{}
 	}
-	u := Usage{Processors: float64(n.disk.Processors), Unfit: n.usage.Unfit}
+	u := Usage{Processors: float64(n.disk.Processors), Unfit: n.usage.Unfit, MaxShards: int(n.usage.MaxShards)}
 	if n.usage.Capacity > 0 {
 		u.Processors, u.Utilisation, u.Measured = n.usage.Capacity, n.usage.Used/n.usage.Capacity, true
 		// Older servers do not say so, and their quota shows only if it has been rounded up.

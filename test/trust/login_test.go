@@ -105,7 +105,8 @@ func TestOperatorsReadNothing(t *testing.T) {
 	change(t, root, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: "olga", Role: "operator", Tables: "*"})
 	olga := admin.New(s.as(t, "olga"))
 	require.NoError(t, olga.SetEnvs(t.Context(), "temp", map[string]string{setting.KeepChanges: "60"}))
-	for env, value := range map[string]string{setting.ArchiveChanges: "file:x", setting.DuplicateTo: "[]"} {
+	const elsewhere = `[{"id":1,"metas":["127.0.0.1:1"],"table":"t","paused":true}]`
+	for env, value := range map[string]string{setting.ArchiveChanges: "file:x", setting.DuplicateTo: elsewhere} {
 		require.ErrorIs(t, olga.SetEnvs(t.Context(), "temp", map[string]string{env: value}), client.ErrDenied)
 	}
 	for command, args := range map[string][]string{

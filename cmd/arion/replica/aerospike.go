@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/aerospike"
 	"github.com/arionkv/arion/idl/arion"
@@ -15,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/relay"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/route"
@@ -73,16 +75,16 @@ func (s *Server) latestRules() (rules *acl.Rules, err error) {
 }
 
 // editIndexes applies edit to a table's secondary indexes.
-func (s *Server) editIndexes(table string, edit func([]setting.Index) ([]setting.Index, error)) error {
-	return s.editSetting(table, setting.IndexesName, func(v *setting.Values) (before, after string, _ error) {
+func (s *Server) editIndexes(who *auth.Caller, table string, edit aerospike.Edit[setting.Index]) error {
+	return s.editSetting(who, table, setting.IndexesName, func(v *setting.Values) (before, after string, _ error) {
 		next, err := edit(slices.Clone(v.Indexes))
 		return setting.IndexesText(v.Indexes), setting.IndexesText(next), err
 	})
 }
 
 // editDuplications applies edit to a table's duplications.
-func (s *Server) editDuplications(table string, edit func([]setting.Duplication) ([]setting.Duplication, error)) error {
-	return s.editSetting(table, setting.DuplicateTo, func(v *setting.Values) (before, after string, _ error) {
+func (s *Server) editDuplications(who *auth.Caller, table string, edit aerospike.Edit[setting.Duplication]) error {
+	return s.editSetting(who, table, setting.DuplicateTo, func(v *setting.Values) (before, after string, _ error) {
 		next, err := edit(slices.Clone(v.Duplicates))
 		return setting.DuplicationsText(v.Duplicates), setting.DuplicationsText(next), err
 	})
@@ -96,11 +98,11 @@ const editTries = 100
 
 // editSetting changes a setting that holds a list. Concurrent edits are serialised: by a mutex within this
 // server, and by compare-and-set between servers. edit may be called more than once.
-func (s *Server) editSetting(table, key string, edit settingEdit) error {
+func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEdit) error {
 	s.editing.Lock() // so that only those of other servers meet
 	defer s.editing.Unlock()
 	for range editTries {
-		if done, err := s.tryEdit(table, key, edit); done || err != nil {
+		if done, err := s.tryEdit(who, table, key, edit); done || err != nil {
 			return err
 		}
 	}
@@ -109,7 +111,7 @@ func (s *Server) editSetting(table, key string, edit settingEdit) error {
 
 // tryEdit makes one attempt at a compare-and-set. It returns false and no error if the setting changed
 // between the read and the write.
-func (s *Server) tryEdit(name, key string, edit settingEdit) (done bool, err error) {
+func (s *Server) tryEdit(who *auth.Caller, name, key string, edit settingEdit) (done bool, err error) {
 	tables, err := s.metas.Tables()
 	if err != nil {
 		return false, err
@@ -122,26 +124,30 @@ func (s *Server) tryEdit(name, key string, edit settingEdit) (done bool, err err
 	if err != nil || after == before {
 		return err == nil, err
 	}
-	return s.updateSetting(name, key, after, tables[i].Envs[key])
+	return s.updateSetting(who, name, key, after, tables[i].Envs[key])
 }
 
-// setSetting changes one setting of a table.
-func (s *Server) setSetting(table, name, value string) error {
-	_, err := s.updateSetting(table, name, value)
+// setSetting changes one setting of a table, if the meta leader allows it to who.
+func (s *Server) setSetting(who *auth.Caller, table, name, value string) error {
+	_, err := s.updateSetting(who, table, name, value)
 	return err
 }
 
 // updateSetting is setSetting with a condition: if a former value is given, done is false unless the setting
 // still had it.
-func (s *Server) updateSetting(table, name, value string, former ...string) (done bool, err error) {
+func (s *Server) updateSetting(who *auth.Caller, table, name, value string, former ...string) (done bool, err error) {
 	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
 	q.AppName, q.Op, q.Keys, q.Values, q.Were = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}, former
-	err = s.metas.CallMetas(frame.RPCUpdateAppEnv, q, reply, func() error {
+	err = s.metas.CallMetas(frame.RPCUpdateAppEnv, relay.For(who, q), reply, func() error {
 		c := reply.Err.Code()
-		if done = c == code.OK; done || c == code.VersionOutdated {
+		done = c == code.OK
+		if done || c == code.VersionOutdated || c == code.ACLDeny {
 			return nil
 		}
 		return &code.Error{Code: c}
 	})
+	if err == nil && reply.Err.Code() == code.ACLDeny {
+		return false, fmt.Errorf("%w: %s", acl.ErrRefused, reply.HintMessage)
+	}
 	return done, err
 }

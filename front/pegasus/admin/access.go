@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -38,12 +39,12 @@ func (s *front) denial() code.Code {
 }
 
 // refusal returns an error if who may not make request q. A request that names several tables, such
-// as a rename, needs the right on each of them.
+// as a rename, needs the right on each of them. What the request changes may need more; see meta/rights.
 func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.On() {
 		return nil
 	}
-	if sendsAway(q) {
+	if !release.CheckedChanges.In(s.Group.State().Settings.ReleaseLevel) && sendsAway(q) {
 		need.Want |= acl.Read
 	}
 	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
@@ -61,8 +62,8 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	return nil
 }
 
-// sendsAway reports whether a request configures archiving or duplication. Both send a table's
-// records to a destination of the caller's choice, so they also require the right to read.
+// sendsAway reports whether a request configures archiving or duplication. It matters only during an
+// upgrade: a leader of an earlier release relies on this server to demand the right to read for them.
 func sendsAway(q any) bool {
 	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
 	switch q := q.(type) {

@@ -25,8 +25,8 @@ func (l *leader) guard(role, tables string) {
 	l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 }
 
-// An operator may change settings but not read records, so neither have them sent elsewhere.
-func TestSendingRecordsAwayNeedsTheRightToRead(t *testing.T) {
+// A leader of an earlier release would let an operator, who may not read records, have them sent elsewhere.
+func TestDuringAnUpgradeSendingRecordsAwayNeedsTheRightToRead(t *testing.T) {
 	for role, reads := range map[string]bool{"operator": false, "owner": true} {
 		l := newLeader(t, 0)
 		l.guard(role, "*")

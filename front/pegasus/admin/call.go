@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
-	"github.com/arionkv/arion/meta/events"
 )
 
 // routeTimeout is how long a routing query waits for the leader before it is answered from local
@@ -95,11 +94,12 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		}
 		req.Reply(r)
 	}
+	origin := s.OriginOf(req)
 	if err := s.refusal(req.Who(), needs.Calls[m.name], q); err != nil {
 		send(s.finish(m, m.newReply(), &code.Error{Code: s.denial(), Hint: err.Error()}))
 	} else if !s.Go(func(ctx context.Context) {
 		defer req.Rescue()
-		ctx, cancel := context.WithTimeout(events.WithActor(ctx, s.ActorOf(req)), m.timeout)
+		ctx, cancel := context.WithTimeout(origin.In(ctx), m.timeout)
 		defer cancel()
 		send(s.answer(dispatch.WithPatience(ctx, &req.Header), m, q))
 	}) {

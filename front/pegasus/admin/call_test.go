@@ -216,9 +216,11 @@ func TestForwardedQueryIsAnsweredByALeaderOrNotAtAll(t *testing.T) {
 }
 
 func TestStopInTheMiddleOfAChange(t *testing.T) {
-	l := newLeader(t, 0)
+	l := newLeader(t, 1)
+	l.Create("a", 1)
 	l.Group = metatest.Undecided{Fake: l.Fake, Why: context.Canceled}
-	r := l.askLeader(t.Context(), methodOf("", kind{writes: true}, l.renameTable), &admin.ConfigurationRenameAppRequest{})
+	q := &admin.ConfigurationRenameAppRequest{OldAppName: "a", NewAppName_: "b"}
+	r := l.askLeader(t.Context(), methodOf("", kind{writes: true}, l.renameTable), q)
 	require.Equal(t, code.ClassUnknownOutcome, r.GetErr().Code().Class())
 }
 

@@ -108,7 +108,11 @@ func TestConcurrentChangeOfDuplicationsIsBusy(t *testing.T) {
 	l := newLeader(t, 1)
 	l.Create("a", 1)
 	id := l.addDup("a", "x:1", "").Dupid
-	l.BeforeNextProposal(func() { l.addDup("a", "y:1", "") })
+	one := l.Catalog
+	l.addDup("a", "y:1", "")
+	both := l.Catalog
+	l.Catalog = one
+	l.BeforeNextProposal(func() { l.Catalog = both })
 	require.Equal(t, code.Busy, l.setDup("a", id, admin.DuplicationStatus_DS_REMOVED))
 	require.Len(t, l.dups("a"), 2)
 }

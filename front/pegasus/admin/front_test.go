@@ -120,6 +120,7 @@ func TestActorSurvivesForwarding(t *testing.T) {
 	pool := rpc.NewPool(rpc.PoolOptions{})
 	defer pool.Close()
 	l, follower, actors := newLeader(t, 1), newLeader(t, 0), make(chan string, 1)
+	l.Create("a", 1)
 	l.Group = attributing{l.Fake, actors}
 	addr := l.Listen()
 	follower.Leads, follower.Elsewhere, follower.Caller, follower.Address = false, 2, pool, func(uint64) string { return addr }

@@ -2255,9 +2255,12 @@ func (p *ConfigurationRecallAppRequest) String() string {
 // Attributes:
 //   - Err
 //   - Info
+//   - HintMessage
 type ConfigurationRecallAppResponse struct {
 	Err  *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Info *AppInfo        `thrift:"info,2" db:"info" json:"info"`
+	// unused fields # 3 to 99
+	HintMessage *string `thrift:"hint_message,100" db:"hint_message" json:"hint_message,omitempty"`
 }
 
 func NewConfigurationRecallAppResponse() *ConfigurationRecallAppResponse {
@@ -2273,12 +2276,24 @@ func (p *ConfigurationRecallAppResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
+var ConfigurationRecallAppResponse_HintMessage_DEFAULT string
+
+func (p *ConfigurationRecallAppResponse) GetHintMessage() string {
+	if !p.IsSetHintMessage() {
+		return ConfigurationRecallAppResponse_HintMessage_DEFAULT
+	}
+	return *p.HintMessage
+}
 func (p *ConfigurationRecallAppResponse) IsSetErr() bool {
 	return p.Err != nil
 }
 
 func (p *ConfigurationRecallAppResponse) IsSetInfo() bool {
 	return p.Info != nil
+}
+
+func (p *ConfigurationRecallAppResponse) IsSetHintMessage() bool {
+	return p.HintMessage != nil
 }
 
 func (p *ConfigurationRecallAppResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -2308,6 +2323,16 @@ func (p *ConfigurationRecallAppResponse) Read(ctx context.Context, iprot thrift.
 		case 2:
 			if fieldTypeId == thrift.STRUCT {
 				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 100:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField100(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -2350,6 +2375,15 @@ func (p *ConfigurationRecallAppResponse) ReadField2(ctx context.Context, iprot t
 	return nil
 }
 
+func (p *ConfigurationRecallAppResponse) ReadField100(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 100: ", err)
+	} else {
+		p.HintMessage = &v
+	}
+	return nil
+}
+
 func (p *ConfigurationRecallAppResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "configuration_recall_app_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -2359,6 +2393,9 @@ func (p *ConfigurationRecallAppResponse) Write(ctx context.Context, oprot thrift
 			return err
 		}
 		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField100(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -2393,6 +2430,21 @@ func (p *ConfigurationRecallAppResponse) writeField2(ctx context.Context, oprot 
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:info: ", p), err)
+	}
+	return err
+}
+
+func (p *ConfigurationRecallAppResponse) writeField100(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetHintMessage() {
+		if err := oprot.WriteFieldBegin(ctx, "hint_message", thrift.STRING, 100); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 100:hint_message: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.HintMessage)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.hint_message (100) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:hint_message: ", p), err)
+		}
 	}
 	return err
 }

@@ -1,0 +1,118 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/rights"
+)
+
+// Every command that creates a table, or changes its name, settings or size, is first tried on a copy of the catalog.
+// The differences decide which rights it needs, whether the nodes have room, and what the audit log says. Such
+// commands take turns, so each is applied to the tables for which it was checked.
+
+// changeCall is the call of the audit lines that the leader writes.
+const changeCall = "table change"
+
+// commitTableCommand is commitInTurn for a command that does not depend on the state.
+func (s *Service) commitTableCommand(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	return s.commitInTurn(ctx, func(*catalog.State) (catalog.Command, error) { return c, nil })
+}
+
+// decision returns the command for a state, or nil if there is nothing to do.
+type decision func(*catalog.State) (catalog.Command, error)
+
+// commitInTurn waits for the turn, and then checks, commits and audits the command that decide returns.
+func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.Result, err error) {
+	if err := s.turn.Acquire(ctx, 1); err != nil {
+		return r, err
+	}
+	defer s.turn.Release(1)
+	if err := s.settle(ctx); err != nil {
+		return r, err
+	}
+	state := s.Group.State()
+	c, err := decide(state)
+	if c == nil || err != nil {
+		return r, err
+	}
+	differences, err := s.check(ctx, state, c)
+	if err != nil {
+		return r, err
+	}
+	r, err = s.commit(ctx, c)
+	s.unsettled = errors.Is(err, ErrOutcomeUnknown)
+	if err == nil || s.unsettled {
+		for _, d := range differences {
+			if len(d.Settings()) > 0 {
+				s.audit(ctx, d, err)
+			}
+		}
+	}
+	return r, err
+}
+
+// settle makes sure that this server's state includes the previous turn. A command with an unknown outcome may still be
+// applied, but not after a later entry of the log.
+func (s *Service) settle(ctx context.Context) error {
+	if !s.Group.IsLeader() {
+		return ErrNotLeader
+	}
+	if !s.unsettled {
+		return nil
+	}
+	err := s.apply(ctx, &catalog.NotePositions{}) // it changes nothing
+	if errors.Is(err, ErrOutcomeUnknown) {
+		return fault.Errorf(fault.Unavailable, "an earlier change of a table is not decided yet: try again")
+	}
+	s.unsettled = err != nil
+	return err
+}
+
+// check returns what c would change, or why the caller may not make it. A command that the catalog would refuse must
+// not be proposed: the obstacle may be gone by the time that it is applied.
+func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Command) ([]catalog.Difference, error) {
+	next, r := state.Apply(0, c)
+	if update, ok := c.(*catalog.UpdateEnvs); ok && r.Code == fault.SettingChanged {
+		// A missing right is reported before a failed condition, which lets a client ask for it without a change.
+		unconditional := *update
+		unconditional.Were = nil
+		next, _ = state.Apply(0, &unconditional)
+	}
+	differences := next.Differences(state)
+	for _, d := range differences {
+		change := rights.Change{Difference: d, Policy: s.Policy, State: state, Guard: s.Guard, Who: auth.CallerOf(ctx)}
+		if err := change.Check(); err != nil {
+			s.audit(ctx, d, err)
+			return nil, fault.Wrap(fault.Denied, err)
+		}
+	}
+	if err := s.errorFor(ctx, r); err != nil {
+		return nil, err
+	}
+	return differences, s.checkRoom(state, next, differences)
+}
+
+// errorFor is r.Err without the name of a table that the caller may not list.
+func (s *Service) errorFor(ctx context.Context, r catalog.Result) error {
+	if r.Rival != "" && s.Guard.May(auth.CallerOf(ctx), acl.List, r.Rival) != nil {
+		r.Hint = strings.ReplaceAll(r.Hint, fmt.Sprintf("the table %q", r.Rival), "another table")
+	}
+	return r.Err()
+}
+
+func (s *Service) audit(ctx context.Context, d catalog.Difference, outcome error) {
+	who, table := auth.CallerOf(ctx), d.After.Name
+	if d.Before != nil && d.Before.Name != table {
+		table = d.Before.Name + "," + table
+	}
+	s.Guard.Audit(who, auth.Event{
+		Remote: who.Address(), Call: changeCall, Table: table, Settings: d.Settings(), Want: acl.Metadata, Err: outcome,
+	})
+}

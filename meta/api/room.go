@@ -1,0 +1,73 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// checkRoom refuses a change that takes a node beyond its limit of shards. Repairs, moves and automatic splits do not
+// come here. The error is fault.Invalid, because clients take fault.LimitExceeded for a passing overload.
+func (s *Service) checkRoom(before, after *catalog.State, differences []catalog.Difference) error {
+	if !slices.ContainsFunc(differences, grows) {
+		return nil
+	}
+	had, wanted := plannedReplicas(before), plannedReplicas(after)
+	configured := s.Knobs.With(after).ShardsPerNode
+	for _, n := range after.Nodes() {
+		limit := cmp.Or(configured, s.Tracker.Usage(n.ID).MaxShards)
+		if limit > 0 && wanted[n.ID] > max(limit, had[n.ID]) {
+			return invalid("the node %s would hold %d shards, and its limit is %d%s: ask for fewer shards, add nodes, "+
+				"or raise the limit with `cluster settings shards_per_node N`",
+				n.RPCAddress, wanted[n.ID], limit, droppedNote(after, n.ID))
+		}
+	}
+	return nil
+}
+
+func grows(d catalog.Difference) bool {
+	return d.Before == nil || d.After.ReplicaCount > d.Before.ReplicaCount || d.After.Splitting()
+}
+
+// plannedReplicas counts the replicas of each node, as they will be once the requested splits and replicas exist.
+// Dropped tables count, since they stay open. Replicas without a node yet are taken to spread evenly.
+func plannedReplicas(state *catalog.State) map[int64]int {
+	held, unplaced := map[int64]int{}, 0
+	for _, t := range state.Tables() {
+		for i := range t.Shards {
+			shard, halves := &t.Shards[i], 1
+			if shard.SplitAt != 0 {
+				halves = 2
+			}
+			for _, r := range shard.Replicas {
+				held[r.NodeID] += halves
+			}
+			unplaced += halves * max(int(t.ReplicaCount)-len(shard.Replicas), 0)
+		}
+	}
+	inactive := func(n *catalog.Node) bool { return n.State != catalog.NodeActive }
+	active := slices.DeleteFunc(slices.Clone(state.Nodes()), inactive)
+	for _, n := range active {
+		held[n.ID] += (unplaced + len(active) - 1) / len(active)
+	}
+	return held
+}
+
+// droppedNote mentions a node's shards of dropped tables, which `table list` does not show.
+func droppedNote(state *catalog.State, nodeID int64) string {
+	dropped := 0
+	for _, id := range state.TablesOn(nodeID) {
+		t := state.Table(id)
+		for i := range t.Shards {
+			if _, on := t.Shards[i].On(nodeID); on && !t.Live() {
+				dropped++
+			}
+		}
+	}
+	if dropped == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (dropped tables keep %d until they are purged)", dropped)
+}

@@ -1,0 +1,186 @@
+// Package rights decides whether a caller may make a change to a table. It judges the difference between the table
+// before and after a command, so it does not matter which call or protocol has caused it. The rights of the call itself
+// (package needs) have been checked before. docs/reference/security.md lists the rules.
+package rights
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// cluster is the table name that stands for the whole cluster in a grant.
+const cluster = ""
+
+// Policy holds the choices of the operator.
+type Policy struct {
+	TrustOwners     bool // meta.trust_owners
+	ProtectControls bool // meta.protect_controls
+}
+
+// Change is one table's part of a command.
+type Change struct {
+	catalog.Difference
+	Policy
+	State *catalog.State // before the command
+	Guard *auth.Guard
+	Who   *auth.Caller
+}
+
+// Check returns nil, or an acl.ErrRefused that names the missing right and what needs it.
+func (c *Change) Check() error {
+	if c.Before != nil && c.Before.Name != c.After.Name {
+		if err := c.Guard.MayRename(c.Who, c.Before.Name, c.After.Name); err != nil {
+			return fmt.Errorf("the name %q would give new rights on the records: %w", c.After.Name, err)
+		}
+	}
+	for i := range setting.All {
+		if err := c.checkSetting(&setting.All[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Change) checkSetting(s *setting.Setting) error {
+	switch s.Access() {
+	case setting.ByOwner:
+		return nil
+	case setting.Exports, setting.FeedsExports:
+		return c.checkExport(s)
+	case setting.Restrains:
+		return c.checkControl(s)
+	case setting.NamesTable:
+		return c.checkSecondName(s)
+	default:
+		if s.In(c.FormerSettings()) == s.In(c.After.Envs) {
+			return nil
+		}
+		return c.demand(acl.Control, cluster, "only operators change "+s.Name)
+	}
+}
+
+func (c *Change) demand(want acl.Rights, table, why string) error {
+	if err := c.Guard.May(c.Who, want, table); err != nil {
+		return fmt.Errorf("%s: %w", why, err)
+	}
+	return nil
+}
+
+// checkControl follows the records. A swap weakens a control if it takes them to a name that lacks it.
+func (c *Change) checkControl(s *setting.Setting) error {
+	if !c.ProtectControls || !s.Weakened(c.FormerSettings(), c.After.Envs) {
+		return nil
+	}
+	why := fmt.Sprintf("this weakens %s for the records of %q, and meta.protect_controls is on", s.Name, c.Before.Name)
+	return c.demand(acl.Control, cluster, why)
+}
+
+// checkExport follows the name. An archive stays with it in a swap, and so neither begins nor ends.
+func (c *Change) checkExport(s *setting.Setting) error {
+	before := c.FormerSettings()
+	if namesake := c.State.TableNamed(c.After.Name); namesake != nil && s.OnSwap() == setting.WithName {
+		before = namesake.Envs
+	}
+	if s.In(before) == s.In(c.After.Envs) {
+		return nil
+	}
+	want := rightsForExport(s.Name, before, c.After.Envs)
+	why := fmt.Sprintf("this change of %s affects an archive or a duplication", s.Name)
+	switch {
+	case want != 0 && !c.TrustOwners:
+		return c.demand(want, cluster, why+", and meta.trust_owners is off")
+	case want&acl.Read != 0:
+		return c.demand(acl.Read, c.After.Name, why)
+	}
+	return nil
+}
+
+// The rights to have records sent away, and to end or endanger that.
+const (
+	toExport    = acl.Read | acl.Control
+	toEndExport = acl.Control
+)
+
+// rightsForExport returns what a change of the named setting needs, or 0 if it affects no export.
+func rightsForExport(name string, before, after map[string]string) acl.Rights {
+	// A value that does not parse keeps its default, here as on the replica servers.
+	was, _ := setting.Parse(before)
+	now, _ := setting.Parse(after)
+	archived := now.Changes.Archive != ""
+	switch name {
+	case setting.ArchiveChanges:
+		if archived {
+			return toExport
+		}
+		return toEndExport
+	case setting.DuplicateTo:
+		if hasOther(now.Duplicates, was.Duplicates) {
+			return toExport
+		}
+		if hasOther(was.Duplicates, now.Duplicates) {
+			return toEndExport
+		}
+	case setting.KeepChanges: // duplications do not depend on it
+		if archived && was.Changes.Keep == 0 && now.Changes.Keep > 0 {
+			return toExport
+		}
+		if archived && now.Changes.Keep < was.Changes.Keep {
+			return toEndExport
+		}
+	default:
+		if (archived || len(now.Duplicates) > 0) && now.Changes.MaxBytes < was.Changes.MaxBytes {
+			return toEndExport
+		}
+	}
+	return 0
+}
+
+// hasOther reports whether one of these duplications differs from all the known ones.
+func hasOther(these, known []setting.Duplication) bool {
+	return slices.ContainsFunc(these, func(d setting.Duplication) bool {
+		return !slices.ContainsFunc(known, func(k setting.Duplication) bool { return reflect.DeepEqual(d, k) })
+	})
+}
+
+// checkSecondName keeps the second name of a dropped table for its recall, since its clients may still write there.
+func (c *Change) checkSecondName(s *setting.Setting) error {
+	value := c.After.Envs[s.Name]
+	if value == "" || !c.After.Live() {
+		return nil
+	}
+	holder := droppedHolder(c.State, s.Name, value)
+	if holder == nil || holder.ID == c.After.ID || holder.Name == c.After.Name {
+		return nil
+	}
+	for _, right := range []acl.Rights{acl.Drop, acl.Metadata, acl.Control} {
+		if c.Guard.May(c.Who, right, holder.Name) == nil {
+			return nil
+		}
+	}
+	why := fmt.Sprintf("%s %s belongs to a dropped table that can still be recalled", s.Name, value)
+	if c.Guard.May(c.Who, acl.List, holder.Name) != nil {
+		return fmt.Errorf("%s: taking it is %w without the right drop on that table", why, acl.ErrRefused)
+	}
+	return c.demand(acl.Drop, holder.Name, why)
+}
+
+// droppedHolder returns the table that was dropped last with this value of a setting, or nil if a live table has it.
+func droppedHolder(state *catalog.State, name, value string) (last *catalog.Table) {
+	for _, t := range state.Tables() {
+		switch {
+		case t.Envs[name] != value:
+		case t.Live():
+			return nil
+		case last == nil, cmp.Or(cmp.Compare(t.DropUnixSec, last.DropUnixSec), cmp.Compare(t.Version, last.Version)) > 0:
+			last = t
+		}
+	}
+	return last
+}
