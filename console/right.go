@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/client/admin"
@@ -56,9 +57,20 @@ func (v *visitor) mayChange(r *http.Request) error {
 	return nil
 }
 
+// proxyHeaders begin the names of the headers that proxies add, in their canonical form.
+var proxyHeaders = []string{
+	"Forwarded", "Via", "X-Forwarded", "X-Real-Ip", "X-Client-Ip", "X-Original-", "X-Envoy-",
+	"Cf-Connecting-Ip", "True-Client-Ip",
+}
+
+// isProxied cannot notice a proxy that adds no header.
 func isProxied(r *http.Request) bool {
-	h := r.Header
-	return h.Get("Forwarded")+h.Get("X-Forwarded-For")+h.Get("X-Real-Ip")+h.Get("Via") != ""
+	for name := range r.Header {
+		if slices.ContainsFunc(proxyHeaders, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // sameMachine reports whether a request came over loopback, or from the very address that it was

@@ -104,6 +104,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	}
 	s.Printer.MaxSorted = maxOutput
 	a := runAnswer{Exit: s.Run(ctx, words), Table: s.Table}
+	v.auditCommand(r, parse.Texts(words), &a)
 	switch {
 	case out.full:
 		refuse(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the answer is larger than %d MB: ask for less, with --limit", maxOutput>>20))

@@ -9,6 +9,7 @@ import (
 
 	jsonv2 "github.com/go-json-experiment/json"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 )
@@ -55,6 +56,7 @@ type tableCall struct {
 	admin        *admin.Admin
 	client       *client.Client
 	table, index string
+	settings     []string // that it changes
 }
 
 // errRemoteChange applies the console's rule to programs. It protects a cluster whose records are open to callers
@@ -62,23 +64,30 @@ type tableCall struct {
 var errRemoteChange = errors.New("this cluster has no logins, so HTTP changes tables and indexes only for callers " +
 	"on the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
 
-func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error) {
+func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (_ any, err error) {
+	call := &tableCall{http: r, table: r.PathValue("table"), index: r.PathValue("index")}
+	changes := r.Method != http.MethodGet && r.Method != http.MethodHead
 	v, err := c.logins.who(r)
+	defer func() {
+		if changes || isRefusal(err) {
+			e := auth.Event{Call: r.Method + " " + r.URL.Path, Table: call.table, Settings: call.settings, Err: err}
+			c.logins.log.write(r, v, e)
+		}
+	}()
 	if errors.Is(err, errNoLogin) {
 		return nil, fmt.Errorf("%w, with a password or a token: this request takes no client certificate", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r.Method != http.MethodGet && r.Method != http.MethodHead && v.mayChange(r) != nil {
+	if changes && v.mayChange(r) != nil {
 		return nil, errRemoteChange
 	}
 	conn, err := v.connect(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	call := &tableCall{http: r, client: conn, admin: admin.New(conn)}
-	call.table, call.index = r.PathValue("table"), r.PathValue("index")
+	call.client, call.admin = conn, admin.New(conn)
 	return serve(call, r.Context())
 }
 

@@ -1,13 +1,17 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strconv"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/command/tables"
 )
 
@@ -52,6 +56,7 @@ func (c *tableCall) createTable(ctx context.Context) (any, error) {
 	for name, value := range d.Settings {
 		d.Settings[name] = tables.NormaliseEnv(name, value)
 	}
+	c.settings = settingsAmong(slices.Collect(maps.Keys(d.Settings)))
 	options := admin.CreateOptions{Partitions: d.Partitions, Replicas: d.Replicas, Envs: d.Settings}
 	_, err := c.admin.CreateTable(ctx, c.table, options)
 	return nil, err
@@ -63,7 +68,11 @@ func (c *tableCall) dropTable(ctx context.Context) (any, error) {
 	if c.http.URL.Query().Get("confirm") != name {
 		return nil, fmt.Errorf("%w: to drop the whole table, add confirm=%s", client.ErrInvalidArgument, name)
 	}
-	return nil, c.admin.DropTable(ctx, name, admin.DropOptions{FailIfMissing: true})
+	id, err := strconv.ParseInt(cmp.Or(c.http.URL.Query().Get("table_id"), "0"), 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("%w: table_id: %w", client.ErrInvalidArgument, err)
+	}
+	return nil, c.admin.DropTable(ctx, name, admin.DropOptions{ID: int32(id), FailIfMissing: true})
 }
 
 type indexDefinition struct {
@@ -120,9 +129,11 @@ func (c *tableCall) createIndex(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	x := admin.Index{Name: c.index, Paths: d.Paths, SortKeyPrefix: d.SortKeyPrefix}
+	c.settings = []string{setting.RecordIndexesName}
 	return nil, c.admin.StartIndex(ctx, c.table, x)
 }
 
 func (c *tableCall) dropIndex(ctx context.Context) (any, error) {
+	c.settings = []string{setting.RecordIndexesName}
 	return nil, c.admin.DropIndex(ctx, c.table, c.index)
 }

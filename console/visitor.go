@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/command"
@@ -29,6 +30,8 @@ type visitor struct {
 	looks    looks
 	sessions sessions
 	closed   atomic.Bool
+	log      auditLog
+	user     atomic.Pointer[string] // see userName
 
 	mu     sync.Mutex
 	client *client.Client // made when first needed
@@ -44,7 +47,7 @@ type opener func(context.Context, command.Proof) (*client.Client, error)
 
 func (l *logins) newVisitor(proof command.Proof) *visitor {
 	return &visitor{metas: l.metas, open: l.open, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
-		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now()}
+		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now(), log: l.log}
 }
 
 // named reports whether the visitor has credentials.
@@ -116,6 +119,7 @@ type logins struct {
 	metas     func() []string
 	authority string // empty: everybody is let in
 	open      opener
+	log       auditLog
 
 	mu       sync.Mutex
 	visitors map[string]*visitor // by cookie, or by headerKey
@@ -151,7 +155,7 @@ func (l *logins) who(r *http.Request) (*visitor, error) {
 	if v := l.find(key); v != nil && l.stillValid(r.Context(), key, v) {
 		return v, nil
 	}
-	return l.admit(r.Context(), key, proof)
+	return l.admit(r, key, proof)
 }
 
 // headerKey returns the cache key for a login by Authorization header. A cache hit bypasses the
@@ -204,9 +208,12 @@ func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 }
 
 // admit verifies the credentials by connecting with them and stores a new visitor under key.
-func (l *logins) admit(ctx context.Context, key string, proof command.Proof) (*visitor, error) {
+func (l *logins) admit(r *http.Request, key string, proof command.Proof) (*visitor, error) {
 	v := l.newVisitor(proof)
-	if _, err := v.connect(ctx); err != nil {
+	if _, err := v.connect(r.Context()); err != nil {
+		if isRefusal(err) {
+			l.log.write(r, nil, auth.Event{Call: "console login", Err: err})
+		}
 		return nil, err
 	}
 	return l.enter(key, v), nil
@@ -267,7 +274,7 @@ func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	key := rand.Text()
-	if _, err := l.admit(r.Context(), key, proof); err != nil {
+	if _, err := l.admit(r, key, proof); err != nil {
 		refuseLogin(w, err)
 		return
 	}
