@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/replica/gate"
@@ -127,7 +128,7 @@ func (r *request) serve(ctx context.Context) error {
 	if err := r.takeCommonParams(); err != nil {
 		return err
 	}
-	return e.serve(r, ctx)
+	return e.serve(r, r.nameForAudit(ctx))
 }
 
 // takeCommonParams reads the parameters that mean the same for every endpoint that has them.
@@ -165,6 +166,7 @@ func (r *request) authenticate() error {
 		r.who = who
 	}
 	if guard.Stranger(r.who) {
+		r.auditRefusal(acl.ErrRefused)
 		return errUnauthenticated.because("this cluster requires a login: send a user and password, a token or a client certificate, over https")
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/route"
@@ -63,8 +62,7 @@ func (r *request) checkRights(needs acl.Rights) error {
 		return nil
 	}
 	if err := guard.May(r.who, needs, r.table); err != nil {
-		call := r.http.Method + " " + r.http.URL.Path
-		guard.Audit(r.who, auth.Event{Remote: r.http.RemoteAddr, Call: call, Want: needs, Err: err})
+		r.auditRefusal(err)
 		return errForbidden.because("%v", err)
 	}
 	return nil

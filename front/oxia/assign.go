@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -35,7 +36,9 @@ const (
 // that message only if it is stranded without it.
 func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream grpc.ServerStreamingServer[wire.ShardAssignments]) error {
 	name, ctx := cmp.Or(q.Namespace, defaultNamespace), stream.Context()
-	if err := s.gate.Knows(callerOf(ctx), name); err != nil {
+	who := callerOf(ctx)
+	if err := s.gate.Knows(who, name); err != nil {
+		s.gate.Guard().Audit(who, auth.Event{Remote: who.Address(), Call: "GetShardAssignments", Table: name, Err: err})
 		return s.refusal(ctx, 0, err)
 	}
 	to := audienceOf(ctx)

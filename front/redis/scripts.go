@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/redis/script"
 	"github.com/arionkv/arion/idl/redis/resp"
@@ -155,8 +156,9 @@ func (e *eval) allows(args [][]byte) []byte {
 	return w.Buf
 }
 
-// scriptRefusal is the reply for a user who lacks the right to run scripts. tables is what to grant it on.
+// scriptRefusal audits and answers a user who lacks the right to run scripts. tables is what to grant it on.
 func (s *session) scriptRefusal(where, tables string) string {
+	s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "script on " + where, Err: acl.ErrRefused})
 	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; `role set scripts %[2]v` and `grant %[1]s scripts %[4]s` give it",
 		s.guard.Name(s.who), acl.Script, where, tables)
 }

@@ -44,10 +44,24 @@ func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Re
 	g.AuditChanges(c.Table, c.Who, func() logrus.Fields {
 		return logrus.Fields{"group": name, "action": fmt.Sprintf("%.20s", c.Do)}
 	}, err)
-	if c.Do.Administers() && r != nil && r.Leading() {
-		g.Guard().Audit(c.Who, auth.Event{Remote: c.Who.Address(), Call: "group " + string(c.Do) + " " + name, Table: r.Table().Name, Want: acl.Metadata, Err: err})
+	if r != nil {
+		c.audit(g, r, name, err)
 	}
 	return reply, err
+}
+
+// audit writes the administrative line of a call that was refused, or that manages a group. A plain creation has none,
+// since every worker begins with one.
+func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error) {
+	administers := c.Do.Administers() || c.Do == group.CreateOwned
+	if errors.Is(err, kv.ErrForbidden) {
+		err = fmt.Errorf("%w: %w", acl.ErrRefused, err)
+	} else if !administers || !r.Leading() {
+		return
+	}
+	call := fmt.Sprintf("group %.20s %s", c.Do, name)
+	e := auth.Event{Remote: c.Who.Address(), Call: call, Table: r.Table().Name, Want: acl.Metadata, Err: err}
+	g.Guard().Audit(c.Who, e)
 }
 
 // manages reports whether who has the right metadata on the table of a replica, which may be nil.

@@ -69,11 +69,13 @@ var ErrNoTable error = &leaderError{"there is no table", kv.ErrUnknown}
 //
 // Errors wrap ErrNoTable, kv.ErrForbidden, kv.ErrInvalid if several tables match, or kv.ErrBusy if it is
 // not known whether there is such a table. They do not reveal tables on which the caller has no right.
+// A refusal is written to the audit log.
 func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
 	t, err := rt.knownTable(who, ref, time.Now())
 	if t == nil && err == nil {
 		t, err = rt.fetchTable(ctx, who, ref)
 	}
+	rt.auditLookup(ctx, who, ref, err)
 	if policyOf(load.Get).covers(err) {
 		return nil, fmt.Errorf("%w: the server has not heard from a meta server yet", kv.ErrBusy)
 	}
@@ -83,6 +85,7 @@ func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef)
 // RefindTable is FindTable for a caller who suspects that its result is out of date. It asks the meta servers.
 func (rt *Router) RefindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
 	if _, err := rt.knownTable(who, ref, time.Now()); err != nil {
+		rt.auditLookup(ctx, who, ref, err)
 		return nil, err
 	}
 	return rt.fetchTable(ctx, who, ref)
