@@ -66,6 +66,7 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/meta/rights"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -324,6 +325,7 @@ func (s *Server) serve(loops context.Context, deps Deps, front Front) {
 	d := dispatch.New(api.New(api.Options{
 		Group: s.group, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Reserve: s.cfg.Meta.DropReserve,
 		Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Backups: s.backups, Stores: s.stores, Log: deps.Log.WithField("component", "service"),
+		Policy: rights.Policy{TrustOwners: s.cfg.Meta.TrustOwners, ProtectControls: s.cfg.Meta.ProtectControls},
 	}), s.node.Guard)
 	s.dispatcher = d
 	if deps.Registry != nil {

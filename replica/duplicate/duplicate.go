@@ -236,7 +236,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 	if l != nil {
 		return l.table(d.Table), nil
 	}
-	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.Env.Dial)}
+	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.dial)}
 	if d.Certs != "" {
 		dir, err := certificate(r.certs, d.Certs)
 		if err != nil {

@@ -170,6 +170,7 @@ func (b *box) config(n node) *config.Config {
 	if dir, err := filepath.Abs(filepath.Join(b.options.Dir, "backups")); err == nil && c.Backup.Dir == "" {
 		c.Backup.Dir = dir
 	}
+	c.ShareProcess(b.options.Replicas)
 	share := config.Size(b.options.Replicas)
 	c.Replica.BlockCache = max(c.Replica.BlockCache/share, smallestCache)
 	c.Replica.WriteBuffer = max(c.Replica.WriteBuffer/share, smallestBuffer)

@@ -210,7 +210,8 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Pool: s.pool, Open: open, Clock: s.clock,
 		Scans:     read.NewContextTable(read.DefaultContextOptions()),
 		RemoveLog: s.removeLog, Members: s.raft.CommittedMembers,
-		Learn: s.learn, Publish: s.gossip.SetReports, Usage: usageMeter(deps.Env.Clock != nil), Links: s.prober.Links,
+		Learn: s.learn, Publish: s.gossip.SetReports, Links: s.prober.Links,
+		Usage: usageMeter(s.cfg, deps.Env.Clock != nil),
 		LogEnd: func(group, replicaID int64) (shard.LogEnd, error) {
 			return shard.EndOfLog(s.raft, group, replicaID)
 		},
