@@ -3,6 +3,7 @@ package kv
 import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Select is a Query for one page of the records that pass a filter, in a table of model records. Package query plans
@@ -42,6 +43,8 @@ type Hints struct {
 	Strict bool
 	// Scan says that the caller would use no index even if one fitted. It only names the read in statistics.
 	Scan bool
+	// ParameterSteps are the steps of Where that statistics must not show. It needs release.HiddenParameters.
+	ParameterSteps expr.StepSet
 }
 
 // MaxAlso bounds Hints.Also.
@@ -136,7 +139,14 @@ func (q *Select) NeedsScans() bool {
 // Extended reports whether q is sent in the form that servers before release.Scans refuse. Unless q.NeedsScans, they
 // accept it without its Hints.
 func (q *Select) Extended() bool {
-	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan
+	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
+}
+
+// HideParameters sets ParameterSteps from Where, if the servers of a release level accept that.
+func (q *Select) HideParameters(level int32) {
+	if release.HiddenParameters.In(level) {
+		q.ParameterSteps = q.Where.ParameterSteps()
+	}
 }
 
 func (*Select) query() {}

@@ -3,6 +3,7 @@ package kv
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
@@ -25,7 +26,11 @@ func (q *Select) appendTo(dst []byte) []byte {
 	dst = appendBool(append(dst, byte(q.Turn)), q.Strict)
 	dst = appendBool(dst, q.Scan)
 	dst = appendShards(dst, q.Also)
-	return appendText(appendText(dst, q.Order), q.Fold)
+	dst = appendText(appendText(dst, q.Order), q.Fold)
+	if q.ParameterSteps != 0 {
+		dst = binary.AppendUvarint(dst, uint64(q.ParameterSteps))
+	}
+	return dst
 }
 
 // DecodeSelect reads a Select that AppendQuery wrote, and aliases b. Errors wrap ErrWire.
@@ -55,6 +60,10 @@ func (f *fields) selection() *Select {
 		q.Hints = Hints{Turn: Turn(f.Byte()), Strict: f.flag(), Scan: f.flag(), Also: f.shards()}
 		q.Order = f.optional()
 		q.Fold = f.optional()
+	}
+	if f.Len() > 0 {
+		q.ParameterSteps = expr.StepSet(f.UpTo(math.MaxUint32))
+		f.failIf(q.ParameterSteps == 0)
 	}
 	f.failIf(badFilter != nil || badPaths != nil || extended != q.Extended() || !q.valid())
 	return q

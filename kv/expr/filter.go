@@ -11,6 +11,8 @@ type Filter struct {
 	top     node
 	passes  int
 	encoded []byte
+
+	parameterSteps StepSet
 }
 
 // op is the operator of a node. The numbers are stored.
@@ -118,7 +120,7 @@ func And(a, b *Filter) (*Filter, error) {
 	if err := new(tally).admitAll(&both); err != nil {
 		return nil, err
 	}
-	return newFilter(both, encodeFilter(&both))
+	return (a.parameterSteps | b.parameterSteps).mark(newFilter(both, encodeFilter(&both)))
 }
 
 func newFilter(top node, encoded []byte) (*Filter, error) {
@@ -172,7 +174,7 @@ func (f *Filter) String() string {
 	if f == nil {
 		return ""
 	}
-	return string(f.top.appendText(nil, false, false))
+	return string(f.bracketed().appendText(nil, false, false))
 }
 
 // Shape is String with a ? in place of each value or list of values.

@@ -27,7 +27,7 @@ func (p *parser) filter() (*Filter, error) {
 	if err := p.finish(`"and", "or" or the end`); err != nil {
 		return nil, err
 	}
-	return newFilter(top, encodeFilter(&top))
+	return p.parameterSteps.mark(newFilter(top, encodeFilter(&top)))
 }
 
 // joined takes one or more parts with an operator between them, within so many parentheses.

@@ -22,7 +22,8 @@ type parser struct {
 	tally tally
 	err   error
 
-	quotedNames bool // see ParseSQLFilter
+	quotedNames    bool // see ParseSQLFilter
+	parameterSteps StepSet
 }
 
 func newParser(text string, args []any) parser {
@@ -157,7 +158,11 @@ func (p *parser) path() (out path) {
 		case p.symbol("."):
 			out.steps = append(out.steps, p.member())
 		case p.symbol("["):
-			out.steps = append(out.steps, p.subscript())
+			s := p.subscript()
+			if isName(s.name) { // Filter.ShapeWithout hides other subscripts anyway
+				p.parameterSteps |= 1 << len(out.steps)
+			}
+			out.steps = append(out.steps, s)
 			p.need("]")
 		default:
 			more = false

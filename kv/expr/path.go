@@ -33,6 +33,9 @@ type step struct {
 
 const (
 	byName = -1
+	// These steps are only printed: as [?], and as a name in brackets.
+	hiddenIndex  = -2
+	byQuotedName = -3
 	// anyIndex is the step [*], which leads to every element.
 	anyIndex = maxIndex + 1
 	maxIndex = math.MaxInt32 - 1
@@ -169,7 +172,7 @@ func (p *path) appendText(dst []byte) []byte {
 }
 
 func (p *path) appendPlace(dst []byte) []byte {
-	if len(p.steps) > 0 && isName(p.steps[0].name) && !isReserved(p.steps[0].name) {
+	if len(p.steps) > 0 && p.steps[0].index == byName && isName(p.steps[0].name) && !isReserved(p.steps[0].name) {
 		return appendSteps(append(dst, p.steps[0].name...), p.steps[1:])
 	}
 	return p.appendWithRoot(dst)
@@ -184,9 +187,11 @@ func appendSteps(dst []byte, steps []step) []byte {
 		switch {
 		case s.index == anyIndex:
 			dst = append(dst, "[*]"...)
-		case s.index != byName:
+		case s.index == hiddenIndex:
+			dst = append(dst, "[?]"...)
+		case s.index >= 0:
 			dst = fmt.Appendf(dst, "[%d]", s.index)
-		case isName(s.name):
+		case s.index == byName && isName(s.name):
 			dst = append(append(dst, '.'), s.name...)
 		default:
 			dst = append(appendQuoted(append(dst, '['), s.name), ']')

@@ -178,6 +178,7 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	case len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && r.order == nil && r.fold == nil && mode != kv.SelectCount:
 		r.order = new(order) // lets the shard find a few records by an index, and sort them by their keys
 	}
+	q.HideParameters(r.description.Level)
 	r.restart()
 	return r.open(ctx)
 }

@@ -55,7 +55,7 @@ func (p *Pass) noteRead(rows *kv.Rows) {
 
 func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 	read := &p.lastRead
-	read.filter = q.Where.Shape()
+	read.filter = q.Where.ShapeWithout(q.ParameterSteps)
 	if len(read.filter) > querystats.MaxFilterLen {
 		read.filter = strings.ToValidUTF8(read.filter[:querystats.MaxFilterLen], "") + "..."
 	}
