@@ -227,6 +227,9 @@ func spanOfSlots(s key.Slots) expr.Span {
 // ByIndex reports whether positions are those of the chosen index. Otherwise they are stored keys.
 func (p *Plan) ByIndex() bool { return p.Used != nil && p.Mode != kv.SelectMissing }
 
+// HasHashKeys reports whether the query is confined to some hash keys.
+func (p *Plan) HasHashKeys() bool { return p.hashKeys != nil }
+
 // Cost returns how many passes over a value the plan takes at worst.
 func (p *Plan) Cost() int {
 	passes := p.Where.Cost() + expr.CostOf(p.Fields)

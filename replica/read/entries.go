@@ -23,6 +23,8 @@ type entries struct {
 	recordAt func(position []byte) (stored []byte)
 	// wants leaves out entries before their records are looked up.
 	wants func(c *candidate) bool
+	// countsOtherSlots has the entries of other slots count as examined, since no other request is about them.
+	countsOtherSlots bool
 
 	streams   []*entryStream
 	queue     entryQueue // of the streams that have not ended
@@ -143,7 +145,10 @@ func (e *entries) describe(s *entryStream, c *candidate) {
 	c.skip = uint16(len(c.position) - len(s.rank))
 	c.state = s.state
 	expired := object.Expiry{OwnMS: record.LastMSOf(s.page.Value(s.at))}.Over(s.options.GoneAtMS)
-	if expired || !s.shard.slots.Owns(c.stored) || !e.wants(c) {
+	switch owned := s.shard.slots.Owns(c.stored); {
+	case !expired && !owned && e.countsOtherSlots:
+		c.state = rejected
+	case expired || !owned || !e.wants(c):
 		c.state = ignored
 	}
 	if len(e.streams) > 1 {

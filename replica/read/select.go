@@ -232,6 +232,7 @@ func (s *selection) planEntries() error {
 		w.maxCost = keysWork
 	}
 	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
+	e.countsOtherSlots = p.HasHashKeys() && !w.conceals
 	w.source = e
 	shards := []*shard{&w.home}
 	alone := confined || s.view.Neighbour == nil || query.SizeOfSpan(p.Positions) > maxSharedPositions
