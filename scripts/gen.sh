@@ -62,3 +62,8 @@ for package in rrdb admin arion; do
 	find "$to" -maxdepth 1 -name '*.go' -exec grep -q 'DO NOT EDIT' {} \; -delete
 	cp "$out/$package"/*.go "$to"
 done
+
+# The plain service is only formatted, so that tests call it as users' generated clients do.
+gofmt -w "$out/store"
+mkdir -p "$root/idl/thrift/store"
+cp "$out/store/store.go" "$root/idl/thrift/store"

@@ -1,0 +1,2 @@
+// Package store is the Go code of idl/thrift/store.thrift, as the Thrift compiler generates it.
+package store
