@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// WithRequestTimeout returns the context of a request that begins now. The parent must have no deadline.
+func WithRequestTimeout(parent context.Context) (context.Context, context.CancelFunc) {
+	d := &lazyDeadline{parent: parent, end: time.Now().Add(RequestTimeout)}
+	return d, d.cancel
+}
+
+// lazyDeadline is context.WithDeadline for a parent that has no deadline. It makes that context, with its timer and
+// channels, only when somebody waits for it or it has ended. Most requests never need it.
+type lazyDeadline struct {
+	parent context.Context
+	end    time.Time
+
+	mu        sync.Mutex
+	cancelled bool
+	started   context.Context
+	stop      context.CancelFunc
+}
+
+func (d *lazyDeadline) Deadline() (time.Time, bool) { return d.end, true }
+
+func (d *lazyDeadline) Done() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.startLocked().Done()
+}
+
+func (d *lazyDeadline) Err() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.cancelled && d.parent.Err() == nil && time.Until(d.end) > 0 {
+		return nil
+	}
+	return d.startLocked().Err()
+}
+
+// Value lets package context find the started context, so that a derived one needs no goroutine.
+func (d *lazyDeadline) Value(key any) any {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.started != nil {
+		return d.started.Value(key)
+	}
+	return d.parent.Value(key)
+}
+
+func (d *lazyDeadline) startLocked() context.Context {
+	if d.started == nil {
+		d.started, d.stop = context.WithDeadline(d.parent, d.end)
+		if d.cancelled {
+			d.stop()
+		}
+	}
+	return d.started
+}
+
+func (d *lazyDeadline) cancel() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.cancelled = true
+	if d.stop != nil {
+		d.stop()
+	}
+}

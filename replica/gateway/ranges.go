@@ -1,0 +1,91 @@
+package gateway
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// examinedPerCall bounds the work for one kv.Range when a filter passes few records.
+const examinedPerCall = 10_000
+
+// byRanges reports whether the run's requests are sent as kv.Range. That is cheaper for the listing of one hash key,
+// which needs no plan and whose count is cached. During an upgrade all listings are sent so, since a leader may know no
+// kv.Select.
+func (r *ShardReader) byRanges() bool {
+	return r.selected.NoIndex && (r.selected.HashKey != nil || !release.Scans.In(r.level))
+}
+
+// askRange answers as if the table had one shard, since the router takes a range to the shard of its first key.
+func (r *ShardReader) askRange(ctx context.Context, q *kv.Select) (a query.Answer, _ error) {
+	within, err := r.selected.rangeOf(q)
+	a.Shard = key.AllSlots
+	if err != nil || within.Empty() {
+		return a, err
+	}
+	c := r.newCall(q)
+	c.Query, c.CountOnly = within, q.Mode == kv.SelectCount
+	if within.HashKey != nil && c.CountOnly {
+		c.Op = load.SortKeyCount
+	} else if within.HashKey != nil {
+		c.Op = load.MultiGet
+	}
+	if err := r.fetch(ctx, c); err != nil {
+		return a, err
+	}
+	if c.Status == kv.Incomplete {
+		a.Next = c.Next
+	} else if c.Status != kv.OK {
+		return a, Invalid.Because("the table does not accept this range")
+	}
+	if q.Reverse {
+		slices.Reverse(c.Rows)
+	}
+	a.Rows, a.Count = c.Rows, c.Count
+	r.answersMu.Lock()
+	defer r.answersMu.Unlock()
+	r.last = a
+	return a, nil
+}
+
+// LastRange returns the answer to the last kv.Range of a run that has ended.
+func (r *ShardReader) LastRange() query.Answer { return r.last }
+
+func (s *Selection) rangeOf(q *kv.Select) (*kv.Range, error) {
+	within := &kv.Range{Span: kv.Span{Lower: firstKeyOf(q.Slots.From), Upper: firstKeyOf(q.Slots.To)}}
+	within.HashKey, within.Reverse = s.HashKey, s.Reverse
+	within.HashKeys, within.SortKeys = s.HashKeys, s.SortKeys
+	if q.Mode != kv.SelectCount {
+		within.MaxRows, within.MaxBytes = q.MaxRows, q.MaxBytes
+	}
+	within.MaxExamined, within.NoValues = examinedPerCall, q.NoValues
+	switch {
+	case s.HashKey != nil:
+		within.Span = within.And(s.Span())
+	case s.EmptyHashKey:
+		within.Unhashed = &q.SortKeys
+	case len(s.SortKeyFrom)+len(s.SortKeyBelow) > 0:
+		return nil, Invalid.Because("sort_key_from and sort_key_below need a hash_key until the upgrade is finalized")
+	case len(s.SortKeyPrefix) > 0 && !s.SortKeys.Trivial():
+		return nil, NotSupported.Because("a scan takes only one filter on sort keys until the upgrade is finalized")
+	case len(s.SortKeyPrefix) > 0:
+		within.SortKeys = kv.Filter{Match: kv.MatchPrefix, Pattern: s.SortKeyPrefix}
+	}
+	left := expr.Span{From: within.Lower, To: within.Upper}.And(q.Positions)
+	within.Span = kv.Span{Lower: left.From, Upper: left.To}
+	return within, nil
+}
+
+func firstKeyOf(slot uint32) []byte {
+	if slot == key.SlotCount {
+		return key.StoredEnd
+	}
+	return binary.BigEndian.AppendUint16(nil, uint16(slot))
+}

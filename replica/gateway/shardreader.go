@@ -1,0 +1,194 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// Read prepares a run of the selection on one table, and hands it to use.
+//
+// The run takes memory as its records arrive. If there is none, the request gives back all that it has, waits for
+// enough to read a short page, and starts over. Requests thus never hold memory while they wait for more.
+func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *ShardReader) error) error {
+	s.MaxBytes = min(cmp.Or(s.MaxBytes, MaxPageBytes), int(r.maxBytes/16))
+	err := r.OnOneTable(ctx, s.Cursor != "", func(t *route.Description) error {
+		first := r.NewShardReader(t, s)
+		err := first.run(use)
+		if err == nil || !first.starved.Load() {
+			return err
+		}
+		s.MaxBytes = min(s.MaxBytes, PageBytes)
+		if r.Memory.ReserveAnew(ctx, 4*(PageBytes+first.largestRecord())) != nil {
+			return ErrNoMemory
+		}
+		return r.NewShardReader(t, s).run(use)
+	})
+	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrNoMemory) {
+		return TooLarge.Because("the records could not be read within %v; narrow the selection, "+
+			"divide it with part and parts, or use the shell", RequestTimeout)
+	}
+	return err
+}
+
+// ShardReader takes the requests of a query.Run to the shards, and accounts for the memory of their answers.
+type ShardReader struct {
+	*Request
+	target   *route.Description
+	selected *Selection
+	level    int32
+	first    atomic.Pointer[route.Call]
+	starved  atomic.Bool // an answer has found no memory
+
+	answersMu sync.Mutex
+	largest   int          // the bytes of the largest answer
+	retained  int          // the bytes of answers that the run may still hold
+	last      query.Answer // see LastRange
+}
+
+// NewShardReader returns a reader for one run of a selection.
+func (r *Request) NewShardReader(t *route.Description, s *Selection) *ShardReader {
+	return &ShardReader{Request: r, target: t, selected: s, level: r.gate.ReleaseLevel()}
+}
+
+func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
+	first := firstCalls.Get().(*route.Call)
+	defer firstCalls.Put(first)
+	r.first.Store(first)
+	run, err := query.NewWith(r.QueryTable(), r.selected.Query, r.selected.Options)
+	if err == nil {
+		err = use(run, r)
+	}
+	return FromQuery(err)
+}
+
+// Level returns the cluster's release level at the start of the run.
+func (r *ShardReader) Level() int32 { return r.level }
+
+// QueryTable returns the table as a run needs it.
+func (r *ShardReader) QueryTable() query.Table {
+	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey, DropsHints: true}
+	if r.byRanges() {
+		t.Ask, t.Layout = r.askRange, new(query.Layout)
+		return t
+	}
+	byteQuota := !math.IsInf(r.gate.Guard().Meter(r.Who).BytesPerSecond(), 1)
+	t.Ask, t.Layout = r.ask, r.layouts.of(layoutKey{table: r.target.ID, byteQuota: byteQuota})
+	t.ServerOf = func(slot uint16) string { return cmp.Or(r.router.ShardAt(r.target.ID, slot).Leader, "this server") }
+	return t
+}
+
+func (r *ShardReader) describeTable(ctx context.Context) (query.Description, error) {
+	number, err := r.router.NumberOf(ctx, r.target)
+	if err != nil {
+		return query.Description{}, FromGate(err)
+	}
+	return query.Description{Number: number, Level: r.level}, nil
+}
+
+func (r *ShardReader) sealKey(ctx context.Context, fresh bool) []byte {
+	return r.router.SealKey(ctx, r.target.ID, fresh)
+}
+
+// firstCalls has calls whose buffers are used again. Most runs make only one call.
+var firstCalls = sync.Pool{New: func() any { return new(route.Call) }}
+
+// newCall returns a call whose results stay valid until the run ends.
+func (r *ShardReader) newCall(q *kv.Select) *route.Call {
+	c := r.first.Swap(nil)
+	if c == nil {
+		c = new(route.Call)
+	}
+	c.Op, c.Query = load.Scan, q
+	c.Stage, c.CountOnly = gate.StageOfSelect(q), false
+	return c
+}
+
+func (r *ShardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, err error) {
+	c := r.newCall(q)
+	if err := r.fetch(ctx, c); err != nil {
+		return a, err
+	}
+	return query.Answer{Selected: *c.Selected, Rows: c.Rows}, nil
+}
+
+// fetch runs a call. The memory that it has needed on its way is given back, and its rows are charged instead.
+func (r *ShardReader) fetch(ctx context.Context, c *route.Call) error {
+	var taken atomic.Int64
+	r.Address(ctx, c)
+	c.Stopped = r.starved.Load
+	c.Afford = func(bytes int) bool {
+		ok := r.charge(bytes)
+		if ok {
+			taken.Add(int64(bytes))
+		}
+		return ok
+	}
+	err := r.do(ctx, c)
+	r.Memory.Refund(taken.Load())
+	if err == nil && !r.retain(c.Rows) {
+		return ErrNoMemory
+	}
+	return err
+}
+
+func (r *ShardReader) charge(bytes int) bool {
+	ok := r.Memory.Reserve(bytes)
+	if !ok {
+		r.starved.Store(true)
+	}
+	return ok
+}
+
+// retain charges for rows, up to what a run holds at once: a page, and as much again that waits to be merged.
+func (r *ShardReader) retain(rows []kv.Row) bool {
+	size := 0
+	for i := range rows {
+		size += len(rows[i].Key) + len(rows[i].Value)
+	}
+	r.answersMu.Lock()
+	defer r.answersMu.Unlock()
+	r.largest = max(r.largest, size)
+	more := min(size, 2*r.selected.MaxBytes+r.largest-r.retained)
+	r.retained += more
+	return r.charge(more)
+}
+
+// largestRecord estimates the bytes of the largest record in the table.
+func (r *ShardReader) largestRecord() int64 { return max(int64(r.target.Settings.MaxValueSize), 1<<20) }
+
+// layouts remembers the shards of the tables that are queried. It forgets all at maxLayouts, since tables come and go.
+type layouts struct {
+	mu    sync.Mutex
+	byKey map[layoutKey]*query.Layout
+}
+
+// layoutKey keeps the users with a quota on bytes apart. A layout also remembers whether a scan may be admitted by a
+// server that does not read for it, and such a server cannot enforce their quota.
+type layoutKey struct {
+	table     int32
+	byteQuota bool
+}
+
+const maxLayouts = 1024
+
+func (l *layouts) of(k layoutKey) *query.Layout {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.byKey == nil || len(l.byKey) > maxLayouts {
+		l.byKey = map[layoutKey]*query.Layout{}
+	}
+	if l.byKey[k] == nil {
+		l.byKey[k] = new(query.Layout)
+	}
+	return l.byKey[k]
+}
