@@ -2,11 +2,12 @@
 # Tests a secured cluster of three replica servers with real clients. Those for Go and Node are
 # downloaded from their package registries.
 #
-#   test-clients.sh [go | node | redis]...
+#   test-clients.sh [go | node | redis | thrift]...
 #
 # go and node are Aerospike's clients. redis is all of Redis's, and also needs redis-cli, redis-benchmark, PHP with phpredis,
 # Ruby with redis and activesupport, and a Python ($PYTHON, by default the system's) with redis-py, requests, Flask-Limiter,
-# Flask-Session, Django and, before Django 4, django-redis.
+# Flask-Session, Django and, before Django 4, django-redis. thrift generates clients for Python, Node and Java. It needs the
+# Thrift compiler, a JDK, and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
 #
 # It needs bin/arion (or $ARION), Go, and Node 20 or later with npm. PORT is the first of the ports
 # that it takes; the default is 35601. After a failure the logs of the servers are kept.
@@ -15,7 +16,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 port=${PORT:-35601}
 work=$(mktemp -d)
-(($#)) || set -- go node redis
+(($#)) || set -- go node redis thrift
 
 # The tests find the cluster by these.
 export ARION=${ARION:-$root/bin/arion} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
@@ -54,8 +55,25 @@ test_redis() {
   (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -count=1 -v .)
 }
 
+test_thrift() (
+  local password=a-password-for-tests jars=/usr/share/java
+  local target=("$((port + 200))" generated "$CLUSTER_DIR/certs/clients/root/ca.crt" thrift "$password")
+  export CLASSPATH=classes:${THRIFT_CLASSPATH:-$jars/thrift.jar:$jars/slf4j-api.jar:$jars/slf4j-nop.jar}
+  as_root grant thrift writer generated
+  ARION_NEW_PASSWORD=$password as_root user passwd thrift
+  as_root table create generated
+  cp -r "$root/test/clients/thrift" "$work"
+  cd "$work/thrift"
+  thrift -strict --gen py --gen js:node,es6 --gen java:generated_annotations=suppress "$root/idl/thrift/store.thrift"
+  PYTHONPATH=gen-py "${PYTHON:-/usr/bin/python3}" "$root/test/thrifttest/test_python.py" blocking "${target[@]}"
+  npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
+  node calls.js "${target[@]}"
+  javac -d classes -sourcepath gen-java Calls.java
+  java Calls "${target[@]}"
+)
+
 for client in "$@"; do
-  [[ $client == go || $client == node || $client == redis ]] || { echo "error: there are no tests for '$client', only for go, node and redis" >&2 && exit 2; }
+  [[ $client =~ ^(go|node|redis|thrift)$ ]] || { echo "error: there are no tests for '$client', only for go, node, redis and thrift" >&2 && exit 2; }
 done
 "$CLUSTER_SCRIPT" start --dir "$CLUSTER_DIR" --metas 1 --secure --meta-port "$port" --replica-port "$((port + 200))"
 as_root table create test --model bins

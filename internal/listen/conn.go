@@ -42,7 +42,7 @@ func (c *conn) run() {
 	if why != "" {
 		c.srv.refuse(c.nc, why)
 	} else if f := c.frontOf(first); f == nil {
-		advice, answer := misdirected(first)
+		advice, answer := misdirected(nc, first)
 		c.turnAway(nc, advice, answer)
 		c.srv.refuse(c.nc, unknownProtocol)
 	} else {
@@ -97,7 +97,8 @@ func (c *conn) frontOf(first []byte) Front {
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
 	if why == "" && !IsTLS(first) && c.needsTLS() {
-		c.turnAway(c.nc, "a client began without TLS, which tls.mode \"only\" requires", nil)
+		const advice = "a client began without TLS, which tls.mode \"only\" requires"
+		c.turnAway(c.nc, advice, thriftRefusal(c.nc, first, advice))
 		return nil, nil, plain
 	}
 	if why != "" || !IsTLS(first) {
@@ -129,7 +130,12 @@ func firstBytes(nc net.Conn) ([]byte, Reason) {
 		return nil, gone
 	}
 	_ = nc.SetReadDeadline(time.Now().Add(greetTimeout)) // fails on a closed connection only
-	if _, err := io.ReadFull(nc, b[1:]); err != nil {
+	_, err := io.ReadFull(nc, b[1:])
+	if err == nil && ambiguous(b) {
+		b = append(b, 0)
+		_, err = io.ReadFull(nc, b[FirstBytes:])
+	}
+	if err != nil {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return nil, timedOut
 		}

@@ -28,7 +28,7 @@ import (
 	"github.com/arionkv/arion/internal/retry"
 )
 
-// FirstBytes is how many bytes of a connection tell its protocol.
+// FirstBytes is how many bytes of a connection tell its protocol. Fronts get one more where these are ambiguous.
 const FirstBytes = 4
 
 // Front speaks one protocol, or some that are told apart later.

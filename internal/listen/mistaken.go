@@ -27,7 +27,7 @@ const noTLSAnswer = "HTTP/1.0 400 Bad Request\r\n\r\nThis server has no certific
 
 // misdirected returns the advice for a connection whose first bytes match no front of this port, and
 // that advice in the client's protocol. Both are empty if the protocol is not known.
-func misdirected(first []byte) (advice string, answer []byte) {
+func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	const remedy = " clients: connect to the RPC port of a replica server, 34801 by default"
 	switch {
 	case string(first) == http2.ClientPreface[:FirstBytes]:
@@ -40,6 +40,9 @@ func misdirected(first []byte) (advice string, answer []byte) {
 	case first[0] == '*' || bytes.EqualFold(first, []byte("PING")):
 		advice = "this port does not serve Redis" + remedy
 		return advice, []byte("-ERR " + advice + "\r\n")
+	case IsThrift(first):
+		advice = "this port does not serve plain Thrift" + remedy
+		return advice, thriftRefusal(nc, first, advice)
 	case aerospike.Detect(first):
 		return "this port does not serve Aerospike" + remedy, nil // its clients show no text from a seed
 	}

@@ -42,6 +42,6 @@ func TestClientsOfOtherPortsAreSentThere(t *testing.T) {
 	require.True(t, ok)
 	require.Contains(t, string(away.DebugData()), "replica server")
 
-	advice, _ := misdirected([]byte{2, 1, 0, 0})
+	advice, _ := misdirected(nil, []byte{2, 1, 0, 0, 0})
 	require.Contains(t, advice, "Aerospike")
 }

@@ -74,6 +74,8 @@ var operations = []operation{
 	{name: "shell update", changes: all, filtered: true, run: inShell("update --set n+=1 --where " + isOld)},
 	{name: "shell delete", changes: all, filtered: true, run: inShell("delete users --where " + isOld)},
 
+	{name: "Thrift range", reads: half, run: thriftRange},
+	{name: "Thrift scanners", reads: all, run: thriftScanners},
 	{name: "HTTP listing", reads: all, run: overHTTP("GET", "records", nil)},
 	{name: "HTTP listing pages", reads: all, run: httpPages("records?limit=5")},
 	{name: "HTTP query", reads: all, run: overHTTP("GET", "query?scan=true", nil)},

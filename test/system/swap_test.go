@@ -56,6 +56,7 @@ func (s scene) counters(model string) map[string]counter {
 		all["Go"], all["Pegasus"] = s.goCounter("go"), s.pegasusCounter("pegasus")
 		for _, server := range s.Replicas() {
 			all["Redis at "+server], all["HTTP at "+server] = s.redisCounter(server), s.httpCounter(server)
+			all["Thrift at "+server] = s.thriftCounter(server)
 		}
 	}
 	return all

@@ -28,10 +28,19 @@ const loggedIn needs.Scope = 255
 
 // frontCalls is what the calls of the other protocols need, for the table in docs/reference/security.md.
 var frontCalls = map[needs.Need]map[string]string{
-	onTable(0):                                   {"Oxia": "GetShardAssignments"},
-	onTable(acl.Read):                            {"Oxia": "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read", "Aerospike": "aggregate batch get query scan"},
-	onTable(acl.Write):                           {"Oxia": "CloseSession CreateSession Write WriteStream", "Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace"},
-	onTable(acl.Read | acl.Write):                {"Aerospike": "background function operate"},
+	onTable(0): {"Oxia": "GetShardAssignments", "Thrift": "get_scanner get_unordered_scanners"},
+	onTable(acl.Read): {
+		"Oxia":      "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read",
+		"Aerospike": "aggregate batch get query scan",
+		"Thrift":    "count_sort_keys exists get multi_get multi_get_range scan ttl",
+	},
+	onTable(acl.Write): {
+		"Oxia":      "CloseSession CreateSession Write WriteStream",
+		"Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace",
+		"Thrift": "multi_put multi_remove put remove",
+	},
+	onTable(acl.Read | acl.Write): {"Aerospike": "background function operate", "Thrift": "check_and_set increment"},
+
 	onTable(acl.Metadata | acl.Read):             {"Aerospike info": "xdr-set-filter"},
 	onTable(acl.Metadata):                        {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
 	{Scope: needs.OnCluster, Want: acl.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
@@ -66,7 +75,7 @@ func expect(t *testing.T, user, protocol, call string, refused bool, answer any)
 	t.Errorf("%s %s is in no table: enter it in frontCalls", protocol, call)
 }
 
-// TestEveryCallOfTheFronts is TestEveryCall for Oxia and Aerospike.
+// TestEveryCallOfTheFronts is TestEveryCall for Oxia, Aerospike and plain Thrift.
 func TestEveryCallOfTheFronts(t *testing.T) {
 	w := newWorld(t, 1)
 	users, grants := []string{acl.Anonymous, "nobody", "node"}, []acl.Change(nil)
@@ -79,6 +88,7 @@ func TestEveryCallOfTheFronts(t *testing.T) {
 	for _, user := range users {
 		w.walkOxia(t, user)
 		w.walkAerospike(t, user)
+		w.walkThrift(t, user)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/thrift/store"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
@@ -104,6 +105,7 @@ type reader struct {
 	part    string
 	server  string // for HTTP; empty for the fake, which has none
 	session *command.Session
+	thrift  *store.StoreClient // nil for the fake
 }
 
 // resultPage is as HTTP shows it.
@@ -250,6 +252,7 @@ func (r reader) begin(s selection, all []record) (rests []func()) {
 	if r.server != "" {
 		scan.least = 0 // a listing has no filter on values
 		through("HTTP listing", scan, false, r.httpListing)
+		through("Thrift", scan, false, r.thriftPage)
 		through("HTTP query", s, true, r.httpQuery)
 	}
 	return rests
@@ -258,7 +261,7 @@ func (r reader) begin(s selection, all []record) (rests []func()) {
 func newReader(t *testing.T, metas []string, server, part string, o ...client.Option) reader {
 	session := &command.Session{Metas: metas, ClientOptions: o, Timeout: command.DefaultTimeout, Table: "temp"}
 	t.Cleanup(func() { session.Close() })
-	return reader{t, cluster.Connect(t, metas, o...).Table("temp"), part, server, session}
+	return reader{t, cluster.Connect(t, metas, o...).Table("temp"), part, server, session, nil}
 }
 
 func (r reader) create(all []record) {
@@ -283,7 +286,9 @@ func TestSelectionsAgreeInAllInterfaces(t *testing.T) {
 	virtual(t, cluster.Options{Replicas: 2, Log: io.Discard}, func(t *testing.T, s *secured) {
 		user := func(name, server, part string) reader {
 			o := append(s.ClientOptions(), client.WithCertificate(s.issue(t, name, false)))
-			return newReader(t, s.Metas(), s.Addr(server), part, o...)
+			r := newReader(t, s.Metas(), s.Addr(server), part, o...)
+			r.thrift = s.thrift(t, server, name)
+			return r
 		}
 		root := user(cert.Root, s.Replicas()[0], "")
 		change(t, root.table.Client(), s.Metas()[0], grant("ada", "reader", "temp", "eu:*"))

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/front/oxia"
 	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/front/redis"
+	"github.com/arionkv/arion/front/thrift"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/disks"
@@ -281,7 +282,10 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Gate: s.gate, Router: s.router, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now, Self: endpoint.RPCAddress, Peers: s.peers,
 		Log: deps.Log.WithField("component", "redis"), Registerer: deps.Registry,
 	})
-	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered, redisFront)
+	thriftFront := thrift.New(thrift.Options{
+		Gate: s.gate, Router: s.router, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes),
+	})
+	s.rpc = s.node.Port(mux, s.http(deps), thriftFront, s.aerospike(deps, endpoint), s.ordered, redisFront)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if deps.Also != nil {
 		go func() { // ends when s.rpc closes

@@ -1,0 +1,140 @@
+package thrift
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/apache/thrift/lib/go/thrift"
+
+	"github.com/arionkv/arion/idl/thrift/dialect"
+	"github.com/arionkv/arion/internal/panics"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gateway"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// maxPooledBytes bounds the answers whose buffers are used again.
+const maxPooledBytes = 64 << 10
+
+var errClosing = gateway.Unavailable.Because("the server is closing the connection; connect again")
+
+var (
+	encoders    = sync.Pool{New: func() any { return new(dialect.Encoder) }}
+	routerCalls = sync.Pool{New: func() any { return new(route.Call) }}
+)
+
+// call is one call of a client, from its first byte until its answer is sent.
+type call struct {
+	message
+	memory
+	request gateway.Request
+	hashKey []byte
+	ctx     context.Context
+	cancel  context.CancelFunc
+
+	encoder *dialect.Encoder
+	answer  []byte
+	done    chan struct{} // in a batch, it is closed once there is an answer
+}
+
+func (s *session) newCall() *call {
+	s.openCalls.Add(1)
+	c := &call{memory: memory{session: s, stranger: s.needsLogin()}}
+	if !c.growLocked(callBytes, s.heldBytes.Load()) { // while memory is short, a connection has one call at a time
+		s.awaitIdle()
+		c.resize(callBytes)
+	}
+	c.request = gateway.Request{Gateway: s.gateway, Who: s.who, Peer: s.peer, Memory: &c.memory}
+	return c
+}
+
+// prepare takes the decoded message, checks the arguments that most methods have, and starts the call's timeout.
+func (c *call) prepare(m message) {
+	c.message = m
+	c.ctx, c.cancel = gateway.WithRequestTimeout(c.session.ctx)
+	if a, ok := m.args.(interface{ GetTable() string }); ok {
+		c.request.Table = a.GetTable()
+		if c.request.Table == "" {
+			c.refusal = cmp.Or(c.refusal, gateway.Invalid.Because("the table's name is missing"))
+		}
+	}
+	if a, ok := m.args.(interface{ GetHashKey() []byte }); ok {
+		c.hashKey = a.GetHashKey()
+		c.refusal = cmp.Or(c.refusal, checkGiven("hash_key", c.hashKey), gateway.CheckHashKey(c.hashKey))
+	}
+	if a, ok := m.args.(interface{ GetSortKey() []byte }); ok {
+		c.refusal = cmp.Or(c.refusal, checkGiven("sort_key", a.GetSortKey()))
+	}
+}
+
+// run carries out the call and encodes its answer.
+func (c *call) run() {
+	err := c.refusal
+	if err == nil {
+		err = c.guarded(c.serve)
+	}
+	c.finish(err)
+}
+
+// guarded turns a panic into the error of one call.
+func (c *call) guarded(work func(*call) error) (err error) {
+	defer panics.Contain("thrift", func() { err = panics.ErrInternal })
+	return work(c)
+}
+
+// reply encodes the answer at once, so result may refer to borrowed memory.
+func (c *call) reply(result thrift.TStruct) {
+	c.encoder = encoders.Get().(*dialect.Encoder)
+	c.answer = c.encoder.Encode(c.session.decoder.dialect, c.Header, result)
+}
+
+// finish follows reply, or else has the error. From now on the call holds only its answer.
+func (c *call) finish(err error) {
+	if err != nil {
+		c.reply(resultOf(err, c.effect))
+	}
+	c.cancel()
+	c.args = nil
+	c.resize(int64(len(c.answer)))
+	if c.done != nil {
+		close(c.done)
+	}
+}
+
+// release ends a call whose answer has been copied or sent.
+func (c *call) release() {
+	if len(c.answer) <= maxPooledBytes {
+		encoders.Put(c.encoder)
+	}
+	c.encoder, c.answer = nil, nil
+	c.resize(0)
+	c.session.answered.Store(int64(time.Since(c.session.opened)))
+	c.session.openCalls.Add(-1)
+}
+
+// operation is what a call asks of one shard. It has a key, a query or a write.
+type operation struct {
+	op    load.Op
+	key   []byte
+	query kv.Query
+	write kv.Write
+	id    kv.WriteID
+}
+
+// do runs an operation at its leader, and lends the result to use.
+func (c *call) do(o operation, use func(*route.Result) error) error {
+	routed := routerCalls.Get().(*route.Call)
+	routed.Op, routed.Key = o.op, o.key
+	routed.Query = o.query
+	routed.Write, routed.ID = o.write, o.id
+	err := c.request.Call(c.ctx, routed)
+	if err == nil {
+		err = use(&routed.Result)
+	}
+	routed.Query, routed.Write = nil, nil
+	routerCalls.Put(routed) // not after a panic, when the router may still have it
+	return err
+}

@@ -1,0 +1,30 @@
+package listen
+
+import (
+	"io"
+	"net"
+	"time"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/thrift/dialect"
+)
+
+// ambiguous reports whether FirstBytes bytes do not tell the protocol. Each header of Aerospike is also the length of a
+// Thrift frame, such as one of exactly 128 KiB. The next byte decides: Thrift's would announce 2 GiB to Aerospike.
+func ambiguous(first []byte) bool { return aerospike.Detect(first) }
+
+// IsThrift reports whether the first bytes of a connection may be plain Thrift.
+func IsThrift(first []byte) bool {
+	if ambiguous(first) {
+		return len(first) > FirstBytes && dialect.BeginsMessage(first[FirstBytes])
+	}
+	return dialect.BeginsConnection(first[0]) && !IsTLS(first)
+}
+
+// thriftRefusal returns advice as the answer to a Thrift client's first call, or nil for any other client.
+func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
+	if !IsThrift(first) || nc.SetDeadline(time.Now().Add(partingTime)) != nil {
+		return nil
+	}
+	return dialect.Refusal(io.LimitReader(&Peeked{Conn: nc, First: first}, partingBytes), advice)
+}
