@@ -109,7 +109,11 @@ var resources = map[string]resource{
 		withBody(queryParams, changeParams, []string{"set", "set_args"})},
 	"query/delete": {"POST": selects((*request).deleteWhere, tableParams).withBody(queryParams, changeParams)},
 
-	"":        {"GET": administers(acl.List), "PUT": administers(acl.Create), "DELETE": administers(acl.Drop, "confirm")},
+	"": {
+		"GET":    administers(acl.List),
+		"PUT":    administers(acl.Create),
+		"DELETE": administers(acl.Drop, "confirm", "table_id"),
+	},
 	"indexes": {"GET": administers(acl.List)},
 	"indexes/{index}": {
 		"GET":    administers(acl.List, "index"),
