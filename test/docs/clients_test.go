@@ -34,12 +34,12 @@ func outputOf(t *testing.T, dir string, env []string, program string, args ...st
 }
 
 func pytest(t *testing.T, selection string) {
-	const servers = 4
+	const servers, balancers = 4, 2
 	onebox := ports.Reserve(t, servers)
 	env := []string{
 		"ARION_BIN=" + cluster.Binary(t), "PYTHONDONTWRITEBYTECODE=1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
 		fmt.Sprintf("ARION_TEST_PORTS=%d-%d", onebox, onebox+servers-1),
-		fmt.Sprint("ARION_CLUSTER_PORT=", ports.Reserve(t, servers)),
+		fmt.Sprint("ARION_CLUSTER_PORT=", ports.Reserve(t, servers+balancers)),
 		launch.SmallDisk,
 	}
 	t.Log(outputOf(t, root+"clients/python", env, systemPython(),

@@ -8,7 +8,7 @@ from . import aio
 from ._blocking import Batch, Client, Query, Table, Transaction, connect
 from ._feed import Change, ChangePage
 from ._query import Group, Page, Tally
-from ._values import BYTES, DECIMAL_JSON, JSON, TEXT, Codec, Record
+from ._values import ALL_DECIMAL_JSON, BYTES, DECIMAL_JSON, JSON, TEXT, Codec, Duration, Key, Record
 from .errors import (
     AlreadyExists,
     ArionError,
@@ -33,7 +33,10 @@ from .errors import (
     WrongType,
 )
 
+__version__ = "0.12.0"
+
 __all__ = [
+    "ALL_DECIMAL_JSON",
     "AlreadyExists",
     "ArionError",
     "BYTES",
@@ -49,11 +52,13 @@ __all__ = [
     "DecodeError",
     "Denied",
     "DiskFull",
+    "Duration",
     "Group",
     "GroupNotFound",
     "IndexNotReady",
     "InvalidArgument",
     "JSON",
+    "Key",
     "NoIndex",
     "NotSupported",
     "Page",

@@ -1,9 +1,11 @@
 """Creating, listing and dropping tables, indexes and consumer groups."""
 
+import copy
 import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from datetime import timedelta
-from typing import Generic, TypeVar, Unpack
+from typing import Self, Unpack
 from urllib.parse import urlencode
 
 from ._async_transport import AsyncTransport
@@ -13,12 +15,10 @@ from ._cluster import PAGED, SLOW, Call, Cluster, Options, Request, segment
 from ._feed import Start
 from ._records import Handle, OnTable
 from ._transport import Steps
-from ._values import JSON, Codec, Duration, Object, seconds, to_json
-from .errors import GroupNotFound, NoIndex, TableNotFound, UnknownOutcome
+from ._values import Codec, Duration, Object, seconds, to_json
+from .errors import ArionError, Denied, InvalidArgument, UnknownOutcome
 
 INDEX_POLL_SECONDS = 0.2
-
-T = TypeVar("T", bound=OnTable)
 
 
 def _list(cluster: Cluster, target: str, member: str) -> Steps[list[Object]]:
@@ -26,13 +26,32 @@ def _list(cluster: Cluster, target: str, member: str) -> Steps[list[Object]]:
     return list(answer[member])
 
 
-def _change(cluster: Cluster, method: str, target: str, body: bytes = b"") -> Steps[None]:
+def _create(cluster: Cluster, target: str, body: bytes = b"") -> Steps[None]:
+    yield from Call(cluster, writes=True).complete(Request("PUT", target, body, attempt_timeout=SLOW))
+
+
+class _Unrepeatable(Call):
+    """A change that names its object only by a name. A repetition could undo what others have done meanwhile."""
+
+    def is_given_up(self) -> bool:
+        return self.in_doubt
+
+
+def _remove(cluster: Cluster, collection: str, name: str, params: str = "", table_id: int = 0) -> Steps[None]:
+    """Delete a table, an index or a group. If the reply is lost, the list of its collection may tell the outcome."""
+    request = Request("DELETE", f"{collection}/{segment(name)}{params}", attempt_timeout=SLOW)
     try:
-        yield from Call(cluster, writes=True).complete(Request(method, target, body, attempt_timeout=SLOW))
-    except UnknownOutcome as error:
-        gone = method == "DELETE" and isinstance(error.__cause__, TableNotFound | NoIndex | GroupNotFound)
-        if not gone:
-            raise
+        if table_id:
+            yield from Call(cluster, writes=True).complete(request.with_params(f"table_id={table_id}"))
+        else:
+            yield from _Unrepeatable(cluster, writes=True).complete(request)
+    except UnknownOutcome:
+        member, removed = ("id", table_id) if table_id else ("name", name)
+        with suppress(ArionError):
+            left = yield from _list(cluster, collection, collection.rpartition("/")[2])
+            if all(item[member] != removed for item in left):
+                return
+        raise
 
 
 def _setting_text(value: str | int | timedelta) -> str:
@@ -41,18 +60,21 @@ def _setting_text(value: str | int | timedelta) -> str:
     return value if isinstance(value, str) else to_json(value).decode()
 
 
-class ClientSteps(Generic[T]):
+class ClientSteps:
     _transport_type: type[BlockingTransport | AsyncTransport]
-    _table_type: type[T]
 
     def __init__(self, servers: str | Iterable[str], **options: Unpack[Options]) -> None:
         self._transport = self._transport_type()
         self._cluster = Cluster(servers, self._transport.run, **options)
 
-    def table(self, name: str, codec: Codec = JSON, *, max_age: Duration = 0) -> T:
-        """Return a handle, without any I/O. With `max_age`, reads may use a replica that is that far behind."""
-        max_age_ms = math.floor(seconds(max_age) * 1000)
-        return self._table_type(Handle(self._cluster, "tables/" + segment(name), codec, max_age_ms))
+    def _handle(self, name: str, codec: Codec, max_age: Duration) -> Handle:
+        return Handle(self._cluster, "tables/" + segment(name), codec, math.floor(seconds(max_age) * 1000))
+
+    def with_timeout(self, timeout: Duration) -> Self:
+        """Return a client whose calls have another timeout. It shares this client's connections."""
+        other = copy.copy(self)
+        other._cluster = self._cluster.with_timeout(timeout)
+        return other
 
     @public
     def tables(self) -> Steps[list[Object]]:
@@ -71,12 +93,20 @@ class ClientSteps(Generic[T]):
         """Create a table, unless it exists as described. By default it has 256 partitions and 3 replicas."""
         texts = {key: _setting_text(value) for key, value in (settings or {}).items()}
         body = to_json({"partitions": partitions, "replicas": replicas, "settings": texts})
-        return _change(self._cluster, "PUT", "tables/" + segment(name), body)
+        return _create(self._cluster, "tables/" + segment(name), body)
 
     @public
     def drop_table(self, name: str) -> Steps[None]:
         """Drop a table. The shell can recall it for seven days."""
-        return _change(self._cluster, "DELETE", f"tables/{segment(name)}?confirm={segment(name)}")
+        confirm = "?confirm=" + segment(name)
+        try:
+            table = yield from self._cluster.read(Request("GET", "tables/" + segment(name), attempt_timeout=PAGED))
+            yield from _remove(self._cluster, "tables", name, confirm, table["id"])
+        except InvalidArgument:  # Servers of 0.12 take no table_id here.
+            yield from _remove(self._cluster, "tables", name, confirm)
+        except Denied:  # The user may lack only the right to see the table.
+            request = Request("DELETE", f"tables/{segment(name)}{confirm}", attempt_timeout=SLOW)
+            yield from _Unrepeatable(self._cluster, writes=True).complete(request)
 
 
 class AdminSteps(OnTable):
@@ -89,7 +119,7 @@ class AdminSteps(OnTable):
     def create_index(self, name: str, *paths: str, sort_key_prefix: str = "", wait: bool = True) -> Steps[None]:
         """Create an index, unless it exists as described, and wait for as long as it takes to build."""
         target = f"{self._table.path}/indexes/{segment(name)}"
-        yield from _change(self._cluster, "PUT", target, to_json({"paths": paths, "sort_key_prefix": sort_key_prefix}))
+        yield from _create(self._cluster, target, to_json({"paths": paths, "sort_key_prefix": sort_key_prefix}))
         while wait:
             index = yield from self._cluster.read(Request("GET", target, attempt_timeout=PAGED))
             if index["ready"]:
@@ -99,7 +129,7 @@ class AdminSteps(OnTable):
     @public
     def drop_index(self, name: str) -> Steps[None]:
         """Drop an index, built or not."""
-        return _change(self._cluster, "DELETE", f"{self._table.path}/indexes/{segment(name)}")
+        return _remove(self._cluster, self._table.path + "/indexes", name)
 
     @public
     def groups(self) -> Steps[list[Object]]:
@@ -109,16 +139,15 @@ class AdminSteps(OnTable):
     @public
     def create_group(self, name: str, start: Start = "now") -> Steps[None]:
         """Fix the beginning of a consumer group before any worker runs. An existing group stays as it is."""
-        return _change(self._cluster, "PUT", f"{self._table.path}/groups/{segment(name)}?{urlencode({'start': start})}")
+        return _create(self._cluster, f"{self._table.path}/groups/{segment(name)}?{urlencode({'start': start})}")
 
     @public
     def reset_group(self, name: str, to: Start) -> Steps[None]:
         """Move a consumer group to a new beginning."""
-        return _change(
-            self._cluster, "POST", f"{self._table.path}/groups/{segment(name)}/reset?{urlencode({'to': to})}"
-        )
+        target = f"{self._table.path}/groups/{segment(name)}/reset?{urlencode({'to': to})}"
+        yield from _Unrepeatable(self._cluster, writes=True).complete(Request("POST", target, attempt_timeout=SLOW))
 
     @public
     def delete_group(self, name: str) -> Steps[None]:
         """Delete a consumer group. Its workers end with GroupNotFound."""
-        return _change(self._cluster, "DELETE", f"{self._table.path}/groups/{segment(name)}")
+        return _remove(self._cluster, self._table.path + "/groups", name)

@@ -2,21 +2,24 @@
 
 import asyncio
 import inspect
-from collections import defaultdict
+import socket
 from typing import cast
 
+from ._pool import Pool
 from ._transport import (
     READ_BYTES,
     NotSent,
     Reader,
+    Resolve,
     Response,
     Returned,
     Send,
-    Server,
     Steps,
     T,
     Transport,
+    limit_unacknowledged,
     probing,
+    time_left,
 )
 
 # Further asyncio calls wait for their turn, so that a large gather does not use up the process's files.
@@ -28,6 +31,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
 
     def __init__(self) -> None:
         self.reader = Reader()
+        self.idle_since = 0.0
         self._loop = asyncio.get_running_loop()
         self._buffer = memoryview(bytearray(READ_BYTES))
         self._expecting = False
@@ -38,6 +42,16 @@ class _AsyncConnection(asyncio.BufferedProtocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
+        limit_unacknowledged(transport.get_extra_info("socket"))
+
+    def is_open(self) -> bool:
+        return not self.transport.is_closing()
+
+    def close(self) -> None:
+        self.transport.abort()
+
+    def eof_received(self) -> None:
+        self.buffer_updated(0)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._error = self._error or exc or ConnectionError("the server has closed the connection")
@@ -97,38 +111,45 @@ class _LoopPool:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
         self.turns = asyncio.Semaphore(MAX_ASYNC_CALLS)
-        self.idle: dict[Server, list[_AsyncConnection]] = defaultdict(list)
+        self.idle: Pool[_AsyncConnection] = Pool(MAX_ASYNC_CALLS)
 
-    async def perform(self, step: Send | float) -> Response | None:
-        if not isinstance(step, Send):
-            await asyncio.sleep(step)
-            return None
-        idle = self.idle[step.server]
-        while idle and idle[-1].transport.is_closing():
-            idle.pop()
-        connection = idle.pop() if idle else await self._connect(step)
+    async def perform(self, step: Send | Resolve | float) -> object:
+        if isinstance(step, Send):
+            return await self._exchange(step)
+        if isinstance(step, Resolve):
+            async with asyncio.timeout(time_left(step.deadline)):
+                return await self.loop.getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
+        await asyncio.sleep(step)
+        return None
+
+    async def _exchange(self, step: Send) -> Response:
+        connection = self.idle.take(step.server) or await self._connect(step)
         try:
             connection.send(step)
             response = await connection.receive(step)
             while not response:
                 probe = step.probe()
                 with probing():
-                    await self.perform(probe)
+                    await self._exchange(probe)
                 response = await connection.receive(step)
-        except BaseException:
-            connection.transport.abort()
+        except BaseException as error:
+            connection.close()
+            if isinstance(error, OSError):
+                self.idle.discard(step.server)
             raise
         if connection.reader.keep_alive:
-            idle.append(connection)
+            self.idle.put(step.server, connection)
         else:
-            connection.transport.abort()
+            connection.close()
         return response
 
     async def _connect(self, step: Send) -> _AsyncConnection:
-        host, port, _, tls = step.server
+        host, port, _, tls, ip = step.server
         try:
             async with asyncio.timeout(min(step.connect_timeout, step.next_wait())):
-                _, connection = await self.loop.create_connection(_AsyncConnection, host, port, ssl=tls)
+                _, connection = await self.loop.create_connection(
+                    _AsyncConnection, ip, port, ssl=tls, server_hostname=host if tls else None
+                )
         except OSError as error:
             raise NotSent(str(error) or "timed out") from error
         return connection
@@ -164,12 +185,13 @@ class AsyncTransport(Transport):
                         step = steps.send(response)
             except StopIteration as end:
                 return cast(T, end.value)
+            except BaseException:
+                steps.close()  # A cancelled call notes that it is in doubt.
+                raise
             finally:
                 pool.turns.release()
             if inspect.isawaitable(step.result):
                 await step.result  # It holds no turn, since its own calls may need one.
 
     def close(self) -> None:
-        for idle in self._pool().idle.values():
-            while idle:
-                idle.pop().transport.abort()
+        self._pool().idle.close()

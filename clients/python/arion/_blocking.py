@@ -14,7 +14,7 @@ from ._query import QuerySteps
 from ._table import TableSteps
 from ._transaction import TransactionSteps
 from ._transport import finished
-from ._values import Record
+from ._values import JSON, Codec, Duration, Record, V
 
 __all__ = ["Batch", "Client", "Query", "Table", "Transaction", "connect"]
 
@@ -41,23 +41,23 @@ class Query(QuerySteps, Blocking):
 
 
 @with_methods
-class Batch(BatchSteps, Blocking):
+class Batch(BatchSteps[V], Blocking):
     """Collects operations that succeed or fail independently. Writes of the same record keep their order."""
 
 
 @with_methods
-class Transaction(TransactionSteps, Blocking):
+class Transaction(TransactionSteps[V], Blocking):
     """What the function of `Table.transact` works on. It reads at once, and collects the writes for the commit."""
 
 
 @with_methods
-class Table(TableSteps[Query, Batch], Blocking):
+class Table(TableSteps[Query, Batch[V], V], Blocking):
     """A handle on a table, from `Client.table`."""
 
     _query_type = Query
-    _batch_type = Batch
+    _batch_type: type[Batch] = Batch
 
-    def transact(self, function: Callable[[Transaction], T]) -> T:
+    def transact(self, function: Callable[[Transaction[V]], T]) -> T:
         """Run a function, commit its writes atomically, and return its result.
 
         The function runs again if a record that it has read has changed, so it should have no other effects. If it
@@ -91,18 +91,20 @@ class Table(TableSteps[Query, Batch], Blocking):
         See `changes` for the options.
         """
         worker = Worker(self._table, group, options)
+        stopped = stop.is_set if stop else lambda: False
         ended = threading.Event()
 
         def renew() -> None:
             while not ended.wait(RENEWAL_SECONDS):
-                self._cluster.run(worker.renew())
+                self._cluster.run(worker.renew(ended.is_set))
 
         renewer = threading.Thread(target=renew, name="arion-lease", daemon=True)
         renewer.start()
         try:
-            while not (stop and stop.is_set()):
-                for change in self._cluster.run(worker.poll()):
-                    finished(handler(change))
+            while not stopped():
+                for change in self._cluster.run(worker.poll(stopped)):
+                    with worker.handling(change):
+                        finished(handler(change))
         finally:
             ended.set()
             renewer.join()
@@ -110,11 +112,14 @@ class Table(TableSteps[Query, Batch], Blocking):
 
 
 @with_methods
-class Client(ClientSteps[Table], Blocking):
+class Client(ClientSteps, Blocking):
     """The connections to a cluster; see `connect`."""
 
     _transport_type = BlockingTransport
-    _table_type = Table
+
+    def table(self, name: str, codec: Codec[V] = JSON, *, max_age: Duration = 0) -> Table[V]:
+        """Return a handle, without any I/O. With `max_age`, reads may use a replica that is that far behind."""
+        return Table(self._handle(name, codec, max_age))
 
     def close(self) -> None:
         """Close the idle connections. A later call opens new ones."""

@@ -5,25 +5,29 @@ import os
 import socket
 import ssl
 import time
-from contextlib import suppress
 from typing import cast
 
+from ._pool import Pool
 from ._transport import (
     READ_BYTES,
     NotSent,
     Reader,
+    Resolve,
     Response,
     Returned,
     Send,
-    Server,
     Steps,
     T,
     Transport,
     finished,
+    limit_unacknowledged,
     probing,
+    raise_if_from_signal,
     time_left,
 )
 
+# For each server. Beyond these, a connection is open only while a call uses it.
+MAX_IDLE_CONNECTIONS = 32
 # A connection that has been idle for longer is checked before it is used, since the server may have closed it.
 TRUSTED_IDLE_SECONDS = 1.0
 # A socket's timeout may be wrong by so many seconds, since each change of it is a system call.
@@ -32,12 +36,14 @@ TIMEOUT_TOLERANCE = 0.005
 
 class _Connection:
     def __init__(self, step: Send) -> None:
-        host, port, _, tls = step.server
+        host, port, _, tls, ip = step.server
         try:
-            plain = socket.create_connection((host, port), min(step.connect_timeout, step.next_wait()))
+            plain = socket.create_connection((ip, port), min(step.connect_timeout, step.next_wait()))
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            limit_unacknowledged(plain)
             self.socket = tls.wrap_socket(plain, server_hostname=host) if tls else plain
         except OSError as error:
+            raise_if_from_signal(error)
             raise NotSent(str(error)) from error
         self.reader = Reader()
         self.idle_since = 0.0
@@ -49,8 +55,12 @@ class _Connection:
         try:
             self.socket.recv(1)
         except OSError as error:
+            raise_if_from_signal(error)
             return isinstance(error, BlockingIOError | ssl.SSLWantReadError)
         return False
+
+    def close(self) -> None:
+        self.socket.close()  # Unlike shutdown, this leaves the connection to another process.
 
     def _limit(self, seconds: float) -> None:
         present = self.socket.gettimeout()
@@ -70,73 +80,66 @@ class _Connection:
             self._limit(step.next_wait())
             try:
                 self.reader.feed(self.socket.recv(READ_BYTES))
-            except TimeoutError:
-                if step.patience == math.inf:
+            except TimeoutError as error:
+                raise_if_from_signal(error)
+                if step.patience == math.inf or error.errno:  # With a number, the kernel has given up.
                     raise
                 return None
         return self.reader.take()
 
 
 class BlockingTransport(Transport):
-    """Threads share the idle connections through atomic operations on lists, since a fork could copy a held lock."""
-
     def __init__(self) -> None:
-        # The key has the process id, so that a forked child never uses the connections of its parent.
-        self._idle: dict[tuple[int, Server], list[_Connection]] = {}
+        self._pool: Pool[_Connection] = Pool(MAX_IDLE_CONNECTIONS)
 
     def run(self, steps: Steps[T]) -> T:
         try:
             step = next(steps)
             while True:
                 try:
-                    response = self._perform(step)
+                    result = self._perform(step)
                 except OSError as error:
+                    raise_if_from_signal(error)
                     step = steps.throw(error)
                 else:
-                    step = steps.send(response)
+                    step = steps.send(result)
         except StopIteration as end:
             return cast(T, end.value)
+        finally:
+            steps.close()  # An interrupted call notes that it is in doubt.
 
-    def _perform(self, step: Send | Returned | float) -> Response | None:
+    def _perform(self, step: Send | Resolve | Returned | float) -> object:
+        if isinstance(step, Send):
+            return self._exchange(step)
+        if isinstance(step, Resolve):
+            return socket.getaddrinfo(step.host, step.port, 0, socket.SOCK_STREAM)
         if isinstance(step, Returned):
             finished(step.result)
-            return None
-        if not isinstance(step, Send):
+        else:
             time.sleep(step)
-            return None
-        idle = self._idle.setdefault((os.getpid(), step.server), [])
-        connection = self._reuse(idle) or _Connection(step)
+        return None
+
+    def _exchange(self, step: Send) -> Response:
+        key = os.getpid(), step.server  # A forked child never uses the connections of its parent.
+        connection = self._pool.take(key) or _Connection(step)
         try:
             connection.send(step)
             response = connection.receive(step)
             while not response:
                 probe = step.probe()
                 with probing():
-                    self._perform(probe)
+                    self._exchange(probe)
                 response = connection.receive(step)
-        except BaseException:
-            connection.socket.close()
+        except BaseException as error:
+            connection.close()
+            if isinstance(error, OSError):
+                self._pool.discard(key)
             raise
         if connection.reader.keep_alive:
-            connection.idle_since = time.monotonic()
-            idle.append(connection)
+            self._pool.put(key, connection)
         else:
-            connection.socket.close()
+            connection.close()
         return response
 
-    @staticmethod
-    def _reuse(idle: list[_Connection]) -> _Connection | None:
-        while True:
-            try:
-                connection = idle.pop()
-            except IndexError:
-                return None
-            if connection.is_open():
-                return connection
-            connection.socket.close()
-
     def close(self) -> None:
-        for idle in list(self._idle.values()):
-            with suppress(IndexError):
-                while True:
-                    idle.pop().socket.close()  # Unlike shutdown, this leaves the connection to another process.
+        self._pool.close()

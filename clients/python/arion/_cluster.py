@@ -1,7 +1,9 @@
 """Failover and retries: which server gets a request, and what a failure says about a write."""
 
+import copy
 import itertools
 import json
+import logging
 import math
 import os
 import random
@@ -11,27 +13,30 @@ import time
 from base64 import b64encode
 from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple, TypedDict, Unpack
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 from . import errors
+from ._servers import Servers
 from ._transport import CONNECT_TIMEOUT, NotSent, Response, Send, Server, Steps
 from ._values import Duration, Object, seconds
 
-DEFAULT_PORT = 34801
 DEFAULT_TIMEOUT = 30.0
 # Servers remember a write for ten minutes, so no retry may come later.
-MAX_TIMEOUT = 540
+MAX_ID_SECONDS, MAX_TIMEOUT = 600, 540
 # The seconds after which a silent server is given up. They double with each attempt that runs out of them.
 QUICK, PAGED, SLOW = 2.0, 8.0, 35.0
 FIRST_PAUSE, LONGEST_PAUSE = 0.01, 1.0
 MAX_URL, MAX_BODY = 60 << 10, 32 << 20
 MAX_OPERATIONS = 1000
+DEFAULT_BATCH_BYTES = 4 << 20
 
 # A repeated write gets these errors from its stored outcome, so they settle all earlier attempts.
 VERDICTS = (errors.RecordNotFound, errors.ConditionFailed, errors.WrongType)
 TRANSIENT = (errors.Unavailable, errors.UnknownOutcome)
 # After an error with one of these codes, a write may have been applied.
 DOUBTFUL_CODES = ("outcome_unknown", "internal")
+
+log = logging.getLogger("arion")
 
 
 class Options(TypedDict, total=False):
@@ -42,6 +47,7 @@ class Options(TypedDict, total=False):
     user: str | None
     password: str | None
     token: str | None
+    max_batch_bytes: int
 
 
 class Request(NamedTuple):
@@ -68,13 +74,10 @@ def check_options(given: Iterable[str], known: type) -> None:
             raise TypeError(f"unknown option {name!r}; the options are {', '.join(known.__annotations__)}")
 
 
-def _parse_server(address: str, tls: ssl.SSLContext | None) -> Server:
-    url = urlsplit(address if "://" in address else "//" + address)
-    if not url.hostname or url.scheme not in ("", "http", "https") or url.path.strip("/") or url.username or url.query:
-        raise errors.InvalidArgument("the address of a server is HOST:PORT or https://HOST:PORT")
-    if url.scheme == "https":
-        tls = tls or ssl.create_default_context()
-    return Server(url.hostname, url.port or DEFAULT_PORT, url.netloc, tls)
+def _checked_timeout(timeout: Duration) -> float:
+    if not 0 < seconds(timeout) <= MAX_TIMEOUT:
+        raise errors.InvalidArgument(f"the timeout must be above 0 and at most {MAX_TIMEOUT} seconds")
+    return seconds(timeout)
 
 
 def _authorization(options: Options) -> str:
@@ -95,21 +98,23 @@ class Cluster:
     def __init__(self, servers: str | Iterable[str], run: Callable[[Steps[Any]], Any], **options: Unpack[Options]):
         check_options(options, Options)
         addresses = servers.split(",") if isinstance(servers, str) else servers
-        self.servers = [_parse_server(address.strip(), options.get("tls")) for address in addresses]
+        self.servers = Servers(addresses, options.get("tls"))
         self.run = run
-        self.timeout = seconds(options.get("timeout", DEFAULT_TIMEOUT))
+        self.timeout = _checked_timeout(options.get("timeout", DEFAULT_TIMEOUT))
         self.authorization = _authorization(options)
-        if not self.servers:
-            raise errors.InvalidArgument("give the address of at least one replica server")
-        if not 0 < self.timeout <= MAX_TIMEOUT:
-            raise errors.InvalidArgument(f"the timeout must be above 0 and at most {MAX_TIMEOUT} seconds")
-        if self.authorization and not all(server.tls for server in self.servers):
+        self.max_batch_bytes = options.get("max_batch_bytes", DEFAULT_BATCH_BYTES)
+        if not 0 < self.max_batch_bytes <= MAX_BODY:
+            raise errors.InvalidArgument(f"max_batch_bytes must be from 1 to {MAX_BODY}")
+        if self.authorization and not all(name.given.tls for name in self.servers.names):
             raise errors.InvalidArgument("passwords and tokens are sent only over TLS: give tls= or https addresses")
-        # A short timeout still leaves time for another server, after a wait and a probe.
-        self.patience = min(QUICK, self.timeout / (3 if len(self.servers) > 1 else 1))
-        self.current = secrets.randbelow(len(self.servers))  # so that many clients spread over the servers
+        self.patience = QUICK
         self.table_ids: dict[str, int] = {}  # by the table's path
-        self.clock_offset = 0.0  # from time.monotonic to the cluster's time
+
+    def with_timeout(self, timeout: Duration) -> "Cluster":
+        other = copy.copy(self)
+        other.table_ids = self.table_ids  # A copy goes through __getstate__.
+        other.timeout = _checked_timeout(timeout)
+        return other
 
     def __getstate__(self) -> Object:
         return self.__dict__ | {"table_ids": {}}  # The receiver has to ask for the cluster's time too.
@@ -126,7 +131,7 @@ class Cluster:
             call.deadline = deadline or call.deadline
             response = yield from call.complete(Request("GET", table + "/identity"))
             identity = json.loads(response.body)
-            self.clock_offset = identity["time_ms"] / 1000 - time.monotonic()
+            self.servers.clock_offset = identity["time_ms"] / 1000 - time.monotonic()
             table_id = self.table_ids[table] = int(identity["table_id"])
         return table_id
 
@@ -135,8 +140,11 @@ def _failure_of(response: Response, server: Server) -> errors.ArionError:
     try:
         error = errors._error_of(json.loads(response.body))
     except (ValueError, KeyError, TypeError):  # It comes from a proxy, which may have passed the request on.
+        message = f"{server} has answered {response.status}: {response.body[:200]!r}"
+        if response.status in (413, 414, 431):
+            return errors.TooLarge(f"{message}; raise the proxy's limit, or for a batch lower max_batch_bytes")
         kind = errors.Unavailable if response.status >= 500 or response.status == 429 else errors.ArionError
-        error = kind(f"{server.address} has answered {response.status}: {response.body[:200]!r}")
+        error = kind(message)
         error.code = "internal" if response.status >= 500 else ""
     if error.code in ("invalid", "no_resource", "wrong_method") and not response.header(b"arion-release"):
         return errors.NotSupported(f"{server.address} runs Arion 0.11 or earlier, which is too old for this client")
@@ -149,13 +157,18 @@ class Call:
     def __init__(self, cluster: Cluster, writes: bool = False) -> None:
         self.cluster = cluster
         self.writes = writes
-        self.deadline = time.monotonic() + cluster.timeout
         self.in_doubt = False  # an attempt may have been applied
+        self.restart()
+
+    def restart(self) -> None:
+        """Give the call its whole timeout."""
+        self.deadline = time.monotonic() + self.cluster.timeout
         self._failures = 0
         self._timeouts = 0
         self._slow_connects = 0
-        self._server = 0  # of the last attempt
-        self._unfit: frozenset[int] = frozenset()  # servers that will not take the request, however often it is sent
+        self._name = self.cluster.servers.current  # of the last attempt
+        self._server = self.cluster.servers.names[self._name].given
+        self._unfit: frozenset[int] = frozenset()  # names that will not take the request, however often it is sent
 
     def complete(self, request: Request) -> Steps[Response]:
         while True:
@@ -165,59 +178,80 @@ class Call:
                 yield from self.recover(error)
 
     def attempt(self, request: Request) -> Steps[Response]:
-        method, target, body, headers, timeout = request
-        if len(target) > MAX_URL:
+        if len(request.target) > MAX_URL:
             raise errors.TooLarge("the keys are too long for a URL; use a batch")
-        if len(body) > MAX_BODY:
+        if len(request.body) > MAX_BODY:
             raise errors.TooLarge(f"the request is larger than {MAX_BODY >> 20} MiB")
-        self._server = self.cluster.current
-        server = self.cluster.servers[self._server]
-        if method != "GET":
-            headers += f"Content-Length: {len(body)}\r\n"
-        patience = math.inf
-        if timeout == QUICK:
-            timeout = self.cluster.patience
-        elif len(self.cluster.servers) > 1:  # The request may be slow, so only a probe tells that the server hangs.
-            patience = self.cluster.patience * 2**self._timeouts
-        headers += self.cluster.authorization
-        head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {server.address}\r\n{headers}\r\n"
-        deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
+        self._name = self.cluster.servers.current
+        name = self.cluster.servers.names[self._name]
+        self._server = name.given
         connect_timeout = CONNECT_TIMEOUT * 2**self._timeouts
         try:
-            response: Response = yield Send(server, head.encode() + body, deadline, patience, connect_timeout)
+            self._server = yield from name.server(min(self.deadline, time.monotonic() + connect_timeout))
+            response: Response = yield self._send(request, connect_timeout)
         except OSError as cause:
-            if isinstance(cause.__cause__, ssl.SSLCertVerificationError):
-                self._unfit |= {self._server}
-            self._timeouts += isinstance(cause, TimeoutError)
-            if isinstance(cause, NotSent) and isinstance(cause.__cause__, TimeoutError):
-                self._slow_connects += 1  # Each server is tried before any gets more time.
-                self._timeouts += self._slow_connects % len(self.cluster.servers) == 0
-            self.in_doubt |= self.writes and not isinstance(cause, NotSent)
-            raise errors.Unavailable(f"{server.address}: {cause}") from cause
+            name.expire()
+            self._note_failure(cause)
+            raise errors.Unavailable(f"{self._server}: {cause}") from cause
         if response.status < 300:
             return response
-        error = _failure_of(response, server)
+        error = _failure_of(response, self._server)
         if error.code == "wrong_server" or isinstance(error, errors.NotSupported):
-            self._unfit |= {self._server}
+            self._unfit |= {self._name}
         self.in_doubt |= self.writes and error.code in DOUBTFUL_CODES
         raise error
 
+    def _send(self, request: Request, connect_timeout: float) -> Send:
+        method, target, body, headers, timeout = request
+        cluster = self.cluster
+        several = cluster.servers.are_several()
+        # A short timeout still leaves time for another server, after a wait and a probe.
+        quick = min(cluster.patience, cluster.timeout / (3 if several else 1))
+        patience = math.inf
+        if timeout == QUICK:
+            timeout = quick
+        elif several:  # The request may be slow, so only a probe tells that the server hangs.
+            patience = quick * 2**self._timeouts
+        if method != "GET":
+            headers += f"Content-Length: {len(body)}\r\n"
+        headers += cluster.authorization
+        head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {self._server.address}\r\n{headers}\r\n"
+        deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
+        return Send(self._server, head.encode() + body, deadline, patience, connect_timeout)
+
+    def _note_failure(self, cause: OSError) -> None:
+        if isinstance(cause.__cause__, ssl.SSLCertVerificationError):
+            self._unfit |= {self._name}
+        self._timeouts += isinstance(cause, TimeoutError)
+        if isinstance(cause, NotSent) and isinstance(cause.__cause__, TimeoutError):
+            self._slow_connects += 1  # Each server is tried before any gets more time.
+            self._timeouts += self._slow_connects % self.cluster.servers.count() == 0
+        self.in_doubt |= self.writes and not isinstance(cause, NotSent)
+
     def may_retry(self, error: errors.ArionError) -> bool:
-        if self._server in self._unfit:
-            return len(self._unfit) < len(self.cluster.servers)
+        if self._name in self._unfit:
+            return len(self._unfit) < len(self.cluster.servers.names)
         return isinstance(error, TRANSIENT)
+
+    def is_given_up(self) -> bool:
+        """Return whether the call ends although another attempt might succeed."""
+        return False
 
     def recover(self, error: errors.ArionError) -> Steps[None]:
         """Prepare the next attempt, or raise the error with which the call ends."""
         if isinstance(error, VERDICTS):
             raise error
         if self.may_retry(error):
-            if self.cluster.current == self._server:
-                self.cluster.current = (self._server + 1) % len(self.cluster.servers)
-            rounds = min(self._failures // len(self.cluster.servers), 10)
+            servers = self.cluster.servers
+            moved = servers.leave(self._name, self._server)
+            rounds = min(self._failures // servers.count(), 10)
+            if moved and rounds == 0 and isinstance(error.__cause__, OSError):
+                log.warning("failing over to %s: %s", servers.names[servers.current].given, error)
             self._failures += 1
             pause = min(FIRST_PAUSE * 2**rounds, LONGEST_PAUSE) * random.uniform(0.5, 1)
-            if time.monotonic() + 2 * pause < self.deadline:  # An attempt without time would only add doubt.
+            # An attempt without time would only add doubt.
+            if time.monotonic() + 2 * pause < self.deadline and not self.is_given_up():
+                log.info("retrying in %.2f s after attempt %d at %s: %s", pause, self._failures, self._server, error)
                 yield pause
                 return
         if self.in_doubt:
@@ -238,9 +272,9 @@ class _WriteIDs:
     def draw_sender(self) -> None:
         self._sender = secrets.randbits(63)
 
-    def take(self, batch: bool) -> str:
+    def take(self, batch: bool) -> tuple[int, int]:
         sender = self._sender + 2 * os.getpid() + batch  # A server written in C may fork without Python's hooks.
-        return f"{sender}.{next(self._batches if batch else self._singles)}"
+        return sender, next(self._batches if batch else self._singles)
 
 
 _write_ids = _WriteIDs()
@@ -249,7 +283,10 @@ if hasattr(os, "register_at_fork"):
 
 
 class Write(Call):
-    """A call that counts once. While an attempt is in doubt, all later ones have its id and go to its table.
+    """A call that counts once. All attempts have one id and go to one table.
+
+    That holds after a refusal too, since a proxy may have had the request applied by another server. Only the refusal
+    of the id's time or table leads to a new id, and only if no attempt is in doubt.
 
     With a `table_id` it stays with that table in any case. A `key` is sent as the Idempotency-Key, in place of an id.
     """
@@ -261,21 +298,25 @@ class Write(Call):
         self._table = table
         self._key = key
         self._batch = batch
-        self._id = ""
+        self._id: tuple[int, int, int] | None = None  # sender, sequence and time
+        self.skipped = 0  # the operations at the start of a batch that the request leaves out
 
     def attempt(self, request: Request) -> Steps[Response]:
         cluster = self.cluster
-        if not self.in_doubt:
+        if self._id is None:
             current = yield from cluster.table_id(self._table, self.deadline)
             if not self.pinned:
                 self.table_id = current
-            now_ms = int((time.monotonic() + cluster.clock_offset) * 1000)
-            self._id = f"{_write_ids.take(self._batch)}.{now_ms}.{math.ceil(cluster.timeout)}"
+            now_ms = int((time.monotonic() + cluster.servers.clock_offset) * 1000)
+            self._id = (*_write_ids.take(self._batch), now_ms)
         params = f"table_id={self.table_id}"
         if self._key:
             request = request._replace(headers=f"Idempotency-Key: {self._key}\r\n")
         elif self.writes:
-            params += f"&write_id={self._id}&retry" if self.in_doubt else f"&write_id={self._id}"
+            sender, sequence, sent_ms = self._id
+            life = MAX_ID_SECONDS if self._batch else math.ceil(cluster.timeout)  # A batch can be executed again.
+            # Servers of 0.12 look for an earlier outcome only if the request has retry.
+            params += f"&write_id={sender}.{sequence + self.skipped}.{sent_ms}.{life}&retry"
         return (yield from super().attempt(request.with_params(params)))
 
     def may_retry(self, error: errors.ArionError) -> bool:
@@ -286,4 +327,6 @@ class Write(Call):
     def recover(self, error: errors.ArionError) -> Steps[None]:
         if error.code in ("table_replaced", "untimely"):
             self.cluster.table_ids.pop(self._table, None)
+            if not self.in_doubt:
+                self._id = None
         return super().recover(error)

@@ -1,24 +1,25 @@
 """The change feed, and the workers of consumer groups."""
 
-import logging
+import json
 import math
 import secrets
 import socket
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, TypedDict, Unpack
 from urllib.parse import urlencode
 
 from ._calls import public
-from ._cluster import PAGED, QUICK, Call, Request, check_options, segment
+from ._cluster import PAGED, QUICK, Call, Cluster, Request, check_options, log, segment
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import Codec, Object, bytes_member, decode, key_member, to_json
 from .errors import ArionError, Unavailable
 
-# A worker's lease lasts ten seconds, which leaves time to fail over in a renewal.
-RENEWAL_SECONDS = 2.0
+# The lease is Lease in kv/feed/group. It leaves time to fail over in a renewal.
+LEASE_SECONDS, RENEWAL_SECONDS = 10.0, 2.0
 # A worker notices that it is to stop when its poll returns.
 POLL_SECONDS = 1
 # A worker commits, stops and hands over slots only between pages. So it asks for what it handles in about this time.
@@ -26,8 +27,6 @@ PAGE_SECONDS = 5.0
 FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
 
 Start = Literal["now", "oldest", "copy"]
-
-log = logging.getLogger("arion")
 
 
 class FeedOptions(TypedDict, total=False):
@@ -77,18 +76,19 @@ def _progress(cursor: str | None) -> Object:
     return {} if cursor is None else {"cursor": cursor}
 
 
-def _read(table: Handle, request: Request, cursor: str | None, wait: int, options: FeedOptions) -> Steps[ChangePage]:
+def _read(
+    call: Call, codec: Codec, request: Request, cursor: str | None, wait: int, options: FeedOptions
+) -> Steps[ChangePage]:
     check_options(options, FeedOptions)
     # The first request does not wait: if its reply were lost, "now" would be later for the next attempt.
-    params: Object = {**options, "wait": 0 if cursor is None else min(wait, int(table.cluster.timeout / 2))}
+    params: Object = {**options, "wait": 0 if cursor is None else min(wait, int(call.cluster.timeout / 2))}
     if "args" in options:
         params["args"] = to_json(options["args"])
-    request = request._replace(body=to_json(_progress(cursor)), attempt_timeout=wait + 2 * QUICK)
-    answer = yield from table.cluster.read(request.with_params(urlencode(params)))
+    request = request._replace(body=to_json(_progress(cursor)))
+    response = yield from call.complete(request.with_params(urlencode(params)))
+    answer = json.loads(response.body)
     changes = [
-        Change(
-            item["id"], item["change"], key_member(item, "hash_key"), key_member(item, "sort_key"), item, table.codec
-        )
+        Change(item["id"], item["change"], key_member(item, "hash_key"), key_member(item, "sort_key"), item, codec)
         for item in answer["changes"]
     ]
     return ChangePage(changes, answer["cursor"])
@@ -101,7 +101,18 @@ class FeedSteps(OnTable):
 
         The options are start ("now", "oldest" or "copy"), limit, and for a filter where, args and departures.
         """
-        return _read(self._table, Request("POST", self._table.path + "/changes"), cursor, wait, options)
+        request = Request("POST", self._table.path + "/changes", attempt_timeout=wait + 2 * QUICK)
+        return _read(Call(self._cluster), self._table.codec, request, cursor, wait, options)
+
+
+class _WorkerCall(Call):
+    def __init__(self, cluster: Cluster, timeout: float, needless: Callable[[], bool]) -> None:
+        super().__init__(cluster)
+        self.deadline = time.monotonic() + timeout
+        self._needless = needless
+
+    def is_given_up(self) -> bool:
+        return self._needless()
 
 
 class Worker(OnTable):
@@ -117,55 +128,82 @@ class Worker(OnTable):
         self._cursor: str | None = None  # behind the last page that was handled whole
         self._page: ChangePage | None = None  # that is being handled
         self._lost: ChangePage | None = None  # the page during which the share went to another worker
+        self._lease_end = 0.0  # It counts from before a request, and so ends here sooner than at the servers.
+        self._failure = ""
 
     def _request(self, action: str, body: bytes = b"") -> Request:
         return Request("POST", f"{self._path}/{action}?{self._name}", body)
 
-    def poll(self) -> Steps[Iterator[Change]]:
+    def poll(self, stopped: Callable[[], bool]) -> Steps[Iterator[Change]]:
         """Commit what was handled, and return the next changes. They count as handled once the iterator has ended."""
+        lease_end = time.monotonic() + LEASE_SECONDS
+        call = _WorkerCall(self._cluster, min(self._cluster.timeout, LEASE_SECONDS), stopped)
+        request = self._request("poll")._replace(attempt_timeout=LEASE_SECONDS)
         try:
-            page = yield from _read(self._table, self._request("poll"), self._cursor, POLL_SECONDS, self._options)
+            page = yield from _read(call, self._table.codec, request, self._cursor, POLL_SECONDS, self._options)
         except Unavailable as error:
-            log.warning("%s: the worker keeps trying: %s", self._path, error)
-            yield POLL_SECONDS
+            if not stopped():
+                log.warning("%s: the worker keeps trying: %s", self._path, error)
+                yield POLL_SECONDS
             return iter(())
+        self._lease_end = lease_end
         return self._deliver(page)
+
+    def _has_lease(self) -> bool:
+        return time.monotonic() < self._lease_end
 
     def _deliver(self, page: ChangePage) -> Iterator[Change]:
         self._page = page
-        began = time.monotonic()
+        began, handled = time.monotonic(), 0
         for change in page.changes:
-            if self._lost is page:
+            if self._lost is page or not self._has_lease():
+                log.warning("%s: the worker has lost its lease, so its page will come again", self._path)
                 break
             yield change
+            handled += 1
         else:
             self._cursor = page.cursor
-            self._adjust_limit(len(page.changes), time.monotonic() - began)
+        self._adjust_limit(handled, time.monotonic() - began)
         self._page = None
+
+    @contextmanager
+    def handling(self, change: Change) -> Iterator[None]:
+        """Keep an exception of the handler, so that the group can show it."""
+        try:
+            yield
+        except Exception as error:
+            record = f"{change.hash_key!r:.60} : {change.sort_key!r:.60}"
+            self._failure = f"the {change.kind} of {record} ({change.id}) has failed: {error!a:.250}"
+            raise
 
     def _adjust_limit(self, handled: int, seconds: float) -> None:
         if handled:
             fitting = math.ceil(handled * PAGE_SECONDS / max(seconds, 0.001))
             self._options["limit"] = min(self._max_limit, fitting)
 
-    def renew(self) -> Steps[None]:
+    def renew(self, ended: Callable[[], bool]) -> Steps[None]:
         page = self._page
-        if page is not None:
-            code = yield from self._report(self._request("commit"))
-            if code in ("fenced", "no_group"):
-                self._lost = page
+        if page is None:
+            return
+        lease_end = time.monotonic() + LEASE_SECONDS
+        error = yield from self._report(_WorkerCall(self._cluster, PAGED, ended), self._request("commit"))
+        if error is None:
+            self._lease_end = max(self._lease_end, lease_end)
+        elif error.code in ("fenced", "no_group"):
+            self._lost = page
 
     def leave(self) -> Steps[None]:
-        if self._cursor is not None or self._page is not None:
-            yield from self._report(self._request("leave", to_json(_progress(self._cursor))))
+        if self._cursor is None and self._page is None:
+            return
+        body = to_json(_progress(self._cursor) | {"failure": self._failure})
+        call = _WorkerCall(self._cluster, PAGED, lambda: not self._has_lease())
+        yield from self._report(call, self._request("leave", body))
 
-    def _report(self, request: Request) -> Steps[str]:
-        """Return the code of the error, if any. Its only harm is that changes come again, so it is not raised."""
-        call = Call(self._cluster)
-        call.deadline = time.monotonic() + PAGED
+    def _report(self, call: Call, request: Request) -> Steps[ArionError | None]:
+        """Return the error, if any. Its only harm is that changes come again, so it is not raised."""
         try:
             yield from call.complete(request)
         except ArionError as error:
             log.warning("%s: changes may come again: %s", self._path, error)
-            return error.code
-        return ""
+            return error
+        return None

@@ -13,7 +13,18 @@ from ._calls import Blocking, public
 from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
 from ._records import Handle, OnTable
 from ._transport import NEEDS_AIO, Returned, Steps
-from ._values import DECIMAL_JSON, JSON, Key, Object, Record, bytes_member, key_member, put_member, to_json
+from ._values import (
+    ALL_DECIMAL_JSON,
+    DECIMAL_JSON,
+    JSON,
+    Key,
+    Object,
+    Record,
+    bytes_member,
+    key_member,
+    put_member,
+    to_json,
+)
 from .errors import (
     ArionError,
     ConditionFailed,
@@ -76,12 +87,14 @@ class Tally:
     """The records of a change by filter. Those that are `skipped` had stopped matching.
 
     `exact` is false if a request had to be repeated. The counts may then lack records that its first attempt changed.
+    `may_have_missed` says that other writers could have moved matching records past the change, within its index.
     """
 
     changed: int = 0
     skipped: int = 0
     failed: int = 0
     exact: bool = True
+    may_have_missed: bool = False
 
 
 def _as_list(items: Any) -> Any:
@@ -166,7 +179,7 @@ class QuerySteps(OnTable):
         given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
         members = self._members | {name: items for name, items in given.items() if items}
         response = yield from Call(self._cluster).complete(self._request("/query/aggregate", members))
-        codec = DECIMAL_JSON if self._table.codec == DECIMAL_JSON else JSON
+        codec = self._table.codec if self._table.codec in (DECIMAL_JSON, ALL_DECIMAL_JSON) else JSON
         return [Group(row["keys"], row["values"], row["skipped"]) for row in codec.decode(response.body)["groups"]]
 
     @public
@@ -256,6 +269,7 @@ class QuerySteps(OnTable):
             tally.skipped += answer["skipped"]
             tally.failed += answer["failed"]
             tally.exact &= not call.in_doubt and not answer["unknown"]
+            tally.may_have_missed |= answer.get("may_have_missed", False)
             if answer.get("stopped"):
                 failure = _error_of(answer)
                 raise PartialError(f"stopped after {tally.changed} changed records: {failure}", tally) from failure

@@ -3,14 +3,27 @@
 import operator
 import re
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any, Generic, NamedTuple
 from urllib.parse import quote_from_bytes, unquote
 
 from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
 from ._transport import Response, Steps
-from ._values import Codec, Duration, Key, Object, Record, decode, key_bytes, key_text, to_json, ttl_seconds, with_keys
-from .errors import RecordNotFound
+from ._values import (
+    Codec,
+    Duration,
+    Key,
+    Object,
+    Record,
+    V,
+    decode,
+    key_bytes,
+    key_text,
+    to_json,
+    ttl_seconds,
+    with_keys,
+)
+from .errors import DecodeError, RecordNotFound
 
 
 class Handle(NamedTuple):
@@ -75,7 +88,7 @@ def update_members(actions: str, args: Sequence[Any], where: str | None, where_a
     return members
 
 
-class RecordSteps(OnTable):
+class RecordSteps(OnTable, Generic[V]):
     @property
     def name(self) -> str:
         """The name of the table."""
@@ -105,7 +118,7 @@ class RecordSteps(OnTable):
 
     @public
     def set(
-        self, hash_key: Key, sort_key: Key, value: Any, *, ttl: Duration | None = None, if_version: int | None = None
+        self, hash_key: Key, sort_key: Key, value: V, *, ttl: Duration | None = None, if_version: int | None = None
     ) -> Steps[int]:
         """Store a value, and return its version. With `if_version=0` the record must not exist."""
         table = self._table
@@ -148,7 +161,14 @@ class RecordSteps(OnTable):
         members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
         body = to_json(with_keys(members, hash_key, sort_key))
         response = yield from self._table.write(Request("POST", self._table.path + "/record/update", body))
-        return decode(self._table.codec, response.body)
+        try:
+            return decode(self._table.codec, response.body)
+        except DecodeError as error:
+            error.args, error.applied = (f"the update was applied, but {error}",), True
+            raise
+        except Exception as error:
+            error.add_note("The update was applied, but the codec has failed on its result.")
+            raise
 
     @public
     def delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:

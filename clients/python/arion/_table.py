@@ -1,6 +1,6 @@
 """What the tables of the blocking client and of the client for asyncio have in common."""
 
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Generic, Self, TypeVar, Unpack
 
 from ._admin import AdminSteps
 from ._batch import BatchSteps, MultiGetSteps
@@ -8,15 +8,19 @@ from ._feed import FeedSteps
 from ._query import QuerySteps, Selection, members_of
 from ._records import RecordSteps
 from ._transaction import OutcomeSteps
-from ._values import Key
+from ._values import Duration, Key, V
 
 Q = TypeVar("Q", bound=QuerySteps)
 B = TypeVar("B", bound=BatchSteps)
 
 
-class TableSteps(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps, Generic[Q, B]):
+class TableSteps(RecordSteps[V], MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps, Generic[Q, B, V]):
     _query_type: type[Q]
     _batch_type: type[B]
+
+    def with_timeout(self, timeout: Duration) -> Self:
+        """Return a handle whose calls have another timeout. It shares the client's connections."""
+        return type(self)(self._table._replace(cluster=self._cluster.with_timeout(timeout)))
 
     def query(self, where: str, /, *args: Any, **options: Unpack[Selection]) -> Q:
         """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`.

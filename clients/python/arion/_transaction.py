@@ -8,12 +8,13 @@ from copy import deepcopy
 from typing import Any, Self
 from urllib.parse import quote
 
-from ._batch import Operations, get_of
+from ._batch import Operations
+from ._batch_run import get_of
 from ._calls import public
-from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write
+from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write, log
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
-from ._values import Duration, Key, Object, bytes_member, decode, key_bytes, to_json, with_keys
+from ._values import Duration, Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
 from .errors import AlreadyExists, ArionError, ConditionFailed, Conflict, InvalidArgument, TableReplaced, UnknownOutcome
 
 # A claim is stored as Go's typed.Unique stores it: the owner's name, under this sort key.
@@ -21,7 +22,7 @@ OWNER_KEY = "owner"
 LONGEST_CONFLICT_PAUSE = 0.25
 
 
-class TransactionSteps(Operations):
+class TransactionSteps(Operations[V]):
     def __init__(self, table: Handle) -> None:
         super().__init__(table)
         self._deadline = time.monotonic() + self._cluster.timeout
@@ -38,7 +39,7 @@ class TransactionSteps(Operations):
     ) -> Self:
         record = key_bytes(hash_key), key_bytes(sort_key)
         if operation["op"] == "update" and record in self._written:
-            # The server would test whether the record existed before the transaction.
+            # Before release level 11, the server would test whether the record existed before the transaction.
             if self._written[record]["op"] == "delete" and not operation["create"]:
                 raise ConditionFailed("the transaction has deleted the record that it updates")
             operation["create"] = True
@@ -46,9 +47,10 @@ class TransactionSteps(Operations):
         self._written[record] = operation
         return self
 
-    def require(self, hash_key: Key, sort_key: Key, where: str, *args: Any) -> None:
+    def require(self, hash_key: Key, sort_key: Key, where: str, *args: Any) -> Self:
         """Commit only if a record passes a filter before the transaction. Unlike a read, this causes no conflict."""
         self._checks.append(with_keys({"where": where, "args": deepcopy(args)}, hash_key, sort_key))
+        return self
 
     def _read(self, hash_key: Key, sort_key: Key) -> Steps[bytes | None]:
         record = key_bytes(hash_key), key_bytes(sort_key)
@@ -102,6 +104,7 @@ class TransactionSteps(Operations):
             return True
         if time.monotonic() > self._deadline:
             raise Conflict("others kept changing the records of the transaction until its timeout")
+        log.debug("%s: a transaction runs again after a conflict", self._table.path)
         yield random.uniform(0, self._pause)
         return False
 

@@ -1,18 +1,21 @@
 """Steps, and what the two transports that run them have in common.
 
-Only the transports do I/O. The calls are generators, which yield a Send or the seconds of a pause, and get
-back a Response or an OSError. After calling a function of the user, they yield a Returned.
+Only the transports do I/O. The calls are generators, which yield a Send, a Resolve or the seconds of a pause, and
+get back the result or an OSError. After calling a function of the user, they yield a Returned.
 
 A connection returns to its pool only after a whole response. An interrupted or cancelled call therefore never leaves
 its reply to the next one.
 """
 
 import inspect
+import itertools
 import math
+import socket
 import ssl
 import time
+import traceback
 from collections.abc import Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple, TypeVar
 
 import httptools  # type: ignore[import-not-found,import-untyped,unused-ignore]
@@ -20,6 +23,8 @@ import httptools  # type: ignore[import-not-found,import-untyped,unused-ignore]
 T = TypeVar("T")
 
 CONNECT_TIMEOUT = 2.0
+# A connection is dead if its peer acknowledges nothing for so long, however slow the request may be.
+UNACKNOWLEDGED_MS = 5000
 READ_BYTES = 1 << 16
 NEEDS_AIO = "an async function needs the client of arion.aio"
 
@@ -29,6 +34,18 @@ class Server(NamedTuple):
     port: int
     address: str
     tls: ssl.SSLContext | None
+    ip: str
+
+    def __str__(self) -> str:
+        return self.address if self.ip == self.host else f"{self.address} ({self.ip})"
+
+
+class Resolve(NamedTuple):
+    """Asks for the result of getaddrinfo."""
+
+    host: str
+    port: int
+    deadline: float
 
 
 class Send(NamedTuple):
@@ -61,7 +78,7 @@ class Returned(NamedTuple):
     result: object
 
 
-Steps = Generator[Send | Returned | float, Any, T]
+Steps = Generator[Send | Resolve | Returned | float, Any, T]
 
 
 class NotSent(OSError):
@@ -79,6 +96,10 @@ class Reader:
         self._parser: Any = httptools.HttpResponseParser(self)
         self.response: Response | None = None
         self.keep_alive = False
+        self._in_body = False
+
+    def on_headers_complete(self) -> None:
+        self._in_body = True
 
     def on_message_complete(self) -> None:
         status = self._parser.get_status_code()
@@ -87,6 +108,15 @@ class Reader:
             self.response = Response(status, self._headers.copy(), b"".join(self._body))
         self._headers.clear()
         self._body.clear()
+        self._in_body = False
+
+    def end(self) -> None:
+        """Take the end of the connection, which completes a response that has no length (RFC 9112, 6.3)."""
+        framed = any(name.lower() in (b"content-length", b"transfer-encoding") for name in self._headers)
+        if framed or not self._in_body:
+            raise ConnectionError("the server has closed the connection")
+        self.on_message_complete()
+        self.keep_alive = False
 
     def take(self) -> Response | None:
         response, self.response = self.response, None
@@ -94,7 +124,8 @@ class Reader:
 
     def feed(self, data: bytes | memoryview) -> None:
         if not data:
-            raise ConnectionError("the server has closed the connection")
+            self.end()
+            return
         try:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
@@ -116,12 +147,31 @@ def time_left(deadline: float) -> float:
     return left
 
 
+def limit_unacknowledged(connection: socket.socket) -> None:
+    if hasattr(socket, "TCP_USER_TIMEOUT"):
+        with suppress(OSError):  # The timeout of the attempt remains.
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
+
+
+def raise_if_from_signal(error: OSError) -> None:
+    """Pass on an error of the program's signal handler, such as a TimeoutError, which looks like a socket's own.
+
+    A handler is known by its argument: it is called with the frame that it has interrupted.
+    """
+    frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+    for caller, called in itertools.pairwise(frames):
+        for value in called.f_locals.values():
+            if any(argument is caller for argument in (value if type(value) is tuple else (value,))):
+                raise error
+
+
 @contextmanager
 def probing() -> Iterator[None]:
     """The request has been sent, even if its probe cannot be."""
     try:
         yield
     except OSError as error:
+        raise_if_from_signal(error)
         raise TimeoutError(f"the server has stopped answering: {error}") from error
 
 

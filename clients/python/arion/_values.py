@@ -8,9 +8,19 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic
 
 from .errors import DecodeError, InvalidArgument
+
+# The type of a table's values. Only type checkers need its default, which Python 3.11 cannot express.
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    V = TypeVar("V", default=Any)
+else:
+    from typing import TypeVar
+
+    V = TypeVar("V")
 
 Key = str | bytes
 Duration = timedelta | float
@@ -58,10 +68,10 @@ def to_json(value: Any) -> bytes:
 
 
 @dataclass(frozen=True)
-class Codec:
+class Codec(Generic[V]):
     """Converts between a program's values and the stored bytes."""
 
-    encode: Callable[[Any], bytes]
+    encode: Callable[[V], bytes]
     decode: Callable[[bytes], Any]
 
 
@@ -73,6 +83,10 @@ def _from_decimal_json(raw: bytes) -> Any:
     return json.loads(raw.decode(), parse_float=Decimal)
 
 
+def _from_all_decimal_json(raw: bytes) -> Any:
+    return json.loads(raw.decode(), parse_float=Decimal, parse_int=Decimal)
+
+
 def _to_bytes(value: Any) -> bytes:
     return value if type(value) is bytes else memoryview(value).tobytes()
 
@@ -80,8 +94,9 @@ def _to_bytes(value: Any) -> bytes:
 # Lambdas would keep tables and records from being pickled.
 JSON = Codec(to_json, _from_json)
 DECIMAL_JSON = Codec(to_json, _from_decimal_json)
-TEXT = Codec(str.encode, bytes.decode)
-BYTES = Codec(_to_bytes, bytes)
+ALL_DECIMAL_JSON = Codec(to_json, _from_all_decimal_json)
+TEXT: Codec[str] = Codec(str.encode, bytes.decode)
+BYTES: Codec[bytes | bytearray | memoryview] = Codec(_to_bytes, bytes)
 
 
 def decode(codec: Codec, raw: bytes) -> Any:

@@ -1,9 +1,10 @@
 """The client for asyncio. Its calls are those of the blocking client, and are awaited."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable
 from contextlib import closing
-from typing import Self, TypeVar, Unpack
+from typing import Any, Self, TypeVar, Unpack
 
 from ._admin import ClientSteps
 from ._async_transport import AsyncTransport
@@ -12,9 +13,10 @@ from ._calls import Awaited, with_methods
 from ._cluster import Options
 from ._feed import RENEWAL_SECONDS, Change, FeedOptions, Worker
 from ._query import QuerySteps
+from ._records import Handle
 from ._table import TableSteps
 from ._transaction import TransactionSteps
-from ._values import Record
+from ._values import JSON, Codec, Duration, Key, Record, V
 
 __all__ = ["Batch", "Client", "Query", "Table", "Transaction", "connect"]
 
@@ -42,28 +44,54 @@ class Query(QuerySteps, Awaited):
 
 
 @with_methods
-class Batch(BatchSteps, Awaited):
+class Batch(BatchSteps[V], Awaited):
     """Like `arion.Batch`, with calls that are awaited."""
 
 
 @with_methods
-class Transaction(TransactionSteps, Awaited):
-    """Like `arion.Transaction`, with calls that are awaited."""
+class Transaction(TransactionSteps[V], Awaited):
+    """Like `arion.Transaction`. Await `get`, `claim` and `release`. The other calls take effect at once."""
+
+    def __await__(self) -> Generator[None, None, Self]:
+        """Allow `await tx.set(...)`, although there is nothing to wait for."""
+        yield from ()
+        return self
+
+
+class _CheckedTransaction(Transaction):
+    """Notices a claim that was not awaited, with which the transaction would commit a duplicate."""
+
+    def __init__(self, table: Handle) -> None:
+        super().__init__(table)
+        self._claims: list[Coroutine[Any, Any, None]] = []
+
+    def claim(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:
+        self._claims.append(super().claim(value, owner))
+        return self._claims[-1]
+
+    def release(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:
+        self._claims.append(super().release(value, owner))
+        return self._claims[-1]
+
+    def _check_awaited(self) -> None:
+        if any(inspect.getcoroutinestate(claim) != inspect.CORO_CLOSED for claim in self._claims):
+            raise TypeError("tx.claim and tx.release must be awaited; nothing was written")
 
 
 @with_methods
-class Table(TableSteps[Query, Batch], Awaited):
+class Table(TableSteps[Query, Batch[V], V], Awaited):
     """A handle on a table, from `Client.table`."""
 
     _query_type = Query
-    _batch_type = Batch
+    _batch_type: type[Batch] = Batch
 
-    async def transact(self, function: Callable[[Transaction], Awaitable[T]]) -> T:
+    async def transact(self, function: Callable[[Transaction[V]], Awaitable[T]]) -> T:
         """Like `arion.Table.transact`, for an async function. It runs again after a conflict."""
-        tx = Transaction(self._table)
+        tx = _CheckedTransaction(self._table)
         while True:
             try:
                 result = await function(tx)
+                tx._check_awaited()
             except Exception:
                 stands = await self._cluster.run(tx._finish(failed=True))
                 if stands:
@@ -84,18 +112,20 @@ class Table(TableSteps[Query, Batch], Awaited):
     ) -> None:
         """Like `arion.Table.consume`, for an async handler. A task renews the worker's lease."""
         worker = Worker(self._table, group, options)
+        stopped = stop.is_set if stop else lambda: False
         transport = AsyncTransport()  # The lease must not wait for its turn behind the program's other calls.
 
         async def renew() -> None:
             while True:
                 await asyncio.sleep(RENEWAL_SECONDS)
-                await transport.run(worker.renew())
+                await transport.run(worker.renew(lambda: False))
 
         renewer = asyncio.create_task(renew())
         try:
-            while not (stop and stop.is_set()):
-                for change in await transport.run(worker.poll()):
-                    await handler(change)
+            while not stopped():
+                for change in await transport.run(worker.poll(stopped)):
+                    with worker.handling(change):
+                        await handler(change)
         finally:
             renewer.cancel()
             with closing(transport):
@@ -103,11 +133,14 @@ class Table(TableSteps[Query, Batch], Awaited):
 
 
 @with_methods
-class Client(ClientSteps[Table], Awaited):
+class Client(ClientSteps, Awaited):
     """The connections to a cluster; see `connect`."""
 
     _transport_type = AsyncTransport
-    _table_type = Table
+
+    def table(self, name: str, codec: Codec[V] = JSON, *, max_age: Duration = 0) -> Table[V]:
+        """Return a handle, without any I/O. With `max_age`, reads may use a replica that is that far behind."""
+        return Table(self._handle(name, codec, max_age))
 
     async def close(self) -> None:
         """Close the idle connections. A later call opens new ones."""

@@ -1,4 +1,7 @@
-"""The errors of the client. A failed write has changed nothing, except with UnknownOutcome and PartialError."""
+"""The errors of the client.
+
+A failed write has changed nothing, except with UnknownOutcome, PartialError, and a DecodeError that is `applied`.
+"""
 
 from typing import Any
 
@@ -19,7 +22,9 @@ class InvalidArgument(ArionError, ValueError):
 
 
 class DecodeError(ArionError, ValueError):
-    """A stored value does not fit the codec of the table's handle."""
+    """A stored value does not fit the codec of the table's handle. If `applied` is set, an update has stored it."""
+
+    applied = False
 
 
 class Denied(ArionError):

@@ -43,11 +43,24 @@ class Proxy(socketserver.ThreadingTCPServer):
         client._cluster.patience = client._cluster.timeout
         return client
 
+    def replace_reply(self, marker: bytes, replace: Callable[[], bytes] = bytes) -> list[bytes]:
+        """Replace or lose the reply to the first request with a marker. The result collects all such requests."""
+        requests = []
+
+        def meddle(request: bytes, reply: bytes) -> bytes:
+            if marker not in request:
+                return reply
+            requests.append(request)
+            return replace() if len(requests) == 1 else reply
+
+        self.meddle = meddle
+        return requests
+
     def lose_first_replies(self) -> None:
         seen = set()
 
         def meddle(request: bytes, reply: bytes) -> bytes:
-            repeated = b"&retry" in request or request in seen
+            repeated = request in seen
             seen.add(request)
             return reply if repeated else b""
 
@@ -59,7 +72,7 @@ def read_message(connection: socket.socket) -> bytes:
     with connection.makefile("rb") as stream:
         for line in stream:
             head += line
-            if line.startswith(b"Content-Length:"):
+            if line.lower().startswith(b"content-length:"):
                 length = int(line.split()[1])
             if line == b"\r\n":
                 return head + stream.read(length)

@@ -108,3 +108,15 @@ def test_progress_is_awaited(
     with pytest.raises(TypeError, match="arion.aio"):
         blocking.update("n = 0", progress=lambda tally: report(tally))
     asyncio.run(main())
+
+
+def test_a_claim_must_be_awaited(
+    arion_table: arion.Table, arion_servers: list[str], request: pytest.FixtureRequest
+) -> None:
+    async def sign_up(tx: arion.aio.Transaction) -> None:
+        await tx.set("user", "1", "Ada")
+        request.addfinalizer(tx.claim("name:Ada", "1").close)  # Closing it spares Python's warning.
+
+    with pytest.raises(TypeError, match="must be awaited"):
+        asyncio.run(arion.aio.connect(arion_servers).table(arion_table.name).transact(sign_up))
+    assert arion_table.get("user", "1") is None

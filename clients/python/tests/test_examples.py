@@ -51,6 +51,9 @@ def test_an_installed_package(source: str, page: str, arion_servers: list[str], 
         requirement = f"git+file://{tmp_path}#subdirectory=clients/python"
     run(*pip, "install", *offline, "--target", "installed", requirement)
     assert (tmp_path / "installed/arion/py.typed").exists()
+    [licence] = (tmp_path / f"installed/arionkv-{arion.__version__}.dist-info").rglob("LICENSE")
+    assert licence.read_text() == (ROOT / "LICENSE").read_text() == (ROOT / "clients/python-ikv/LICENSE").read_text()
+    assert run_examples("clients/python/README.md", arion_servers[0], tmp_path / "installed")
     assert run_examples(page, arion_servers[0], tmp_path / "installed")
     run_examples("README.md", arion_servers[0], tmp_path / "installed")
 

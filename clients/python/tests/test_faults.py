@@ -39,7 +39,7 @@ def reply_of(status: int, body: object) -> bytes:
 def test_a_batch_settles_an_operation_in_doubt(arion_table: Table, proxy: Proxy) -> None:
     results = [{"status": 200, "value": "1"}, {"status": 504, "code": "outcome_unknown", "error": ""}]
     doubt = reply_of(207, {"results": results})
-    proxy.meddle = lambda request, reply: doubt if b"/batch" in request and b"&retry" not in request else reply
+    proxy.replace_reply(b"/batch", lambda: doubt)
     t = proxy.connect().table(arion_table.name)
     assert t.batch().incr("h", "a").incr("h", "b", 5).execute() == [1, 5]
     assert arion_table.multi_get("h", ["a", "b"]) == {"a": 1, "b": 5}
@@ -49,17 +49,11 @@ def test_a_retry_leaves_out_what_was_reported_as_refused(arion_table: Table, pro
     t = proxy.connect().table(arion_table.name)
     t.incr("h", "n")
     results = [{"code": code, "error": ""} for code in ("no_space", "outcome_unknown")]
-    increments = []
-
-    def meddle(request: bytes, reply: bytes) -> bytes:
-        increments.append(request.count(b"increment"))
-        return reply if b"&retry" in request else reply_of(207, {"results": results})
-
-    proxy.meddle = meddle
+    sent = proxy.replace_reply(b"/batch", lambda: reply_of(207, {"results": results}))
     with pytest.raises(arion.PartialError) as caught:
         t.batch().incr("h", "a").incr("h", "b", 5).execute()
     refused, added = caught.value.result
-    assert (type(refused), added, increments[-1]) == (arion.DiskFull, 5, 1)
+    assert (type(refused), added, sent[-1].count(b"increment")) == (arion.DiskFull, 5, 1)
 
 
 def test_a_refusal_after_a_lost_reply_leaves_the_outcome_unknown(arion_table: Table, proxy: Proxy) -> None:
@@ -90,7 +84,7 @@ def test_dead_silent_and_old_servers_are_passed_over(
         dead.bind(("127.0.0.1", 0))
         bad = [f"127.0.0.1:{s.getsockname()[1]}" for s in (dead, silent)]
         db = arion.connect([*bad, proxy.address, arion_servers[0]])
-        db._cluster.current = 0
+        db._cluster.servers.current = 0
         assert db.table(arion_table.name).incr("h", "n") == 1
         with pytest.raises(arion.Unavailable):
             arion.connect(bad, timeout=0.2).table("t").incr("h", "n")
@@ -102,7 +96,7 @@ def test_dead_silent_and_old_servers_are_passed_over(
 
 def test_a_wrong_clock_is_corrected(arion_table: Table) -> None:
     for i, error in enumerate([0, 3600, -3600]):
-        arion_table._cluster.clock_offset += error
+        arion_table._cluster.servers.clock_offset += error
         assert arion_table.incr("h", "n") == i + 1
 
 
@@ -222,11 +216,12 @@ def test_the_parts_of_a_query_stay_with_one_table(arion_client: Client, arion_ta
 def test_a_limit_holds_through_lost_replies_and_other_writers(arion_table: Table, proxy: Proxy) -> None:
     for key in "abcde":
         arion_table.set("h", key, {"n": 0})
+    lost = iter([b""])
 
     def meddle(request: bytes, reply: bytes) -> bytes:
         if b"/query" in request:
             arion_table.set("h", "b", {"n": 7})
-        return b"" if b"/batch" in request and b"&retry" not in request else reply
+        return next(lost, reply) if b"/batch" in request else reply
 
     proxy.meddle = meddle
     query = proxy.connect().table(arion_table.name).query("n < 5", hash_key="h", limit=3)
@@ -244,7 +239,7 @@ def test_a_long_call_leaves_a_server_that_hangs(
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         db = module.connect([f"127.0.0.1:{silent.getsockname()[1]}", arion_servers[0]])
-        db._cluster.current, db._cluster.patience = 0, 0.05
+        db._cluster.servers.current, db._cluster.patience = 0, 0.05
         assert run(db.table(arion_table.name).scan().count()) == 0
 
 

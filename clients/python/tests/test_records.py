@@ -132,3 +132,28 @@ def test_settings_take_durations(arion_servers: list[str]) -> None:
     assert settings["default_ttl"] == settings["changes.keep"] == "86400"
     with pytest.raises(arion.InvalidArgument, match="default_ttl"):
         db.create_table("never", settings={"default_ttl": "soon"})
+
+
+def test_a_whole_sum_can_stay_a_decimal(arion_client: Client, arion_table: Table) -> None:
+    t = arion_client.table(arion_table.name, arion.ALL_DECIMAL_JSON)
+    t.set("h", "s", {"price": Decimal("19.99")})
+    assert repr(t.update("h", "s", "price += 0.01")["price"]) == "Decimal('20')"
+    assert repr(t.scan().aggregate("sum(price)")[0].values) == "[Decimal('20')]"
+
+
+def test_an_update_says_that_it_was_applied_before_its_codec_failed(arion_client: Client, arion_table: Table) -> None:
+    with pytest.raises(arion.DecodeError, match="was applied") as caught:
+        arion_client.table(arion_table.name, arion.Codec(bytes, int)).update("h", "s", "n = 1", create=True)
+    assert caught.value.applied and arion_table.get("h", "s") == {"n": 1}
+
+
+def test_a_condition_sees_the_earlier_writes_of_its_transaction(arion_table: Table) -> None:
+    def buy(tx: arion.Transaction) -> None:
+        for n in 4, 3:
+            tx.update("p", "s", "stock -= ?", n, where="stock >= ?", where_args=[n])
+
+    arion_table.set("p", "s", {"stock": 5})
+    with pytest.raises(arion.ConditionFailed):
+        arion_table.transact(buy)
+    arion_table.transact(lambda tx: buy(tx.incr("other", "n").update("p", "s", "stock += 2")))
+    assert arion_table.get("p", "s") == {"stock": 0}

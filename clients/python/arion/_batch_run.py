@@ -1,0 +1,155 @@
+"""Sends the operations of a batch, until each has a final result."""
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from ._cluster import DOUBTFUL_CODES, MAX_OPERATIONS, PAGED, TRANSIENT, VERDICTS, Request, Write
+from ._records import Handle, OnTable
+from ._transport import Steps
+from ._values import Object, bytes_member, decode, to_json
+from .errors import ArionError, DecodeError, PartialError, UnknownOutcome, _error_of
+
+
+def get_of(members: Object) -> Object:
+    """Return a get of the record that an operation or a condition names."""
+    return {"op": "get"} | {name: key for name, key in members.items() if name.startswith(("hash_key", "sort_key"))}
+
+
+def _record_of(operation: Object) -> tuple[bytes | None, bytes | None]:
+    return bytes_member(operation, "hash_key"), bytes_member(operation, "sort_key")
+
+
+def _is_refusal(result: object) -> bool:
+    """Tell an operation that may not have run from one that has failed because of its record."""
+    return isinstance(result, ArionError) and not isinstance(result, (*VERDICTS, DecodeError))
+
+
+class _Part:
+    """The operations of one request, and the final results so far, by their places."""
+
+    def __init__(self, table: Handle, operations: list[Object], body: bytes) -> None:
+        self.operations = operations
+        self.body = body
+        self.settled: dict[int, Any] = {}
+        self.call = Write(table.cluster, table.path, batch=True)
+        self.call.writes = any(operation["op"] != "get" for operation in operations)
+
+    def is_unfinished(self) -> bool:
+        return len(self.settled) < len(self.operations)
+
+    def rest(self) -> tuple[Sequence[int], bytes]:
+        """Return the places and the body of the next request. A settled write would use up a throttle's rate."""
+        places: Sequence[int] = range(len(self.operations))
+        if not self.settled:
+            return places, self.body
+        places = [i for i in places if i not in self.settled]
+        if any(self.operations[i]["op"] != "get" for i in places):
+            places = range(places[0], places[-1] + 1)  # The place of a write is part of its id, so gets fill the gaps.
+        operations = [get_of(self.operations[i]) if i in self.settled else self.operations[i] for i in places]
+        return places, to_json({"operations": operations})
+
+
+def _divide(table: Handle, operations: list[Object]) -> Iterator[_Part]:
+    start, count = 0, MAX_OPERATIONS
+    while start < len(operations):
+        some = operations[start : start + count]
+        body = to_json({"operations": some})
+        if len(body) > table.cluster.max_batch_bytes and len(some) > 1:
+            count = len(some) // 2
+            continue
+        yield _Part(table, some, body)
+        start += len(some)
+
+
+class BatchRun(OnTable):
+    """The progress of a batch. After a failure, `complete` can be called again."""
+
+    def __init__(self, table: Handle, operations: list[Object], table_id: int, missing: object) -> None:
+        super().__init__(table)
+        self._operations = operations
+        self._parts = list(_divide(table, operations))  # An argument that cannot be encoded fails before any write.
+        self._table_id = table_id
+        self._missing = missing
+
+    def is_unfinished(self) -> bool:
+        return any(part.is_unfinished() or any(map(_is_refusal, part.settled.values())) for part in self._parts)
+
+    def reopen(self) -> None:
+        """Have refused operations tried again, unless that could change the order of the writes of a record."""
+        writes = Counter(_record_of(operation) for operation in self._operations if operation["op"] != "get")
+        for part in self._parts:
+            for i, result in list(part.settled.items()):
+                if _is_refusal(result) and writes[_record_of(part.operations[i])] <= 1:
+                    del part.settled[i]
+
+    def complete(self) -> Steps[list[Any]]:
+        results: list[Any] = []
+        stopped: ArionError | None = None
+        for part in self._parts:
+            if stopped:
+                kind = UnknownOutcome if part.call.in_doubt else ArionError
+                stopped = kind("not sent, since earlier operations had failed")
+            else:
+                stopped = yield from self._try(part)
+            results += [part.settled.get(i, stopped) for i in range(len(part.operations))]
+        failed = [i for i, result in enumerate(results) if isinstance(result, ArionError)]
+        if failed:
+            first = results[failed[0]]
+            message = f"{len(failed)} of {len(results)} operations have failed, first the one at index {failed[0]}"
+            raise PartialError(f"{message}: {first}", results) from first
+        return results
+
+    def _try(self, part: _Part) -> Steps[ArionError | None]:
+        """Return the error that has stopped a part, or raise it if it tells all about the batch."""
+        try:
+            yield from self._settle(part)
+        except ArionError as error:
+            if any(other.settled or (other.call.in_doubt and other is not part) for other in self._parts):
+                return error
+            raise
+        except BaseException:  # The call was interrupted or cancelled.
+            part.call.in_doubt = part.call.writes
+            raise
+        return None
+
+    def _settle(self, part: _Part) -> Steps[None]:
+        call = part.call
+        call.restart()
+        if self._table_id:
+            call.table_id, call.pinned = self._table_id, True
+        while part.is_unfinished():
+            places, body = part.rest()
+            call.skipped = places[0]
+            request = Request("POST", self._table.path + "/batch", body, attempt_timeout=PAGED)
+            response = yield from call.complete(self._table.aged(request))
+            self._table_id, call.pinned = call.table_id, True
+            was_in_doubt = call.in_doubt
+            retry = None
+            for i, answer in zip(places, json.loads(response.body)["results"], strict=True):
+                if i in part.settled:
+                    continue
+                call.in_doubt |= call.writes and answer.get("code") in DOUBTFUL_CODES
+                result = self._result(part.operations[i]["op"], answer, was_in_doubt)
+                if isinstance(result, TRANSIENT) and result.code:
+                    retry = retry or result
+                else:
+                    part.settled[i] = result
+            if retry:
+                yield from call.recover(retry)
+
+    def _result(self, op: str, answer: Object, in_doubt: bool) -> Any:
+        if "code" in answer:
+            if op == "get":
+                return self._missing if answer["code"] == "no_record" else _error_of(answer)
+            error = _error_of(answer)
+            if (in_doubt or error.code in DOUBTFUL_CODES) and not isinstance(error, VERDICTS + TRANSIENT):
+                return UnknownOutcome(f"the write may or may not have been applied (last attempt: {error})")
+            return error
+        if op != "get":
+            return int(answer["value"]) if op == "increment" else None
+        try:
+            return decode(self._table.codec, bytes_member(answer, "value") or b"")
+        except DecodeError as failure:
+            return failure

@@ -1,0 +1,87 @@
+"""The servers of a client: the addresses that their names stand for, and which one is in use."""
+
+import ipaddress
+import math
+import secrets
+import ssl
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+from ._pool import MAX_IDLE_SECONDS
+from ._transport import NotSent, Resolve, Server, Steps
+from .errors import InvalidArgument
+
+DEFAULT_PORT = 34801
+
+
+class Name:
+    """An address as the program has given it. It is resolved anew after a failure, and when it has not been in use."""
+
+    def __init__(self, address: str, tls: ssl.SSLContext | None) -> None:
+        url = urlsplit(address if "://" in address else "//" + address)
+        has_more = url.path.strip("/") or url.username or url.query
+        if not url.hostname or url.scheme not in ("", "http", "https") or has_more:
+            raise InvalidArgument("the address of a server is HOST:PORT or https://HOST:PORT")
+        if url.scheme == "https":
+            tls = tls or ssl.create_default_context()
+        self.given = Server(url.hostname, url.port or DEFAULT_PORT, url.netloc, tls, url.hostname)
+        self.servers: list[Server] = []  # The first is in use. Threads replace the list, and never change it.
+        with suppress(ValueError):
+            ipaddress.ip_address(url.hostname)
+            self.servers = [self.given]
+        self._numeric = bool(self.servers)
+        self._used_at = -math.inf
+
+    def server(self, deadline: float) -> Steps[Server]:
+        if not self._numeric:
+            if time.monotonic() - self._used_at > MAX_IDLE_SECONDS:
+                yield from self._resolve(deadline)
+            self._used_at = time.monotonic()
+        return self.servers[0]
+
+    def _resolve(self, deadline: float) -> Steps[None]:
+        try:
+            answers = yield Resolve(self.given.host, self.given.port, deadline)
+        except OSError as error:
+            if self.servers:
+                return
+            raise NotSent(str(error) or "the lookup of the name has timed out") from error
+        found = []
+        for *_, (ip, port, *ipv6) in answers:
+            scope = f"%{ipv6[1]}" if ipv6 and ipv6[1] else ""
+            found.append(self.given._replace(ip=ip + scope, port=port))
+        kept = [server for server in self.servers if server in found]
+        self.servers = list(dict.fromkeys(kept + found))
+
+    def expire(self) -> None:
+        self._used_at = -math.inf
+
+    def put_last(self, failed: Server) -> None:
+        self.servers = sorted(self.servers, key=lambda server: server == failed)
+
+
+class Servers:
+    """All calls of a client share this, whatever their timeouts."""
+
+    def __init__(self, addresses: Iterable[str], tls: ssl.SSLContext | None) -> None:
+        self.names = [Name(address.strip(), tls) for address in addresses]
+        if not self.names:
+            raise InvalidArgument("give the address of at least one replica server")
+        self.current = secrets.randbelow(len(self.names))  # so that many clients spread over the servers
+        self.clock_offset = 0.0  # from time.monotonic to the cluster's time
+
+    def count(self) -> int:
+        return sum(len(name.servers) or 1 for name in self.names)
+
+    def are_several(self) -> bool:
+        return len(self.names) > 1 or len(self.names[0].servers) > 1
+
+    def leave(self, name: int, server: Server) -> bool:
+        """Turn away from a server, unless another call has done so. Return whether this has changed the name."""
+        self.names[name].put_last(server)
+        if self.current != name:
+            return False
+        self.current = (name + 1) % len(self.names)
+        return len(self.names) > 1
