@@ -2,12 +2,18 @@ package admin_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -53,6 +59,28 @@ func TestIndexFromCreationToDrop(t *testing.T) {
 	require.ErrorIs(t, a.WaitIndex(ctx, "orders", x.Name), client.ErrNoIndex)
 }
 
+// acceptAnyIndexes has the meta server keep a list of indexes for the table orders, without checking it.
+func acceptAnyIndexes(t *testing.T, fake *fakekv.Cluster, list string) {
+	var current atomic.Pointer[string]
+	current.Store(&list)
+	ok := &base.ErrorCode{Errno: code.OK.String()}
+	show := func(*fakekv.Node, []byte) frame.Message {
+		info := wire.NewAppInfo()
+		info.AppName, info.Status = "orders", wire.AppStatus_AS_AVAILABLE
+		info.Envs = map[string]string{setting.RecordIndexesName: *current.Load()}
+		return &wire.ConfigurationListAppsResponse{Err: ok, Infos: []*wire.AppInfo{info}}
+	}
+	replace := func(_ *fakekv.Node, args []byte) frame.Message {
+		q := wire.NewConfigurationUpdateAppEnvRequest()
+		if assert.NoError(t, frame.Decode(args, q)) && assert.Len(t, q.Values, 1) {
+			current.Store(&q.Values[0])
+		}
+		return &wire.ConfigurationUpdateAppEnvResponse{Err: ok}
+	}
+	fake.Script(fakekv.Match{RPC: frame.RPCListApps}, 0, fakekv.Action{Answer: show})
+	fake.Script(fakekv.Match{RPC: frame.RPCUpdateAppEnv}, 0, fakekv.Action{Answer: replace})
+}
+
 func TestIndexesOfALaterReleaseAreKept(t *testing.T) {
 	const later = `[{"name":"a","paths":["words(text)"]},{"name":"b","paths":["n"],"unique":true},{"paths":1,"name":"c"}]`
 	fake, ctx := fakekv.Start(t, fakekv.Options{}), t.Context()
@@ -60,8 +88,7 @@ func TestIndexesOfALaterReleaseAreKept(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	a, own := admin.New(c), admin.Index{Name: "own", Paths: []string{"n"}}
-	fake.CreateTable("orders", 2)
-	require.NoError(t, a.SetEnvs(ctx, "orders", map[string]string{setting.RecordIndexesName: later}))
+	acceptAnyIndexes(t, fake, later)
 
 	for range 2 {
 		require.NoError(t, a.StartIndex(ctx, "orders", own))
