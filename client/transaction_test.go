@@ -275,3 +275,16 @@ func TestTxSeesItsOwnWrites(t *testing.T) {
 		require.Equal(t, time.Hour, must(s.tab.TTL(ctx, b("y"), b("n"))))
 	})
 }
+
+func TestARefusedIDIsTriedWithTheAmountsAsWritten(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		reused := &arion.TransactResponse{Err: base.ErrorCodeOf(code.InvalidParameters), Hint: kv.Detail(kv.ErrIDReused)}
+		s.Script(transactCalls, 1, fakekv.Action{Reply: reused})
+		for _, repeated := range []bool{false, true} { // the first leaves the receipt that release 0.11 would
+			x := s.tab.Transaction().WithID("pay").Then(b("x"), client.UpdateMutation(nil, "n -= 19.90"))
+			r, err := x.Commit(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, repeated, r.Repeated)
+		}
+	})
+}

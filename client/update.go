@@ -104,7 +104,7 @@ func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	if err != nil {
 		return Mutation{kind: kv.KindPatch, err: err}
 	}
-	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch}
+	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch, written: u.AsWritten()}
 }
 
 // optionalFilter returns an encoded filter, or nil if none is given.

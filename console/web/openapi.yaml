@@ -19,7 +19,7 @@ components:
     idempotencyKey: &idempotencyKey {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 128}, description: "For ten minutes, the same request with this key is applied once, and gets the first answer."}
     tableID: &tableID {name: table_id, in: query, schema: {type: integer, minimum: 1}, description: Fail with table_replaced if the name stands for a table with another id.}
     writeID: &writeID {name: write_id, in: query, schema: {type: string}, description: "SENDER.SEQUENCE.TIME_MS.SECONDS, which client libraries send in place of an Idempotency-Key."}
-    retry: &retry {name: retry, in: query, schema: {type: boolean}, description: This write_id has been sent before.}
+    retry: &retry {name: retry, in: query, schema: {type: boolean}, description: Has no effect. Servers of 0.12 need it to recognise a repeated write_id.}
     documents: &documents {name: documents, in: query, schema: {type: boolean}, description: Return values that are JSON in the member document.}
     decimal: &decimal {name: decimal, in: query, schema: {type: boolean}, description: Read a stored 010 as ten instead of eight.}
     maxAge: &maxAge {name: max_age_ms, in: query, schema: {type: integer, minimum: 0}, description: "The nearest replica answers if it has all writes that are older than this."}
@@ -605,6 +605,7 @@ components:
         lag_seconds: {type: integer}
         owner: {type: string}
         fenced_commits: {type: integer}
+        left_with: {type: string, description: The failure with which the last worker has left.}
         workers: {type: array, items: {type: object, properties: {name: {type: string}, slots: {type: integer}, failure: {type: string}}}}
     ConsumerGroups: {type: object, required: [groups], properties: {groups: {type: array, items: {$ref: "#/components/schemas/ConsumerGroup"}}}}
     Identity:
@@ -673,7 +674,7 @@ paths:
     delete:
       operationId: dropTable
       summary: Drop a table. The shell can recall it for seven days.
-      parameters: [*table, {name: confirm, in: query, required: true, schema: {type: string}, description: The name of the table once more.}]
+      parameters: [*table, *tableID, {name: confirm, in: query, required: true, schema: {type: string}, description: The name of the table once more.}]
       responses: {"204": {description: It is done.}, default: *error}
   /tables/{table}/identity:
     get:
