@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -73,12 +74,13 @@ func adding(name string) func([]setting.Index) ([]setting.Index, error) {
 
 func TestEditOfIndexesDoesNotUndoAnother(t *testing.T) {
 	var m fakeMeta
-	s, interfere := m.server(t), sync.OnceValue(func() error { return m.server(t).editIndexes("t", adding("quick")) })
-	require.NoError(t, s.editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+	s := m.server(t)
+	interfere := sync.OnceValue(func() error { return m.server(t).editIndexes(auth.Server, "t", adding("quick")) })
+	require.NoError(t, s.editIndexes(auth.Server, "t", func(all []setting.Index) ([]setting.Index, error) {
 		require.NoError(t, interfere())
 		return adding("slow")(all)
 	}))
-	require.NoError(t, s.editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+	require.NoError(t, s.editIndexes(auth.Server, "t", func(all []setting.Index) ([]setting.Index, error) {
 		require.Len(t, all, 2)
 		return all, nil
 	}))
@@ -88,7 +90,7 @@ func TestEditOfIndexesDoesNotUndoAnother(t *testing.T) {
 func TestWhatTheMetasRefuse(t *testing.T) {
 	s := new(fakeMeta).server(t)
 	for _, name := range []string{"none", "plain"} {
-		require.ErrorContains(t, s.editIndexes(name, adding("x")), "no namespace")
+		require.ErrorContains(t, s.editIndexes(auth.Server, name, adding("x")), "no namespace")
 	}
 	require.ErrorContains(t, s.changeAccess(acl.Change{}), "no majority")
 	_, err := s.latestRules()
@@ -99,7 +101,7 @@ func TestWhatTheMetasRefuse(t *testing.T) {
 func TestEditOfIndexesGivesUpInTheEnd(t *testing.T) {
 	var m fakeMeta
 	tries := 0
-	err := m.server(t).editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+	err := m.server(t).editIndexes(auth.Server, "t", func(all []setting.Index) ([]setting.Index, error) {
 		tries++
 		others, _ := adding(fmt.Sprint("other", tries))(nil)
 		m.mu.Lock()
@@ -114,7 +116,7 @@ func TestEditOfIndexesGivesUpInTheEnd(t *testing.T) {
 // The front turns the error of its own edit into a result code, so it must come back unchanged.
 func TestRefusedEditChangesNothing(t *testing.T) {
 	var m fakeMeta
-	err := m.server(t).editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+	err := m.server(t).editIndexes(auth.Server, "t", func(all []setting.Index) ([]setting.Index, error) {
 		all, _ = adding("x")(all)
 		return all, os.ErrExist
 	})
