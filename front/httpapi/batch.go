@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -138,7 +139,7 @@ func resultOf(o *operation, out *outcome, err error, f form) resultJSON {
 	switch {
 	case o.kind == kv.KindGet || o.returns:
 		result.setValue(out.Value, f)
-		result.TTL = secondsLeft(&out.Record, out.now)
+		result.TTL = gateway.SecondsLeft(&out.Record, out.now)
 	case o.kind == kv.KindAdd:
 		result.Value, result.ValueBase64 = textOrBytes(strconv.AppendInt(nil, out.sum, 10), f.base64)
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // maxOperations is the most that a batch holds.
@@ -165,8 +166,8 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 		return nil, errInvalid.because("only an update takes create and return")
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
 		return nil, errInvalid.because("only a put or an increment takes a ttl")
-	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > maxTTL):
-		return nil, errInvalid.because("ttl must be from 1 to %d seconds", maxTTL)
+	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > gateway.MaxTTL):
+		return nil, errInvalid.because("ttl must be from 1 to %d seconds", gateway.MaxTTL)
 	}
 	if j.By != nil {
 		o.by = *j.By

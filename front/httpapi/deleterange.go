@@ -27,7 +27,7 @@ func (r *request) deleteRange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	span := s.span()
+	span := s.Span()
 	if span.Empty() {
 		return errInvalid.because("no sort key can lie in this range")
 	}

@@ -1,15 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/route"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // failure is an error as the client gets it. Programs go by Code, and people by Message.
@@ -24,6 +22,9 @@ type failure struct {
 }
 
 func (f failure) Error() string { return f.Message }
+
+// Unwrap lets package gateway recognise the code.
+func (f failure) Unwrap() error { return gateway.Code(f.Code) }
 
 // because returns f with a message.
 func (f failure) because(format string, args ...any) error {
@@ -62,49 +63,32 @@ var (
 )
 
 var errTableReplaced = failure{Status: http.StatusConflict, Code: "table_replaced",
-	Message: "the table has been swapped, renamed or dropped, and another table has taken its place; begin anew"}
+	Message: gateway.ErrReplaced.Error()}
 
-var failureOfClass = map[error]failure{
-	kv.ErrNotLeader: errUnavailable, kv.ErrBusy: errUnavailable, kv.ErrForeign: errUnavailable, kv.ErrOutdated: errUnavailable,
-	kv.ErrDenied: errDenied, kv.ErrForbidden: errForbidden, kv.ErrNoSpace: errNoSpace,
-	kv.ErrTooLarge: errTooLarge, kv.ErrInvalid: errInvalid, kv.ErrUnknown: errUnavailable,
+var failureOfCode = map[gateway.Code]failure{
+	gateway.Invalid: errInvalid, gateway.Unauthenticated: errUnauthenticated, gateway.Forbidden: errForbidden,
+	gateway.Denied: errDenied, gateway.NoTable: errNoTable, gateway.TableReplaced: errTableReplaced,
+	gateway.NoIndex: errNoIndex, gateway.IndexNotReady: errIndexNotReady, gateway.NotANumber: errNotANumber,
+	gateway.IDReused: errKeyReused, gateway.ResultsLost: errResultsLost, gateway.TooLarge: errTooLarge,
+	gateway.Throttled: errThrottled, gateway.NotSupported: errNotSupported, gateway.Unavailable: errUnavailable,
+	gateway.OutcomeUnknown: errOutcomeUnknown, gateway.NoSpace: errNoSpace,
+}
+
+// fromGateway gives a gateway.Failure its status, and HTTP's own message if there is one. Other errors are kept.
+func fromGateway(err error) error {
+	shared, ok := errors.AsType[gateway.Failure](err)
+	if !ok {
+		return err
+	}
+	f := cmp.Or(failureOfCode[shared.Code], errInternal)
+	f.Message = cmp.Or(f.Message, shared.Message)
+	return f
 }
 
 // fromGate translates what kept a call from being carried out.
-func fromGate(err error) error {
-	f, known := failureOfClass[kv.Class(err)]
-	switch {
-	case errors.Is(err, kv.ErrTimeout):
-		return errOutcomeUnknown.because("the write may or may not have been applied: %v", err)
-	case errors.Is(err, kv.ErrIDTaken):
-		return errKeyReused
-	case errors.Is(err, kv.ErrResultsLost):
-		return errResultsLost
-	case route.IsReplaced(err):
-		return errTableReplaced
-	case errors.Is(err, route.ErrNoTable):
-		f = errNoTable
-	case errors.Is(err, auth.ErrQuota):
-		f = errThrottled
-	case errors.Is(err, kv.ErrTooLarge):
-		return f.because("the write is too large; the table's %s limits its values, to 1 MiB by default", setting.MaxValueSize)
-	case !known:
-		f = errInternal
-	}
-	return f.because("%v", err)
-}
+func fromGate(err error) error { return fromGateway(gateway.FromGate(err)) }
 
-// fromStatus returns an error for the statuses that mean the same for every operation.
-func fromStatus(s kv.Status) error {
-	switch s {
-	case kv.OK, kv.NotFound, kv.Unmet, kv.Invalid, kv.Incomplete:
-		return nil
-	case kv.Closing:
-		return errUnavailable.because("the replica is closing; try again")
-	default:
-		return errInternal.because("the stored data is %s; run arion doctor", s)
-	}
-}
+func fromQuery(err error) error { return fromGateway(gateway.FromQuery(err)) }
 
 func asFailure(err error) failure {
 	f, ok := errors.AsType[failure](err)

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/replica/changefeed"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -175,7 +176,7 @@ func isUnavailable(err error) bool { return err != nil && asFailure(err).Code ==
 
 // patiently repeats an attempt through an election.
 func patiently[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
-	for end := time.Now().Add(callTimeout); ; {
+	for end := time.Now().Add(gateway.CallTimeout); ; {
 		v, err := attempt()
 		if !isUnavailable(err) || time.Now().After(end) || !wait.Sleep(ctx, feedRetry) {
 			return v, err

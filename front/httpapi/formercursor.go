@@ -10,25 +10,26 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
 )
 
 // needsFormerCursor reports whether the next page may go to a server that knows only the former cursors of listings.
-func (r *shardReader) needsFormerCursor() bool {
-	return r.selected.NoIndex && !release.Scans.In(r.level)
+func (s *selection) needsFormerCursor(level int32) bool {
+	return s.NoIndex && !release.Scans.In(level)
 }
 
 // formerCursor returns the first of the keys that are left, after a checksum of that key and of the listing.
-func (r *shardReader) formerCursor(left expr.Span) string {
+func (r *request) formerCursor(s *selection, left expr.Span, last query.Answer) string {
 	next := left.From
-	if r.selected.Reverse { // left ends before a key, which this form cannot say
-		next = r.last.Next
-		i := slices.IndexFunc(r.last.Rows, func(row kv.Row) bool { return bytes.Compare(row.Key, left.To) < 0 })
+	if s.Reverse { // left ends before a key, which this form cannot say
+		next = last.Next
+		i := slices.IndexFunc(last.Rows, func(row kv.Row) bool { return bytes.Compare(row.Key, left.To) < 0 })
 		if i >= 0 {
-			next = r.last.Rows[i].Key
+			next = last.Rows[i].Key
 		}
 	}
-	head := binary.BigEndian.AppendUint32(nil, r.checksum(next, r.selected.Reverse))
+	head := binary.BigEndian.AppendUint32(nil, r.checksum(next, s.Reverse))
 	return base64.RawURLEncoding.EncodeToString(append(head, next...))
 }
 

@@ -8,6 +8,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"net/http"
@@ -19,15 +20,11 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 )
-
-// requestTimeout bounds a request, from its wait for memory to its last call of the router. It
-// leaves room for an election, and for counting a large hash key.
-const requestTimeout = 30 * time.Second
 
 // Options are what a Handler needs of its server.
 type Options struct {
@@ -53,7 +50,7 @@ type Handler struct {
 	maxBytes int64 // of memory
 	uploads  uploads
 
-	layouts   layouts
+	gateway   *gateway.Gateway
 	delegates auth.Delegates // the clients for whom other servers ask
 }
 
@@ -61,6 +58,7 @@ type Handler struct {
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
 	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, admin: o.Admin, maxBytes: maxBytes}
+	h.gateway = gateway.New(o.Gate, o.Router, maxBytes)
 	h.memory = semaphore.NewWeighted(maxBytes)
 	o.Router.Answer(feedTopic, h.answerFeedCall)
 	return h
@@ -84,8 +82,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead { // a client may send a write and leave
 		ctx = context.WithoutCancel(ctx)
 	}
-	limited := &lazyDeadline{parent: ctx, end: time.Now().Add(requestTimeout)}
-	defer limited.cancel()
+	limited, cancel := gateway.WithRequestTimeout(ctx)
+	defer cancel()
 	req := &request{Handler: h, w: w, http: r}
 	defer req.releaseMemory()
 	if err := req.serve(limited); err != nil {
@@ -151,17 +149,16 @@ func (r *request) takeCommonParams() error {
 func (r *request) authenticate() error {
 	guard, conn := r.gate.Guard(), listen.ConnOf(r.http)
 	if guard.Starting() {
-		return errUnavailable.because("the server is starting and does not know the users yet; try again")
+		return fromGateway(gateway.ErrStarting)
 	}
 	r.who = guard.Connected(conn)
 	if header := r.http.Header.Get("Authorization"); header != "" && guard.On() {
-		if !cert.Encrypted(conn) {
-			return errForbidden.because("passwords and tokens are accepted only over TLS: use https")
+		who, err := r.gateway.LogIn(conn, header)
+		if errors.Is(err, gateway.Forbidden) {
+			return errForbidden.because("%v: use https", err)
 		}
-		who, err := guard.Authorize(header, conn.RemoteAddr())
 		if err != nil {
-			guard.Audit(r.who, auth.Event{Remote: r.http.RemoteAddr, Call: "login", Err: err})
-			return errUnauthenticated.because("wrong user, password or token")
+			return fromGateway(err)
 		}
 		r.who = who
 	}

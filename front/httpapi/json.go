@@ -8,8 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/arionkv/arion/kv"
 )
 
 // In JSON, each key and value has two members, of which one is present: NAME for UTF-8 text, and
@@ -71,15 +69,6 @@ func fromMembers(name string, text *string, bytes *[]byte) (b []byte, given bool
 		return *bytes, true, nil
 	}
 	return nil, false, nil
-}
-
-// secondsLeft returns the whole seconds for which a record lives on, or nil if it has no TTL. now is
-// the second in which it was read, of which a part has passed.
-func secondsLeft(r *kv.Record, now uint32) *uint32 {
-	if r.Expire == 0 {
-		return nil
-	}
-	return new(max(r.Expire, now+1) - now - 1)
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -102,7 +103,7 @@ func TestScanReturnsEachRecordOnceAcrossASplit(t *testing.T) {
 func TestPageEndsBySize(t *testing.T) {
 	s := newSite(t, gatetest.Options{})
 	for _, sortKey := range []string{"a", "b", "c"} {
-		s.ok("PUT records/h/"+sortKey, strings.Repeat("v", pageBytes/2+1))
+		s.ok("PUT records/h/"+sortKey, strings.Repeat("v", gateway.PageBytes/2+1))
 	}
 	require.Len(t, decoded[page](t, s.ok("GET records/h", "")).Records, 2)
 	require.Len(t, s.keys("records/h?"), 3)

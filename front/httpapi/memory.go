@@ -6,13 +6,25 @@ import (
 
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // answerReserve is the memory that each request sets aside for its answer. A larger answer asks for more when its size
 // is known.
 const answerReserve = 64 << 10
 
-var errNoMemory = errUnavailable.because("the server's memory for requests is in use; try again")
+var errNoMemory = fromGateway(gateway.ErrNoMemory)
+
+// answerMemory is a request as a gateway.Memory.
+type answerMemory struct{ *request }
+
+func (m answerMemory) Reserve(bytes int) bool { return m.afford(bytes) }
+
+func (m answerMemory) Refund(bytes int64) { m.refund(bytes) }
+
+func (m answerMemory) ReserveAnew(ctx context.Context, bytes int64) error {
+	return m.reserveAnew(ctx, bytes)
+}
 
 // headroom is the memory that large bodies leave to the other requests.
 func (h *Handler) headroom() int64 { return h.maxBytes / 8 }

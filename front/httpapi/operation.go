@@ -9,12 +9,10 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
-
-// maxTTL is the longest TTL in seconds, 50 years. Expiry times end in 2152.
-const maxTTL = 50 * 365 * 24 * 60 * 60
 
 // operation concerns one record. It comes from a request of its own or from a batch.
 type operation struct {
@@ -70,12 +68,7 @@ func (o *operation) mutations() []kv.Mutation {
 
 func (o *operation) storedKey() []byte { return key.AppendStored(nil, o.hashKey, o.sortKey) }
 
-func checkHashKey(hashKey []byte) error {
-	if len(hashKey) > key.MaxHashKeyLen {
-		return errInvalid.because("the hash key has %d bytes, and the limit is %d", len(hashKey), key.MaxHashKeyLen)
-	}
-	return nil
-}
+func checkHashKey(hashKey []byte) error { return fromGateway(gateway.CheckHashKey(hashKey)) }
 
 // check refuses an operation that cannot be carried out, whatever is stored.
 func (o *operation) check() error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // Pages are written without reflection, which would cost more than reading their records. Each record has the members
@@ -80,7 +81,7 @@ func (f form) appendRecord(b []byte, record *query.Record, keysOnly bool, now ui
 		b = strconv.AppendUint(append(b, `,"version":"`...), record.Version, 10)
 		b = append(b, '"')
 	}
-	if left := secondsLeft(&record.Record, now); left != nil {
+	if left := gateway.SecondsLeft(&record.Record, now); left != nil {
 		b = strconv.AppendUint(append(b, `,"ttl":`...), uint64(*left), 10)
 	}
 	return append(b, '}')

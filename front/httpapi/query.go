@@ -1,26 +1,12 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
-	"time"
 
 	"github.com/arionkv/arion/kv/query"
-)
-
-const (
-	// defaultLimit and maxLimit are numbers of records in a page.
-	defaultLimit = 100
-	maxLimit     = 10_000
-	// pageBytes of keys and values end the page of a listing, and any page while memory is short. The record that
-	// crosses the line is still in it.
-	pageBytes = 512 << 10
-	// maxPageBytes end the page of a query on a server with plenty of memory.
-	maxPageBytes = 16 << 20
-	// pageTime ends a page that finds few records, or that a limit slows, well before its request runs out of time.
-	pageTime = 2 * time.Second
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // selects makes an endpoint of a method that works on a selection.
@@ -32,6 +18,13 @@ func selects(serve func(*request, context.Context, *selection) error, params ...
 		}
 		return serve(r, ctx, s)
 	}, params...)
+}
+
+// read prepares a run of the selection, and hands it to use. It ends when the client leaves, even for a POST.
+func (r *request) read(ctx context.Context, s *selection, use func(*query.Run, *gateway.ShardReader) error) error {
+	shared := r.shared()
+	shared.Client = r.http.Context()
+	return fromGateway(shared.Read(ctx, &s.Selection, use))
 }
 
 // workJSON tells how a query was read.
@@ -50,27 +43,25 @@ func workOf(s *selection, run *query.Run) workJSON {
 
 // list answers with a page of records in the order in which they are stored.
 func (r *request) list(ctx context.Context, s *selection) error {
-	if s.Reverse && s.HashKey == nil {
-		return errInvalid.because("reverse needs a hash key that is not empty, since only its records are in order")
+	if err := s.AsListing(); err != nil {
+		return fromGateway(err)
 	}
-	s.NoIndex, s.MaxBytes = true, cmp.Or(s.MaxBytes, pageBytes)
 	r.takeFormerCursor(s)
 	return r.query(ctx, s)
 }
 
 // query answers with a page of the selected records.
 func (r *request) query(ctx context.Context, s *selection) error {
-	if s.Limit > maxLimit {
-		return errInvalid.because("the limit of a page must be from 1 to %d, not %d", maxLimit, s.Limit)
+	if err := s.AsPage(); err != nil {
+		return fromGateway(err)
 	}
-	s.Limit, s.Patience = cmp.Or(s.Limit, defaultLimit), pageTime
-	return r.read(ctx, s, func(run *query.Run, shards *shardReader) error {
+	return r.read(ctx, s, func(run *query.Run, shards *gateway.ShardReader) error {
 		records, cursor, err := run.Page(ctx)
 		if err != nil {
 			return err
 		}
-		if cursor != "" && shards.needsFormerCursor() {
-			cursor = shards.formerCursor(run.Left)
+		if cursor != "" && s.needsFormerCursor(shards.Level()) {
+			cursor = r.formerCursor(s, run.Left, shards.LastRange())
 		}
 		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})
 		return nil
@@ -90,7 +81,7 @@ func (r *request) count(ctx context.Context, s *selection) error {
 
 // queryCount answers with the whole number of selected records, or with an error.
 func (r *request) queryCount(ctx context.Context, s *selection) error {
-	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		n, err := run.Count(ctx)
 		if err == nil {
 			writeJSON(r.w, http.StatusOK, countJSON{int(n), workOf(s, run)})
@@ -113,7 +104,7 @@ type aggregateJSON struct {
 
 // aggregate answers with all groups of the selected records, or with an error.
 func (r *request) aggregate(ctx context.Context, s *selection) error {
-	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		groups, err := run.Groups(ctx)
 		if err != nil {
 			return err
@@ -143,7 +134,7 @@ type explanationJSON struct {
 
 // explain tells how a query would be read.
 func (r *request) explain(ctx context.Context, s *selection) error {
-	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		e, err := run.Explain(ctx)
 		if err == nil {
 			writeJSON(r.w, http.StatusOK, explanationJSON(e))

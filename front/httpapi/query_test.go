@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/test/gatetest"
@@ -78,14 +79,15 @@ func TestQueryStaysWithItsTableDuringASwap(t *testing.T) {
 	s := newSite(t, gatetest.Options{Peers: successor{gatetest.NewLinks(t)}, Patience: 100 * time.Millisecond})
 	r := &request{Handler: s.handler, http: new(http.Request), who: gatetest.User(""), table: gatetest.TableName}
 	var tables []int32
-	err := r.read(t.Context(), &selection{Query: query.Query{Scan: true}}, func(run *query.Run, _ *shardReader) error {
-		tables = append(tables, r.tableID)
+	all := &selection{gateway.Selection{Query: query.Query{Scan: true}}}
+	err := r.read(t.Context(), all, func(run *query.Run, shards *gateway.ShardReader) error {
+		tables = append(tables, shards.TableID)
 		if len(tables) > 1 {
 			return nil
 		}
 		s.Change(func(c *arion.TableConfig) { c.Name = "former" })
 		_, err := run.Count(t.Context())
-		require.ErrorIs(t, err, errTableReplaced)
+		require.ErrorIs(t, err, gateway.TableReplaced)
 		return err
 	})
 	require.NoError(t, err)

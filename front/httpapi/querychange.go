@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -64,10 +65,10 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	identifying := maps.Clone(r.params)
 	delete(identifying, "cursor")
 	r.fingerprint = r.fingerprintOf(identifying, nil)
-	s.MaxBytes = maxPageBytes
+	s.MaxBytes = gateway.MaxPageBytes
 	change := query.Change{Update: update, DryRun: dryRun, Write: r.writeMatch, Timeout: changeTime, Options: s.Options}
 	return r.onOneTable(ctx, func(t *route.Description) error {
-		tally, err := change.Run(ctx, r.newShardReader(t, s).queryTable(), s.Query)
+		tally, err := change.Run(ctx, r.shared().NewShardReader(t, &s.Selection).QueryTable(), s.Query)
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errOutOfTime
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // ttlHeader has the whole seconds for which a record lives on. A record without a TTL has none.
@@ -19,7 +20,7 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 			return nil, errInvalid.because("%s is missing; for the empty key, say %[1]s=", name)
 		}
 	}
-	ttl, err := r.params.integer("ttl", 0, 1, maxTTL)
+	ttl, err := r.params.integer("ttl", 0, 1, gateway.MaxTTL)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (r *request) get(ctx context.Context) error {
 // describe sets the headers with a record's version and TTL.
 func (r *request) describe(record *outcome) {
 	r.w.Header().Set("ETag", etag(record.Version))
-	if left := secondsLeft(&record.Record, record.now); left != nil {
+	if left := gateway.SecondsLeft(&record.Record, record.now); left != nil {
 		r.w.Header().Set(ttlHeader, strconv.FormatUint(uint64(*left), 10))
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -18,8 +18,6 @@ const (
 	maxBody = 32 << 20
 	// bodyTimeout is how long a client may take to send its body, while it holds memory for it.
 	bodyTimeout = 10 * time.Second
-	// callTimeout is how long one call of the router waits for a leader and its answer.
-	callTimeout = 10 * time.Second
 )
 
 // request is one HTTP request in progress.
@@ -32,7 +30,6 @@ type request struct {
 	params params
 	maxAge time.Duration // of its reads
 	form   form
-	reads  bool // it ends when its client leaves, even if it is a POST
 
 	tableID  int32      // unless 0, the id that table must stand for
 	writeIDs kv.WriteID // unless zero, the client's id for the first operation
@@ -81,52 +78,36 @@ func (r *request) refuseBody() error {
 	return err
 }
 
-var errOutOfTime = errUnavailable.because("the request ran out of time before this step, which was not carried out")
+var errOutOfTime = fromGateway(gateway.ErrOutOfTime)
+
+// shared returns the request as package gateway needs it.
+func (r *request) shared() *gateway.Request {
+	return &gateway.Request{
+		Gateway: r.gateway, Who: r.who, Peer: r.http.RemoteAddr, Table: r.table, TableID: r.tableID, MaxAge: r.maxAge,
+		Memory: answerMemory{r},
+	}
+}
 
 // call runs c on the request's table in the name of its caller.
 func (r *request) call(ctx context.Context, c *route.Call) error {
-	r.address(ctx, c)
-	return r.do(ctx, c)
-}
-
-// do runs a call that has been addressed.
-func (r *request) do(ctx context.Context, c *route.Call) error {
-	if ctx.Err() != nil || r.reads && r.http.Context().Err() != nil {
+	if ctx.Err() != nil {
 		return errOutOfTime
 	}
+	r.address(ctx, c)
 	_ = r.router.Do(ctx, c) // c has the error too
 	return r.failureOf(c)
 }
 
 // address fills in what all calls of the request have in common.
 func (r *request) address(ctx context.Context, c *route.Call) {
-	c.Who = r.who
-	c.Peer = r.http.RemoteAddr
-	c.Table = route.Named(r.table)
-	c.OnlyTable(r.tableID)
-	c.Afford = r.afford
-	c.MaxAge = r.maxAge
+	r.shared().Address(ctx, c)
 	c.FixedID = !r.writeIDs.IsZero()
-	c.Deadline = time.Now().Add(callTimeout)
-	if end, ok := ctx.Deadline(); ok && end.Before(c.Deadline) {
-		c.Deadline = end
-	}
 }
 
 // failureOf returns what has kept a finished call from being carried out, or nil.
 func (r *request) failureOf(c *route.Call) error {
-	switch {
-	case c.Err == nil:
-		return fromStatus(c.Status)
-	case r.refusedAsTooNew(c.Write, c.Err):
-		return errNotSupported.because("%s", kv.Detail(c.Err))
-	case c.FixedID && errors.Is(c.Err, kv.ErrUntimely):
+	if c.FixedID && errors.Is(c.Err, kv.ErrUntimely) {
 		return errUntimely.because("the time of write_id is too far from the cluster's; GET identity tells that time")
 	}
-	return fromGate(c.Err)
-}
-
-// refusedAsTooNew reports whether err refuses a write that needs a higher release level than the cluster has.
-func (r *request) refusedAsTooNew(w kv.Write, err error) bool {
-	return errors.Is(err, kv.ErrInvalid) && version.Check(w, r.gate.ReleaseLevel()) != nil
+	return fromGateway(r.gateway.FailureOf(c))
 }

@@ -9,17 +9,14 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gateway"
 )
 
 // warningHeader tells of a parameter that is accepted only because an earlier release accepted it.
 const warningHeader = "Arion-Warning"
 
 // selection is the records that a request is about.
-type selection struct {
-	query.Query
-	query.Options
-}
+type selection struct{ gateway.Selection }
 
 // selection parses the parameters of any request about several records.
 // Its endpoint has refused those that do not apply.
@@ -76,7 +73,7 @@ func (s *selection) parseNumbers(p params) error {
 		return errInvalid.because("give part and parts together")
 	}
 	limit, limitErr := p.integer("limit", 0, 1, math.MaxInt32)
-	maxBytes, maxBytesErr := p.integer("max_bytes", 0, 1, maxPageBytes)
+	maxBytes, maxBytesErr := p.integer("max_bytes", 0, 1, gateway.MaxPageBytes)
 	parts, partsErr := p.integer("parts", 1, 1, key.SlotCount)
 	part, partErr := p.integer("part", 0, 0, parts-1)
 	s.Limit, s.MaxBytes = int(limit), int(maxBytes)
@@ -91,16 +88,6 @@ func (s *selection) parseLists(p params) error {
 	s.GroupBy, groupErr = p.list("group_by")
 	s.Aggregates, aggregatesErr = p.list("aggregates")
 	return cmp.Or(fieldsErr, orderErr, groupErr, aggregatesErr)
-}
-
-// span returns the stored keys of a selection that has a hash key.
-func (s *selection) span() kv.Span {
-	span := kv.SpanOf(s.HashKey, s.SortKeyPrefix)
-	bounds := kv.Span{Lower: key.AppendStored(nil, s.HashKey, s.SortKeyFrom), Upper: span.Upper}
-	if len(s.SortKeyBelow) > 0 {
-		bounds.Upper = key.AppendStored(nil, s.HashKey, s.SortKeyBelow)
-	}
-	return span.And(bounds)
 }
 
 var matchSuffixes = [...]string{kv.MatchPrefix: "_prefix", kv.MatchSuffix: "_suffix", kv.MatchAnywhere: "_contains"}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -10,44 +9,18 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// tableAttempts bounds how often a request starts over because its table has been replaced.
-const tableAttempts = 3
-
 func (r *request) findTable(ctx context.Context) (*route.Description, error) {
-	t, err := r.router.FindTable(ctx, r.who, route.Named(r.table))
-	if err != nil {
-		return nil, fromGate(err)
-	}
-	return t, nil
+	t, err := r.shared().FindTable(ctx)
+	return t, fromGateway(err)
 }
 
-// onOneTable runs work of several calls, none of which may reach another table than the others. If work returns
-// errTableReplaced, it must have changed nothing. It then starts over on the table that has the name now, unless the
-// client has given a table_id.
+// onOneTable keeps the calls of work with one table; see gateway.Request.OnOneTable.
 func (r *request) onOneTable(ctx context.Context, work func(*route.Description) error) error {
-	given := r.tableID != 0
-	find := r.router.FindTable
-	for attempt := 1; ; attempt++ {
-		t, err := find(ctx, r.who, route.Named(r.table))
-		if err != nil {
-			return fromGate(err)
-		}
-		find = r.router.RefindTable
-		if !given {
-			r.tableID = t.ID
-		}
-		err = work(t)
-		if given || !errors.Is(err, errTableReplaced) {
-			return err
-		}
-		if attempt < tableAttempts {
-			continue
-		}
-		if r.params["cursor"] != "" { // it belongs to the former table
-			return err
-		}
-		return errUnavailable.because("the table keeps being replaced; try again")
-	}
+	shared := r.shared()
+	return fromGateway(shared.OnOneTable(ctx, r.params["cursor"] != "", func(t *route.Description) error {
+		r.tableID = shared.TableID
+		return work(t)
+	}))
 }
 
 // administers returns the endpoint of a request about tables or indexes as such.

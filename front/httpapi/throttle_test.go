@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -38,14 +39,14 @@ func TestScansUnderAQuotaOnBytesAreAdmittedWhereTheyRead(t *testing.T) {
 		r := &request{Handler: s.handler, who: gatetest.User(user), table: gatetest.TableName}
 		r.http = httptest.NewRequest(http.MethodGet, "/", nil)
 		require.NoError(t, r.onOneTable(t.Context(), func(d *route.Description) error {
-			reader := r.newShardReader(d, &selection{})
-			table := reader.queryTable()
+			table := r.shared().NewShardReader(d, &gateway.Selection{}).QueryTable()
+			ask := table.Ask
 			table.ServerOf = nil // as if each shard had a server of its own
 			table.Ask = func(ctx context.Context, q *kv.Select) (query.Answer, error) {
 				if q.Turn == kv.TurnFirst {
 					slot = q.Slots.From
 				}
-				return reader.ask(ctx, q)
+				return ask(ctx, q)
 			}
 			run, err := query.New(table, query.Query{Scan: true, Limit: 10})
 			require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -47,13 +48,13 @@ func (r *request) transaction(ctx context.Context) error {
 	if t.ID == "" && t.Writes() { // so that an unknown outcome can be settled
 		t.ID = kv.NewTransactionID(t.Parts)
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, gateway.CallTimeout)
 	defer cancel()
 	v, err := r.router.Transact(ctx, r.client(), &t.Transaction)
 	if r.key != "" && errors.Is(err, kv.ErrIDReused) {
 		return errKeyReused
 	}
-	if r.refusedAsTooNew(&kv.KeyStep{Parts: t.Parts}, err) {
+	if r.gateway.RefusedAsTooNew(&kv.KeyStep{Parts: t.Parts}, err) {
 		return errNotSupported.because("%s", kv.Detail(err))
 	}
 	if err != nil {
@@ -137,7 +138,7 @@ func (r *request) transactionOutcome(ctx context.Context) error {
 	if err := checkTransactionID(id); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, gateway.CallTimeout)
 	defer cancel()
 	v, err := r.router.TransactionOutcome(ctx, r.client(), id)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/arionkv/arion/replica/gateway"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -21,7 +22,7 @@ func smallestHandler() *Handler {
 
 // takeBody receives a body of a length, which is -1 for a chunked one, and ends the request.
 func (h *Handler) takeBody(body io.Reader, length int64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), gateway.RequestTimeout)
 	defer cancel()
 	r := &request{Handler: h, w: httptest.NewRecorder(), http: httptest.NewRequest(http.MethodPost, "/", body)}
 	r.http.ContentLength = length

@@ -5,11 +5,9 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/release"
-	"github.com/arionkv/arion/replica/route"
 )
 
 // An Idempotency-Key costs a lookup and a row for each write, which doubles the cost of a batch. Client libraries can
@@ -22,19 +20,11 @@ type identityJSON struct {
 	TimeMS  uint64 `json:"time_ms"`
 }
 
-// identityPatience bounds the wait for meta servers, without which the last known id has to do.
-const identityPatience = 200 * time.Millisecond
-
 // identity answers with the id of the table and the cluster's time.
 func (r *request) identity(ctx context.Context) error {
-	fresh, cancel := context.WithTimeout(ctx, identityPatience)
-	defer cancel()
-	t, err := r.router.RefindTable(fresh, r.who, route.Named(r.table)) // this server may have missed a swap
+	t, err := r.shared().CurrentTable(ctx)
 	if err != nil {
-		t, err = r.findTable(ctx)
-	}
-	if err != nil {
-		return err
+		return fromGateway(err)
 	}
 	writeJSON(r.w, http.StatusOK, identityJSON{TableID: t.ID, TimeMS: r.router.NowMS()})
 	return nil

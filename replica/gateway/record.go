@@ -16,7 +16,8 @@ func CheckHashKey(hashKey []byte) error {
 	return nil
 }
 
-// SecondsLeft returns the whole seconds for which a record lives on, or nil if it does not expire.
+// SecondsLeft returns the whole seconds for which a record lives on, or nil if it does not expire. nowSec is the
+// second in which it was read, of which a part has passed.
 func SecondsLeft(r *kv.Record, nowSec uint32) *uint32 {
 	if r.Expire == 0 {
 		return nil
