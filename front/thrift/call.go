@@ -55,6 +55,9 @@ func (s *session) newCall() *call {
 func (c *call) prepare(m message) {
 	c.message = m
 	c.ctx, c.cancel = gateway.WithRequestTimeout(c.session.ctx)
+	if c.session.guard.On() {
+		c.ctx = route.WithCallName(c.ctx, m.Method)
+	}
 	if a, ok := m.args.(interface{ GetTable() string }); ok {
 		c.request.Table = a.GetTable()
 		if c.request.Table == "" {

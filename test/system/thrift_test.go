@@ -9,12 +9,12 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/thrift/dialect"
-	"github.com/arionkv/arion/idl/thrift/store"
+	plain "github.com/arionkv/arion/idl/thrift/store"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/thrifttest"
 )
 
-func (s scene) thrift(server string) *store.StoreClient {
+func (s scene) thrift(server string) *plain.StoreClient {
 	return thrifttest.Open(s.t, s.dial(s.Addr(server)), dialect.Dialect{Compact: true})
 }
 
@@ -27,13 +27,13 @@ func (s scene) thriftCounter(server string) counter {
 	}
 }
 
-func (tr *trial) thriftPages(read func(*store.Range) (*store.Page, error)) (output string, _ error) {
-	selection := &store.Range{Limit: new(int32(3))}
+func (tr *trial) thriftPages(read func(*plain.Range) (*plain.Page, error)) (output string, _ error) {
+	selection := &plain.Range{Limit: new(int32(3))}
 	for more := true; more; more = selection.Cursor != nil {
 		tr.beforeRequest()
 		page, err := read(selection)
 		if err != nil {
-			require.Equal(tr.t, store.ErrorCode_TABLE_REPLACED, thrifttest.CodeOf(tr.t, err), "%v", err)
+			require.Equal(tr.t, plain.ErrorCode_TABLE_REPLACED, thrifttest.CodeOf(tr.t, err), "%v", err)
 			return output, err
 		}
 		for _, r := range page.Records {
@@ -47,7 +47,7 @@ func (tr *trial) thriftPages(read func(*store.Range) (*store.Page, error)) (outp
 func thriftRange(tr *trial) (string, error) {
 	tr.warmUp()
 	c := tr.thrift(tr.front())
-	return tr.thriftPages(func(r *store.Range) (*store.Page, error) {
+	return tr.thriftPages(func(r *plain.Range) (*plain.Page, error) {
 		return c.MultiGetRange(tr.t.Context(), "users", []byte("h"), r)
 	})
 }
@@ -57,7 +57,7 @@ func thriftScanners(tr *trial) (output string, _ error) {
 	scanners, err := c.GetUnorderedScanners(tr.t.Context(), "users", 8)
 	require.NoError(tr.t, err)
 	for _, scanner := range scanners {
-		share, err := tr.thriftPages(func(r *store.Range) (*store.Page, error) {
+		share, err := tr.thriftPages(func(r *plain.Range) (*plain.Page, error) {
 			return c.Scan(tr.t.Context(), "users", scanner, r)
 		})
 		output += share
@@ -75,7 +75,7 @@ func TestThriftThroughASplitAndAKill(t *testing.T) {
 		s.shell("table create users --partitions 16 --shards 4")
 		c := s.thrift(s.Replicas()[0])
 		var want, got []string
-		once := &store.WriteOptions{RequestID: new("id")}
+		once := &plain.WriteOptions{RequestID: new("id")}
 		incrementAll := func() {
 			want = nil
 			for i := range 90 {
@@ -96,7 +96,7 @@ func TestThriftThroughASplitAndAKill(t *testing.T) {
 		}
 		readPages := func() {
 			for scanner, cursor := range cursors {
-				page, err := c.Scan(ctx, "users", scanner, &store.Range{Limit: new(int32(4)), Cursor: cursor})
+				page, err := c.Scan(ctx, "users", scanner, &plain.Range{Limit: new(int32(4)), Cursor: cursor})
 				require.NoError(t, err)
 				for _, r := range page.Records {
 					got = append(got, nameOf(r.HashKey, r.SortKey))
