@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // needsFormerCursor reports whether the next page may go to a server that knows only the former cursors of listings.
@@ -46,10 +47,10 @@ func (r *request) takeFormerCursor(s *selection) {
 }
 
 func (r *request) checksum(next []byte, reverse bool) uint32 {
-	listing := fmt.Appendf(nil, "%q %q %t", r.table, next, reverse)
+	listing := fmt.Appendf(nil, "%s %s %t", unicode15.Quote(r.table), unicode15.Quote(next), reverse)
 	for _, name := range listingParams {
 		if r.params.has(name) {
-			listing = fmt.Appendf(listing, " %s=%q", name, r.params[name])
+			listing = fmt.Appendf(listing, " %s=%s", name, unicode15.Quote(r.params[name]))
 		}
 	}
 	return crc32.ChecksumIEEE(listing)

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/kv/unicode15"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
@@ -64,8 +65,8 @@ func (r *request) noteBody(body []byte) {
 // fingerprintOf tells requests apart. Receipts store it, so it must not change between releases.
 func (r *request) fingerprintOf(p params, body []byte) uint64 {
 	h := r.http.Header
-	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q %x",
-		r.http.Method, p, h.Values("If-Match"), h.Values("If-None-Match"), sha256.Sum256(body)))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %s %s %s %x", r.http.Method, p.quoted(),
+		quotedList(h.Values("If-Match")), quotedList(h.Values("If-None-Match")), sha256.Sum256(body)))
 	return binary.BigEndian.Uint64(digest[:])
 }
 
@@ -76,7 +77,7 @@ func (r *request) named() bool { return r.key != "" && release.WriteIDs.In(r.gat
 // same hash key. If the id is zero, the router makes its own.
 func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 	if r.named() {
-		return kv.NamedID(fmt.Sprintf("%q %d %s", hashKey, place, r.key), r.fingerprint)
+		return kv.NamedID(fmt.Sprintf("%s %d %s", unicode15.Quote(hashKey), place, r.key), r.fingerprint)
 	}
 	id := r.writeIDs
 	if !id.IsZero() {
@@ -87,7 +88,7 @@ func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 
 // recordID returns the id that the request's key has for the records that target describes, within a hash key.
 func (r *request) recordID(hashKey []byte, target ...string) kv.WriteID {
-	return kv.NamedID(fmt.Sprintf("%q %q %s", hashKey, target, r.key), r.fingerprint)
+	return kv.NamedID(fmt.Sprintf("%s %s %s", unicode15.Quote(hashKey), quotedList(target), r.key), r.fingerprint)
 }
 
 // soleWriteID returns the id of a request's only write. Its key belongs to the record or range that target describes,
