@@ -111,7 +111,7 @@ const duplicated = `envs set duplicate.to '[{"id":7,"metas":["10.0.1.1:34601"],"
 // Every verb has two or three examples, and all of them run: none is a mistake,
 // whatever the fake server makes of it.
 func TestExamplesRun(t *testing.T) {
-	eachExample(t, func(t *testing.T, st *stage, line string) {
+	stageExamples(t, func(t *testing.T, st *stage, line string) {
 		require.NotEqual(t, command.ExitUsage, st.run(t, line), "%s\n%s", line, st.out.String())
 		require.NotContains(t, st.out.String(), "panic", line)
 	})
@@ -123,7 +123,7 @@ func TestNoCommandWritesBeforeItsUsageError(t *testing.T) {
 		"RPC_RRDB_RRDB_PUT", "RPC_RRDB_RRDB_MULTI_PUT", "RPC_RRDB_RRDB_INCR", "RPC_RRDB_RRDB_CHECK_AND_SET",
 		"RPC_RRDB_RRDB_CHECK_AND_MUTATE", "RPC_ARION_TXN", "RPC_ARION_TRANSACT", "RPC_ARION_WIPE", "RPC_ARION_UPDATE",
 	})
-	eachExample(t, func(t *testing.T, st *stage, line string) {
+	stageExamples(t, func(t *testing.T, st *stage, line string) {
 		counted := writes
 		if words := strings.Fields(line); cli.Name(words) == "remote_command" {
 			counted = []string{"RPC_CLI_CLI_CALL"} // which other commands send in order to read
@@ -131,19 +131,25 @@ func TestNoCommandWritesBeforeItsUsageError(t *testing.T) {
 		st.cluster.Put("temp", []byte("k"), nil, []byte(`{"status":"spam","total":1,"assignee":"bob"}`))
 		st.session.Yes = true
 		st.session.Printer.View.Sort = "no_such_column"
-		before := cli.Mapped(counted, st.cluster.Count)
+		sent := func() (calls int) {
+			for _, rpc := range counted {
+				calls += st.cluster.Count(rpc)
+			}
+			return calls
+		}
+		before := sent()
 		if !strings.Contains(line, ":") { // which may be the address of another system
 			line = strings.ReplaceAll(line, "--dry-run", "")
 		}
 		status := st.run(t, line)
 		if status == command.ExitUsage {
-			assert.Equal(t, before, cli.Mapped(counted, st.cluster.Count), line)
+			assert.Equal(t, before, sent(), line)
 		}
 	})
 }
 
-// eachExample hands the examples of all verbs to run, each with a stage of its own.
-func eachExample(t *testing.T, run func(t *testing.T, st *stage, line string)) {
+// stageExamples hands the examples of all verbs to run, each with a stage of its own.
+func stageExamples(t *testing.T, run func(t *testing.T, st *stage, line string)) {
 	redis := startEmptyRedis(t)
 	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
 		command.Each(func(_, name, _, short, example string) {
