@@ -108,14 +108,13 @@ const (
 	CountedEntries Feature = 11
 	// OwnConditions lets the condition of a write in a transaction see the transaction's earlier writes.
 	OwnConditions Feature = 11
-	// ElementWise has tests for null and grouped aggregates look at each element of an array.
+	// ElementWise has tests for null and grouped aggregates look at each element of an array. It also lets a paused
+	// delete by filter end with a sweep.
 	ElementWise Feature = 11
 	// HiddenParameters lets a select say which steps of its paths were parameters.
 	HiddenParameters Feature = 11
 	// CheckedChanges has every meta leader authorize what a call changes in a table.
 	CheckedChanges Feature = 11
-	// HealedArchives has a repeating plan make an extra backup after a gap in its archive.
-	HealedArchives Feature = 11
 )
 
 // Latest is the highest level of this build.

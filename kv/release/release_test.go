@@ -25,7 +25,7 @@ func TestLevelsNeverChange(t *testing.T) {
 			Scans, Arrays, ExactChanges, GroupOwners, UnindexedDeletes, RecordKeys, ChargedWork, UnhashedUpdates,
 			FollowedWrites,
 		},
-		11: {CountedEntries, OwnConditions, ElementWise, HiddenParameters, CheckedChanges, HealedArchives},
+		11: {CountedEntries, OwnConditions, ElementWise, HiddenParameters, CheckedChanges},
 	}
 	count := 0
 	for level, features := range pinned {
