@@ -80,10 +80,10 @@ test-asan: setup ## run the C++ of the engine under the address sanitizer
 	go test -asan -tags invariants -count=1 ./replica/engine/rocks
 
 .PHONY: test-clients
-test-clients: build ## test a secured cluster with the real clients of Aerospike and Redis, which it downloads
+test-clients: build ## test a secured cluster with the real clients of Aerospike, Redis and Thrift, which it downloads
 	@command -v npm >/dev/null || scripts/bootstrap.sh npm
 	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-flask-session python3-requests \
-	  php-cli php-redis ruby-redis ruby-activesupport
+	  php-cli php-redis ruby-redis ruby-activesupport thrift-compiler python3-thrift libthrift-java libslf4j-java default-jdk-headless
 	scripts/test-clients.sh
 
 .PHONY: setup-console
@@ -114,7 +114,7 @@ TEST_FLAGS = -p $(TEST_JOBS) -timeout $(TEST_TIMEOUT)
 .PHONY: setup-test
 setup-test: setup
 	@scripts/bootstrap.sh curl iproute2 mold procps python3 python3-httptools python3-pip python3-pytest python3-redis \
-	  python3-setuptools python3-twisted python3-wheel $$(command -v node >/dev/null || echo nodejs)
+	  python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler $$(command -v node >/dev/null || echo nodejs)
 	@scripts/unpack-servers.sh redis-server redis-tools
 
 .PHONY: test
@@ -132,13 +132,14 @@ test-other-go: setup ## with the other tested Go, compile the program, and check
 
 .PHONY: test-drivers
 test-drivers: setup-test
+	@scripts/unpack-servers.sh postgresql
 	@scripts/tool.sh helm version --short
 	@scripts/test.sh drivers $(TEST_FLAGS)
 
 .PHONY: test-race
 test-race: setup-test setup-console
 	@scripts/bootstrap.sh nftables
-	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
+	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server nginx haproxy
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
 
@@ -170,7 +171,7 @@ lint: setup ## formatting, vet, tidy modules, and the linters on code added afte
 
 .PHONY: released
 released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
-	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
+	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
 
 .PHONY: test-migration
 test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
@@ -202,7 +203,7 @@ CHAOS_RUN ?= .
 
 .PHONY: chaos
 chaos: build ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
-	@scripts/bootstrap.sh iproute2 nftables
+	@scripts/bootstrap.sh btrfs-progs e2fsprogs iproute2 nftables xfsprogs
 	go test -trimpath $(INVARIANTS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
 	  -chaos.kills=10 -chaos.increments=1000000 -chaos.time=$(CHAOS_TIME)
 	go test -trimpath $(INVARIANTS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6

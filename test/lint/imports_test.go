@@ -39,21 +39,25 @@ var rules = []rule{
 		in: []string{"config"}, forbids: []string{ours}, allows: []string{"config", "internal/textfile"},
 		instead: "config holds plain values; let the consumer turn them into its own types",
 	}, {
-		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv", "internal/cursor"},
+		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv", "internal/cursor", "internal/panics"},
 		instead: "kv is the language that all parts share; hand in what is needed as plain values",
 	}, {
-		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl", "kv/release", "kv/unicode15"},
+		in: []string{"auth"}, forbids: []string{ours},
+		allows:  []string{"auth", "idl", "internal/durable", "kv/release", "kv/unicode15"},
 		instead: "auth says who may do what, for servers and clients alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"auth/acl", "auth/cert", "auth/secrets"}, forbids: []string{ours},
-		allows:  []string{"auth/cert", "auth/secrets", "kv/release", "kv/unicode15"},
+		allows:  []string{"auth/cert", "auth/secrets", "internal/durable", "kv/release", "kv/unicode15"},
 		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
 	}, {
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours},
-		allows:  []string{"auth", "idl", "internal", "kv", "replica/changefeed", "replica/eval", "replica/gate", "replica/inbound", "replica/inventory", "replica/load", "replica/route"},
+		allows: []string{
+			"auth", "idl", "internal", "kv", "replica/changefeed", "replica/eval", "replica/gate", "replica/gateway",
+			"replica/inbound", "replica/inventory", "replica/load", "replica/route",
+		},
 		instead: "a front translates between a protocol and kv, and asks replica/route and replica/gate for the rest; what two fronts share goes there or into internal",
 	}, {
 		in: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "backup/plan", "idl", "internal", "kv", "ops", "meta/api", "meta/catalog", "meta/dispatch", "meta/events"},
@@ -101,7 +105,8 @@ var rules = []rule{
 		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "auth/acl", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
 	}, {
-		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},
+		in: []string{"console"}, forbids: []string{ours},
+		allows:  []string{"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},
 		instead: "the console speaks to servers through client only",
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
@@ -123,13 +128,17 @@ var rules = []rule{
 		in: []string{"replica/restore", "replica/storage", "replica/upkeep"}, forbids: []string{"replica/host", "replica/gate"},
 		instead: "the host drives these; hand in what is needed as a value or a function",
 	}, {
-		in: []string{"replica"}, except: []string{"replica/peer"}, forbids: []string{"replica/route", "replica/peer"},
+		in: []string{"replica"}, except: []string{"replica/gateway", "replica/peer"},
+		forbids: []string{"replica/route", "replica/peer"},
 		instead: "the router stands above the gate, and nothing below it knows of other servers' requests; fronts and cmd/arion/replica use it",
 	}, {
-		in: []string{"replica"}, forbids: []string{"replica/changefeed", "replica/inbound", "replica/inventory"},
+		in:      []string{"replica"},
+		forbids: []string{"replica/changefeed", "replica/gateway", "replica/inbound", "replica/inventory"},
 		instead: "these serve fronts only; ask replica/host or replica/gate",
 	}, {
-		in: []string{"replica"}, except: []string{"replica/route", "replica/changefeed", "replica/inbound"}, forbids: []string{"replica/gate"},
+		in:      []string{"replica"},
+		except:  []string{"replica/route", "replica/changefeed", "replica/gateway", "replica/inbound"},
+		forbids: []string{"replica/gate"},
 		instead: "only fronts and what serves them enter the gate; hand in what is needed as a value or an interface",
 	}, {
 		in: []string{"replica/route"}, forbids: []string{"replica"}, allows: []string{"replica/gate", "replica/host", "replica/load", "replica/table"},

@@ -17,6 +17,8 @@ var deepTests = map[string]selection{
 	"test/docs":     only("TestTypeScriptExample", "TestPythonThroughKills"),
 	"test/helm":     allBut(),
 
+	"test/bench/records": only("TestQueriesAgreeWithPostgreSQL"),
+
 	// These are long runs, most of them under faults.
 	"test/chaos": allBut(
 		"TestDamagedFiles", "TestLinearizableUnderKills", "TestMutantsFit", "TestOneboxKilled", "TestSumsInOrder",
@@ -41,7 +43,7 @@ var notRepeated = []string{
 
 // drivers are the directories, with all below them, whose tests drive other processes. The race detector would watch
 // only their harnesses, so `make test-deep` runs just their deep tests, and without the detector.
-var drivers = []string{"test/bench", "test/compat", "test/helm", "test/released"}
+var drivers = []string{"test/bench", "test/compat", "test/helm", "test/released", "test/thrifttest"}
 
 func isDriver(dir string) bool {
 	return slices.ContainsFunc(drivers, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
