@@ -96,7 +96,11 @@ func (d *rangeDelete) counted(ctx context.Context) (int64, error) {
 	case n > deletedAtOnce:
 		return d.clear(ctx, n)
 	}
-	if err := d.remove(ctx, few); err != nil {
+	err = d.remove(ctx, few)
+	if errors.Is(err, ErrTooLarge) { // the records have too many index entries to be deleted by name
+		return d.clear(ctx, n)
+	}
+	if err != nil {
 		return 0, err
 	}
 	return n, nil
@@ -130,10 +134,8 @@ func (d *rangeDelete) clear(ctx context.Context, n int64) (int64, error) {
 // paged alternates between reading a page of keys and deleting them.
 func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
 	err = d.eachPage(ctx, deletedAtOnce, func(rows []Row) error {
-		err := d.remove(ctx, rows)
-		if err == nil {
-			n += int64(len(rows))
-		}
+		removed, err := d.removeInParts(ctx, rows)
+		n += int64(removed)
 		return err
 	})
 	if n > 0 && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
@@ -166,4 +168,22 @@ func (d *rangeDelete) remove(ctx context.Context, rows []Row) error {
 	}
 	_, err := d.t.multiDel(d.hashKey, keys).wait(ctx)
 	return err
+}
+
+// removeInParts is remove with smaller writes if one is too large. It returns the number of rows that it has deleted.
+func (d *rangeDelete) removeInParts(ctx context.Context, rows []Row) (removed int, _ error) {
+	size := len(rows)
+	for removed < len(rows) {
+		size = min(size, len(rows)-removed)
+		err := d.remove(ctx, rows[removed:removed+size])
+		switch {
+		case err == nil:
+			removed += size
+		case errors.Is(err, ErrTooLarge) && size > 1:
+			size /= 2
+		default:
+			return removed, err
+		}
+	}
+	return removed, nil
 }

@@ -90,3 +90,15 @@ func TestCancelledDelRangeStopsAndFreesItsScan(t *testing.T) {
 		require.Equal(t, []int{100, 600, 0}, []int{int(n), s.Len("temp"), s.OpenScans()})
 	})
 }
+
+func TestDelRangeGoesOnAfterAWriteThatIsTooLarge(t *testing.T) {
+	for _, r := range []client.Range{{}, {Filter: client.Filter{Type: client.MatchPrefix, Pattern: b("s")}}} {
+		simulate(t, func(t *testing.T, s *sim) {
+			fill(s.Cluster, "h", 51)
+			refused := s.Script(fakekv.Match{RPC: frame.RPCMultiRemove}, 3, fakekv.Action{Error: "ERR_INVALID_DATA"})
+			require.EqualValues(t, 51, must(s.tab.DelRange(t.Context(), b("h"), r)))
+			require.Positive(t, refused.Hits())
+			require.Zero(t, s.Len("temp"))
+		})
+	}
+}

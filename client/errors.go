@@ -115,7 +115,11 @@ func (e *Error) Error() string {
 	if e.Node != "" {
 		fmt.Fprintf(&b, " on %s", e.Node)
 	}
-	fmt.Fprintf(&b, ": %v", e.Kind)
+	if errors.Is(e.Kind, ErrTooLarge) && e.Op == opQuery.name {
+		b.WriteString(": result too large")
+	} else {
+		fmt.Fprintf(&b, ": %v", e.Kind)
+	}
 	switch {
 	case e.Code != code.OK:
 		fmt.Fprintf(&b, ": %v", e.Code)
@@ -286,7 +290,8 @@ func (c *pendingCall) errorLocked(err error) *Error {
 			e.Cause = c.unsupportedCause()
 		}
 		if e.Kind == ErrTooLarge {
-			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)
+			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller, "+
+				"or its records have too many index entries for one write", len(c.frame), setting.MaxValueSize)
 		}
 	case errors.Is(err, ErrTableReplaced):
 		e.Kind, e.Class, e.Cause = ErrTableNotFound, code.ClassPermanent, err
