@@ -33,6 +33,7 @@ type maintainer struct {
 	done     chan struct{}
 	limit    uint64
 	deleted  reclaim.Queue
+	heap     heapTrimmer
 
 	appliedRate float64 // bytes per second
 }
@@ -103,6 +104,7 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 			}
 		case now := <-ticks.C:
 			k.look(o, now)
+			k.heap.observe(len(o.stores()))
 			C.arion_resize_cache(o.c, C.uint64_t(o.cfg.BlockCacheBytes-min(uint64(o.partitions.Bytes()), o.cfg.partitionBytes())))
 			for fd := C.arion_take_deleted(o.c); fd >= 0; fd = C.arion_take_deleted(o.c) {
 				k.deleted.Add(os.NewFile(uintptr(fd), "deleted table"))
