@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
@@ -192,7 +193,8 @@ func (q *request) joins() bool { return q.cmd.is(light) && q.op == q.cmd.op }
 
 // takes reports whether a pipelined command on the unit's key may be added to it.
 func (u *unit) takes(q *request) bool {
-	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined && !q.session.keepsOldValues()
+	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined &&
+		!q.session.keepsOldValues() && !q.session.indexesArrays()
 }
 
 // keepsOldValues reports whether the table's feed has old values. They are limited for each write, so commands then
@@ -200,6 +202,14 @@ func (u *unit) takes(q *request) bool {
 func (s *session) keepsOldValues() bool {
 	t, err := s.selectedTable()
 	return err == nil && t.Settings.Changes.Keep > 0 && t.Settings.Changes.OldValues
+}
+
+// indexesArrays is like keepsOldValues for the limit on index entries, which short commands reach only with arrays.
+func (s *session) indexesArrays() bool {
+	t, err := s.selectedTable()
+	return err == nil && slices.ContainsFunc(t.Settings.RecordIndexes, func(x setting.Index) bool {
+		return expr.Multivalued(x.Fields.Paths) > 0
+	})
 }
 
 func (b *batch) unitOf(key []byte) *unit {

@@ -95,7 +95,9 @@ func (s *session) errorText(err error) string {
 	case kv.ErrNoSpace:
 		return "OOM " + err.Error()
 	case kv.ErrTooLarge:
-		return errLargeRequest
+		if err.Error() == kv.ErrTooLarge.Error() { // the gate's refusal names no cause
+			return errLargeRequest
+		}
 	case kv.ErrNotLeader:
 		return "ERR the key's shard has no leader that can be reached; nothing was applied"
 	}

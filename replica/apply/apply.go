@@ -89,6 +89,9 @@ type Applier struct {
 	limits    Limits
 	// storedRules is State.Deferred as of the last run.
 	storedRules *deferred.Rules
+
+	runIndexBytes int // the indexCost.bytes of the run
+	onLargeRun    func()
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
@@ -109,6 +112,7 @@ func (a *Applier) AppendState(batch *engine.Batch) {
 	a.storedRules = a.state.Deferred
 	a.state.AppendTo(batch)
 	a.ended = true
+	a.runIndexBytes = 0
 	a.run.reset()
 	a.decoder, a.current = kv.Decoder{}, op{}
 	if cap(a.buf) > maxIdleRecord {
@@ -154,6 +158,7 @@ type op struct {
 
 	details command.Details // that the feed gets
 	old     oldBytes
+	indexed indexCost // of the changes so far
 	// rolledSec is when the hash key that is being rolled forward was locked, or 0.
 	rolledSec uint32
 	// judgedMS is the time by which the write at hand has judged exact expiries, or 0 if it goes by seconds.
@@ -239,6 +244,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 			if err != nil {
 				return outcomes, err
 			}
+			explainRefusal(&out)
 			o.made += returned(&out)
 			outcomes = append(outcomes, out)
 			o.changes.feed.End()

@@ -44,6 +44,7 @@ func TestRecordCorpus(t *testing.T) {
 	record("random-details", false, detailLogs)
 	record("random-lazy-details", true, lazyDetailLogs)
 	record("random-indexes", true, indexLogs)
+	record("random-index-budgets", false, indexBudgetLogs)
 	record("batches", false, func(*testing.T) [][][]byte { return [][][]byte{batchLog(quietly), batchLog(withFeed)} })
 	for _, l := range limitCases() {
 		record("limit-"+l.name, false, l.bothSides)

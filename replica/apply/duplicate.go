@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
@@ -78,10 +79,10 @@ func (o *op) endDeletes(k command.Kind) {
 
 // duplicate applies changes from another cluster. The shard's clock is advanced past each accepted
 // change, so that a later local write wins against it. Status Invalid means that a wipe or drop did
-// not fit; the changes before it remain applied.
+// not fit; the changes before it remain applied. For Incomplete, see eachThatFits.
 func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 	if w.Sender == kv.SenderPegasus {
-		return o.fromPegasus(w)
+		return o.fromPegasus(w, out)
 	}
 	o.keepDeletes()
 	if w.Track.On {
@@ -89,7 +90,7 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 			return err
 		}
 	}
-	err := w.Each(func(version uint64, c *feed.Change) error {
+	err := o.eachThatFits(w, out, func(version uint64, c *feed.Change) error {
 		// A change without an origin was written in the sending table itself. Others were relayed
 		// by it, and keep theirs.
 		if c.Origin == (feed.Origin{}) {
@@ -104,6 +105,12 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		out.Status = kv.Invalid
 		return nil
 	}
+	if err == nil && out.Status == kv.Incomplete {
+		if !w.Track.On {
+			return nil
+		}
+		return o.raiseNote(txn.UnmarkedNote(w.Table, w.Slots), w.LatestMS(), txn.KeepSenderSec) // the marks come last
+	}
 	if err == nil && w.Track.On {
 		err = o.trackArrived(w)
 	}
@@ -113,11 +120,38 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 	return err
 }
 
+var errEnoughEntries = errors.New("the log entry has enough index entries")
+
+// eachThatFits is w.Each within the budget for index entries. If it ends early, the status is Incomplete and the sum is
+// the number of changes that it has visited. The changes of one version stay together, unless they belong to a copy or
+// have more entries than any write may have.
+func (o *op) eachThatFits(w *kv.Duplicate, out *kv.Outcome, visit func(uint64, *feed.Change) error) error {
+	var visited int64
+	var previous uint64
+	err := w.Each(func(version uint64, c *feed.Change) error {
+		budget := entryIndexBytes
+		if visited > 0 && version == previous && len(w.Copied.To) == 0 {
+			budget += maxWriteIndexBytes
+		}
+		if o.indexedBeyond(budget) {
+			return errEnoughEntries
+		}
+		visited++
+		previous = version
+		return visit(version, c)
+	})
+	if errors.Is(err, errEnoughEntries) {
+		out.Status, out.Sum = kv.Incomplete, visited
+		return nil
+	}
+	return err
+}
+
 // fromPegasus carries out writes of Apache Pegasus. The feed marks them, so that they are not sent back.
-func (o *op) fromPegasus(w *kv.Duplicate) error {
+func (o *op) fromPegasus(w *kv.Duplicate, out *kv.Outcome) error {
 	o.changes.feed.FromPegasus = true
 	defer func() { o.changes.feed.FromPegasus = false }()
-	return w.Each(func(_ uint64, c *feed.Change) error {
+	return o.eachThatFits(w, out, func(_ uint64, c *feed.Change) error {
 		if c.Kind == feed.Put {
 			return o.store(c.Key, c.Value, c.Expire)
 		}
@@ -261,7 +295,7 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 // before the copy began, or its version is at most Copied.Known. Other records have yet to reach
 // the sender, and stay.
 //
-// After maxCleared records it stops and sets out.Next to the key at which to continue.
+// After maxCleared records or many index entries it stops and sets out.Next to the key at which to continue.
 func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	var copied [][]byte // in order
 	if err := w.Each(func(_ uint64, c *feed.Change) error {
@@ -274,7 +308,8 @@ func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	o.advance(w.Copied.BeganMS)
 	looked := 0
 	return o.walk(w.Copied.From, w.Copied.To, false, func(k []byte, rec found) (more bool, err error) {
-		if looked++; looked > maxCleared {
+		looked++
+		if looked > maxCleared || (looked > 1 && o.indexedBeyond(entryIndexBytes)) {
 			out.Next = bytes.Clone(k)
 			return false, nil
 		}

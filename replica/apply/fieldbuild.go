@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
@@ -31,7 +32,7 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 		if !o.state.Remembers(rec.Header) {
 			return true, nil
 		}
-		if size >= maxBuildBytes {
+		if size >= maxBuildBytes || (size > 0 && o.indexedBeyond(buildIndexBytes)) {
 			x.Next, x.Ready = bytes.Clone(stored), false
 			return false, nil
 		}
@@ -43,6 +44,7 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 		// The entries of arrays decide where the step ends, so they are needed at once.
 		entries := fieldEntries(nil, &o.entries.after, x.Fields, stored, rec.value)
 		size += entries.fanOut()
+		o.chargeIndexes(indexCost{bytes: unionBytes(nil, entries)})
 		for _, entry := range entries {
 			o.putFieldEntry(entry, rec.Expire)
 		}
@@ -56,7 +58,7 @@ type rowParser struct {
 	index   *fieldindex.Index
 	chunks  []*rowChunk
 	open    *rowChunk // the last of chunks while it takes rows, and otherwise nil
-	helpers sync.WaitGroup
+	helpers panics.WaitGroup
 }
 
 // rowChunk is some rows. For each of them, entries has a key, which is empty if the row is not in the index.

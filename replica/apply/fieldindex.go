@@ -66,27 +66,72 @@ func (s entrySet) fanOut() (work int) {
 // entryBuffers hold the keys of the entries before and after a change.
 type entryBuffers struct{ before, after []byte }
 
+// rowValue is the value of a row that may be absent.
+type rowValue struct {
+	value  []byte
+	exists bool
+}
+
+// entries is fieldEntries for a row that may be absent.
+func (v rowValue) entries(set entrySet, buf *[]byte, x *fieldindex.Index, stored []byte) entrySet {
+	if !v.exists {
+		return set
+	}
+	return fieldEntries(set, buf, x, stored, v.value)
+}
+
+// indexedValue returns a row and its expiry, if every replica still has its entries. It is valid until the next peek.
+func (o *op) indexedValue(stored []byte) (_ rowValue, expire uint32) {
+	rec, ok := o.peek(stored)
+	if !ok || !o.state.Remembers(rec.Header) {
+		return rowValue{}, 0
+	}
+	return rowValue{rec.value, true}, rec.Expire
+}
+
+// unionBytes returns the indexCost.bytes of a change from one set to another.
+func unionBytes(before, after entrySet) (size int) {
+	for _, entry := range before {
+		size += overhead + len(entry)
+	}
+	for _, entry := range after {
+		if !before.has(entry) {
+			size += overhead + len(entry)
+		}
+	}
+	return size
+}
+
+// fieldCost returns what reindexFields would charge for a change.
+func (o *op) fieldCost(stored []byte, old, next rowValue) (c indexCost) {
+	for i := range o.state.Indexes.All {
+		if x := o.state.Indexes.All[i].Fields; x != nil && x.Covers(stored) {
+			before := old.entries(make(entrySet, 0, 1), &o.entries.before, x, stored)
+			after := next.entries(make(entrySet, 0, 1), &o.entries.after, x, stored)
+			c.add(indexCost{unionBytes(before, after), len(old.value) + len(next.value)})
+		}
+	}
+	return c
+}
+
 // reindexFields brings the entries of a row in line with a change that is about to be stored.
 func (o *op) reindexFields(c *change) {
-	var old found
-	var read, existed bool
+	var old rowValue
+	var oldExpire uint32
+	next, read := rowValue{c.value, !c.removes || c.tombstone}, false
 	for i := range o.state.Indexes.All {
-		x, e := o.state.Indexes.All[i].Fields, &o.entries
+		x := o.state.Indexes.All[i].Fields
 		if x == nil || !x.Covers(c.key) {
 			continue
 		}
 		if !read { // a put outside of all indexes stays blind
-			old, existed = o.peek(c.key)
-			read, existed = true, existed && o.state.Remembers(old.Header)
+			old, oldExpire = o.indexedValue(c.key)
+			read = true
 		}
-		before, after := make(entrySet, 0, 1), make(entrySet, 0, 1)
-		if existed {
-			before = fieldEntries(before, &e.before, x, c.key, old.value)
-			o.made += len(old.value) + before.fanOut()
-		}
-		if !c.removes || c.tombstone {
-			after = fieldEntries(after, &e.after, x, c.key, c.value)
-		}
+		before := old.entries(make(entrySet, 0, 1), &o.entries.before, x, c.key)
+		after := next.entries(make(entrySet, 0, 1), &o.entries.after, x, c.key)
+		o.chargeIndexes(indexCost{unionBytes(before, after), len(old.value) + len(next.value)})
+		o.made += len(old.value) + before.fanOut()
 		if len(after) > 0 {
 			o.made += len(after[0]) + after.fanOut()
 		}
@@ -96,7 +141,7 @@ func (o *op) reindexFields(c *change) {
 			}
 		}
 		for _, entry := range after {
-			if old.Expire != c.header.Expire || !before.has(entry) {
+			if oldExpire != c.header.Expire || !before.has(entry) {
 				o.putFieldEntry(entry, c.header.Expire)
 			}
 		}

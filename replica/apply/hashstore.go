@@ -17,6 +17,10 @@ type hashStore struct {
 	nowMS   uint64 // by which the operations on objects judge expiry
 	lazy    bool
 	listed  *listedRanges // of a Txn that is not lazy
+
+	// unchanging says that the changes go to a buffer. costly then keeps the results of hasCostlyFields.
+	unchanging bool
+	costly     map[int]bool
 }
 
 // open makes a hash key the present one.
@@ -102,6 +106,15 @@ func (s *hashStore) Delete(name []byte) { s.o.erase(s.o.keyOf(s.hashKey, name)) 
 func (s *hashStore) Fieldless() bool { return s.o.fieldless() }
 
 func (s *hashStore) EagerLimit(expiry bool) int {
+	limit := s.recordLimit(expiry)
+	if s.lazy && s.hasCostlyFields(limit) {
+		return 1
+	}
+	return limit
+}
+
+// recordLimit is EagerLimit without regard to index entries.
+func (s *hashStore) recordLimit(expiry bool) int {
 	if !s.lazy {
 		return 0
 	}

@@ -71,7 +71,13 @@ func (o *op) build(w *kv.Index, after *kv.IndexState) error {
 	if w.Fields != nil {
 		return o.buildFields(after, kv.Span{Lower: lower, Upper: upper})
 	}
+	begun := false
 	return o.walk(lower, upper, false, func(stored []byte, rec found) (bool, error) {
+		if begun && o.indexedBeyond(buildIndexBytes) {
+			after.Next, after.Ready = bytes.Clone(stored), false
+			return false, nil
+		}
+		begun = true
 		o.enter(&w.Def, stored, rec.value, rec.Expire)
 		return true, nil
 	})
@@ -129,6 +135,7 @@ func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte
 	x.Entries(r.Bins, func(v [bins.IndexValueLen]byte, _ []byte) bool {
 		entry := AppendIndexEntry(nil, id, v[:], stored)
 		o.made += len(entry)
+		o.chargeIndexes(indexCost{bytes: overhead + len(entry)})
 		do(entry)
 		return true
 	})

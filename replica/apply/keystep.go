@@ -29,6 +29,10 @@ func (o *op) keyStep(s *kv.KeyStep, out *kv.Outcome) (err error) {
 		return o.settleID(s, out)
 	case kv.KeyRollForward, kv.KeyRollBack:
 		for i := 0; i < len(s.Parts) && err == nil; i++ {
+			if i > 0 && o.indexedBeyond(entryIndexBytes) { // the repetition passes over the hash keys that are done
+				out.Postponed = true
+				break
+			}
 			err = o.rollKey(s, s.Parts[i].HashKey)
 		}
 	case kv.KeyFence, kv.KeyPeek:

@@ -50,10 +50,16 @@ func (o *op) eagerLimit(prefix []byte, expiry bool) int {
 // removeLazily deletes the records of a span within one hash key, however many they are.
 func (o *op) removeLazily(s kv.Span) error {
 	var keys [][]byte
+	var cost indexCost
 	size, large := 0, false
 	err := o.walk(s.Lower, s.Upper, false, func(k []byte, rec found) (bool, error) {
 		keys, size = append(keys, o.run.clone(k)), size+overhead+len(k)+len(rec.value)
 		large = len(keys) > o.limits.Records || len(keys) > 1 && size > object.EagerRemoveBytes
+		if o.indexedBeyond(entryIndexBytes) {
+			large = large || o.addRemoval(&cost, 0, k, rec.value)
+		} else {
+			large = large || (o.addRemoval(&cost, o.limits.stepWork(), k, rec.value) && len(keys) > 1)
+		}
 		return !large, nil
 	})
 	if o.made += size; err != nil {
@@ -95,6 +101,7 @@ func (o *op) removeAll(s kv.Span) error {
 // they are too many to be deleted one by one, it returns none, and all is false.
 func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
 	hashKey := (&deferred.Rule{Span: s}).HashKey()
+	var cost indexCost
 	size := 0
 	for _, x := range o.state.Indexes.All {
 		if x.Fields == nil || len(x.Fields.Prefix) == 0 || len(hashKey) == 0 {
@@ -110,7 +117,8 @@ func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
 			if o.state.Remembers(rec.Header) {
 				keys = append(keys, o.run.clone(k))
 				size += overhead + len(k) + len(rec.value)
-				few = len(keys) <= o.limits.Expiries && size <= object.EagerRemoveBytes
+				costly := o.addRemoval(&cost, o.limits.stepWork(), k, rec.value)
+				few = !costly && len(keys) <= o.limits.Expiries && size <= object.EagerRemoveBytes
 			}
 			return few, nil
 		})

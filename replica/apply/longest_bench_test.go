@@ -74,17 +74,59 @@ func BenchmarkLongestApply(b *testing.B) {
 	}
 }
 
-func longestApply(b *testing.B, fields int, follow bool, writes []kv.Write) (whole, stored time.Duration) {
+// BenchmarkLongestApplyOfDeletes reports the longest step of a range delete and its pass, for documents with an array
+// of so many ids. Without indexes, the longest is a delete that just needs no rule. Run it with -benchtime 5x.
+func BenchmarkLongestApplyOfDeletes(b *testing.B) {
+	for _, c := range []struct{ indexes, ids, records int }{
+		{0, 10, 2048}, {0, 100, 2048}, {0, 500, 2048}, {0, 1000, 1024},
+		{16, 10, 14}, {16, 10, 600}, {16, 100, 60}, {16, 250, 24}, {16, 500, 12}, {16, 1000, 6},
+	} {
+		b.Run(fmt.Sprintf("indexes=%d/ids=%d/records=%d", c.indexes, c.ids, c.records), func(b *testing.B) {
+			var times []time.Duration
+			for b.Loop() {
+				times = append(times, longestDelete(b, c.indexes, documents(c.records, c.ids)))
+			}
+			slices.Sort(times)
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(1000*times[len(times)/2].Seconds(), "apply-ms")
+		})
+	}
+}
+
+func longestDelete(b *testing.B, indexes int, puts []kv.Mutation) time.Duration {
+	r, closeReplica := replicaOnRocks(b)
+	defer closeReplica()
+	r.run(quietly(append(arrayIndexes(b, indexes), mutate("h", puts...))...))
+	require.NoError(b, r.engine.Flush())
+	runtime.GC()
+	longest, _ := r.timed(quietly(lazyRanges(1)))
+	step := latestEntry(command.KindRewrite, command.Rewrite{Short: true, Prefix: enc("h", "")}.AppendTo(nil))
+	for r.State().Deferred != nil {
+		took, _ := r.timed(step)
+		longest = max(longest, took)
+	}
+	require.Zero(b, r.indexEntries())
+	return longest
+}
+
+func replicaOnRocks(b *testing.B) (_ *replica, closeReplica func()) {
 	base, err := rocks.NewOpener(rocks.DefaultConfig())
 	require.NoError(b, err)
 	opener, err := rowcache.NewOpener(base, 16<<20)
 	require.NoError(b, err)
-	defer func() { require.NoError(b, opener.Close()) }()
 	e, err := opener.Open(b.TempDir(), engine.Options{})
 	require.NoError(b, err)
 	r := &replica{t: b, Applier: New(Identity{}, State{Slots: key.AllSlots}), engine: gaps.Over(e)}
-	defer func() { require.NoError(b, r.engine.Close()) }()
 	r.Remember(NewKnown(16 << 20))
+	return r, func() {
+		require.NoError(b, r.engine.Close())
+		require.NoError(b, opener.Close())
+	}
+}
+
+func longestApply(b *testing.B, fields int, follow bool, writes []kv.Write) (whole, stored time.Duration) {
+	r, closeReplica := replicaOnRocks(b)
+	defer closeReplica()
 	r.fill("old", fields)
 	require.NoError(b, r.engine.Flush())
 	header := command.Header{StampMS: stampAt(now), Follow: follow}
@@ -106,7 +148,7 @@ func (r *replica) timed(raw []byte) (whole, stored time.Duration) {
 	require.NoError(r.t, err)
 	_, err = r.Apply(r.engine, e, r.State().AppliedIndex+1, batch, nil)
 	require.NoError(r.t, err)
-	require.NotZero(r.t, batch.Len())
+	require.True(r.t, batch.Len() > 0 || r.State().Deferred != nil)
 	r.AppendState(batch)
 	evaluated := time.Now()
 	require.NoError(r.t, r.engine.Apply(batch))

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
 )
@@ -50,6 +51,9 @@ func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (r
 	after, operated, err := row.Write(w, before, now)
 	if err != nil {
 		return after, corrupt("record", w.Key, err)
+	}
+	if !after.Keep && !after.Remove && !o.binsFit(w.Key, &after.Row) {
+		after, operated = row.After{Keep: true}, kv.Operated{Code: bins.TooBig}
 	}
 	out.Operated = own(operated)
 	return after, nil

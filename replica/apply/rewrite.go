@@ -92,6 +92,8 @@ func (o *op) step(r *deferred.Rule, records int) (next []byte, err error) {
 	})
 	for i := range rows {
 		switch row := &rows[i]; {
+		case o.indexedBeyond(o.limits.stepWork()):
+			return bytes.Clone(row.key), err
 		case r.Final:
 			o.rewriteRecord(row.key, row.found)
 		case row.Exact.KeyMS != 0 && r.Covers(row.key, &row.Header):

@@ -11,7 +11,12 @@ type stage struct {
 	*hashStore
 	step   eval.Step
 	vacant clearedSpans
+	// costlyKeys counts the hash keys that are left to rules because of their index entries.
+	costlyKeys int
 }
+
+// maxCostlyKeys keeps those rules from using up the work that a step may do. It must never change.
+const maxCostlyKeys = 32
 
 // stageAll evaluates parts of w and changes nothing; see eval.Step.Run.
 func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) ([]eval.Evaluated, kv.Verdict, error) {
@@ -27,7 +32,7 @@ func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) 
 // stageStep is stageAll with a verdict that names a part by its place in the transaction.
 func (o *op) stageStep(s *kv.KeyStep) ([]eval.Evaluated, kv.Verdict, error) {
 	done, v, err := o.stageAll(s, s.Parts, s.MaxValue, s.MaxResults)
-	if o.losesOldValues(s, done) {
+	if o.losesOldValues(s, done) || !o.effectsFit(s.Parts, done) {
 		done, v = nil, kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
 	}
 	if v.Status != kv.OK {
@@ -38,6 +43,7 @@ func (o *op) stageStep(s *kv.KeyStep) ([]eval.Evaluated, kv.Verdict, error) {
 
 func (s *stage) Open(p *kv.Part) eval.Base {
 	s.hashStore = s.o.focus(p.HashKey)
+	s.unchanging = true
 	if p.Reads() {
 		s.o.told.add(s.o.slot)
 	}
@@ -50,6 +56,16 @@ func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool
 }
 
 func (s *stage) EagerLimit(expiry bool) int {
+	limit := s.recordLimit(expiry)
+	if limit > 0 && s.costlyKeys < maxCostlyKeys && s.hasCostlyFields(limit) {
+		s.costlyKeys++
+		return 1
+	}
+	return limit
+}
+
+// recordLimit is EagerLimit without regard to index entries.
+func (s *stage) recordLimit(expiry bool) int {
 	switch limits, rules := s.o.limits, s.step.Rules; {
 	case !expiry:
 		return limits.Records

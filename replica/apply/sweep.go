@@ -15,7 +15,7 @@ func LoadPass(r Reader) (command.Pass, error) { return loadRow(r, sweepKey, comm
 
 // sweep carries out a step of a pass: decisions that the leader has made about
 // single versions of records. It judges nothing itself but whether the record
-// still is that version.
+// still is that version. If the records have many index entries, it ends early, and stores where.
 func (o *op) sweep(body []byte) error {
 	s, err := command.DecodeSweep(body)
 	if err != nil {
@@ -26,8 +26,18 @@ func (o *op) sweep(body []byte) error {
 		return err // of a former leader, and overtaken
 	}
 	for _, c := range s.Changes {
+		if o.indexedBeyond(o.limits.stepWork()) {
+			s.Next, s.Swept = s.Expect, 0
+			s.Next.From = c.Key
+			break
+		}
+		before := o.indexed
 		if err := o.sweepRecord(c); err != nil {
 			return err
+		}
+		if o.countsEntries() && !o.state.Slots.Owns(c.Key) { // replicas differ in what a split has left behind
+			o.indexed = before
+			o.indexed.bytes += boundOf(o.state.Indexes).ofRecord(len(c.Key))
 		}
 	}
 	o.forgetDrops(s.Swept)
@@ -51,6 +61,8 @@ func (o *op) sweepRecord(c command.Change) error {
 	switch {
 	case err != nil || !ok || rec.Index != c.Index || rec.WriteTimeMS != c.WriteTimeMS:
 		return err
+	case o.countsEntries() && !o.state.Remembers(rec.Header):
+		// Compactions drop it with its entries. Some replicas lack it already, so it must not count.
 	case !o.state.Slots.Owns(c.Key):
 		// It has left the shard in a split. If that is tried again, the new shard begins with this
 		// one's rules, which are about to be forgotten.

@@ -30,12 +30,19 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 	}
 	fits, err := o.readsFit(w.HashKey, branch)
 	s.lazy = w.Lazy && kv.CountKind(branch, kv.KindRemoveRange) <= kv.MaxRanges
-	if fits && s.EagerLimit(false) == 0 {
+	if fits && s.recordLimit(false) == 0 {
 		s.listed, fits, err = o.listRanges(w.HashKey, branch)
 	}
 	if !fits {
 		out.Status = kv.Invalid
 		return err
+	}
+	if s.lazy && s.listed != nil && !o.mutationsFit(w.HashKey, branch, s.listed, entryIndexBytes) {
+		s.listed = nil // its ranges become rules, although there are many already
+	}
+	if !o.mutationsFit(w.HashKey, branch, s.listed, maxWriteIndexBytes) {
+		o.refuseForEntries()
+		return nil
 	}
 	_, err = e.Do(branch, &out.Got)
 	return err
@@ -43,10 +50,15 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 
 // bufferedBranch carries out a branch that may fail midway, within the limits of a transaction across hash keys.
 func (o *op) bufferedBranch(w *kv.Txn, branch []kv.Mutation, out *kv.Outcome) error {
-	done, v, err := o.stageAll(w, []kv.Part{{HashKey: w.HashKey, Do: branch}}, 0, kv.MaxTransactionResults)
+	parts := []kv.Part{{HashKey: w.HashKey, Do: branch}}
+	done, v, err := o.stageAll(w, parts, 0, kv.MaxTransactionResults)
 	if err != nil || v.Status != kv.OK {
 		out.Status, out.Results = kv.Invalid, kv.FaultResults(branch, v.Fault)
 		return err
+	}
+	if !o.effectsFit(parts, done) {
+		o.refuseForEntries()
+		return nil
 	}
 	versions := map[string]uint64{} // of the puts; a large range takes a version of its own between them
 	for i := range done[0].Effects {

@@ -12,7 +12,8 @@ import (
 //
 // Three outcomes mean that it was not attempted: Foreign, if the shard does not own its keys;
 // Postponed, if the entry has used up its memory budget; and Waits, if its hash key is locked, the feed is owed
-// earlier changes of it, or the entry has enough old values. In the last two cases the leader queues the write again.
+// earlier changes of it, or the entry has enough old values or index entries. In the last two cases the
+// leader queues the write again.
 func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outcome, err error) {
 	w, err := o.decoder.Decode(encoded)
 	if err != nil {
@@ -29,7 +30,8 @@ func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outc
 	if (o.state.Deferred != nil || len(o.txns.Locks) > 0) && o.mustWait(w) {
 		return kv.Outcome{Waits: true}, nil
 	}
-	if o.hasEnoughOldValues(w) { // Waits keeps the order of writes, but a step must not wait for its own locks
+	if o.hasEnoughOldValues(w) || o.hasEnoughIndexEntries(w) {
+		// Waits keeps the order of writes, but a step must not wait for its own locks.
 		s, isStep := w.(*kv.KeyStep)
 		unlocks := isStep && s.Unlocks()
 		return kv.Outcome{Waits: !unlocks, Postponed: unlocks}, nil
@@ -71,13 +73,20 @@ const freeBytes = 128
 type handler struct{ *op }
 
 func (h handler) Put(w *kv.Put) error         { return h.store(w.Key, w.Value, w.Expire) }
-func (h handler) Mutate(w *kv.Mutate) error   { return h.focus(w.HashKey).evaluator(w).Mutate(w, &h.out) }
 func (h handler) KeyStep(w *kv.KeyStep) error { return h.keyStep(w, &h.out) }
 func (h handler) Wipe(w *kv.Wipe) error       { return h.wipe(w, &h.out) }
 func (h handler) Update(w *kv.Update) error   { return h.update(w, &h.out) }
 func (h handler) Operate(w *kv.Operate) error { return h.operate(w, &h.out) }
 func (h handler) TxnStep(w *kv.TxnStep) error { return h.transact(w, &h.out) }
 func (h handler) Index(w *kv.Index) error     { return h.index(w, &h.out) }
+
+func (h handler) Mutate(w *kv.Mutate) error {
+	if !h.mutationsFit(w.HashKey, w.Mutations, nil, maxWriteIndexBytes) {
+		h.refuseForEntries()
+		return nil
+	}
+	return h.focus(w.HashKey).evaluator(w).Mutate(w, &h.out)
+}
 
 func (h handler) Remove(w *kv.Remove) error {
 	h.erase(w.Key)
@@ -102,7 +111,12 @@ func (h handler) Edit(w *kv.Edit) error {
 	s, before := h.focus(w.HashKey), h.made
 	s.lazy = w.Lazy
 	h.judgedMS = h.stampMS
-	results, work, err := object.Run(nil, s, w.Ops, h.moment().Env(w.HashKey, int(w.MaxValue), eval.RulesOf(w, h.level)))
+	env := h.moment().Env(w.HashKey, int(w.MaxValue), eval.RulesOf(w, h.level))
+	if fits, err := s.editFits(w.Ops, env); !fits {
+		h.refuseForEntries()
+		return err
+	}
+	results, work, err := object.Run(nil, s, w.Ops, env)
 	h.made = max(h.made, before+work)
 	h.out.Results, h.out.Version = results, h.version
 	return err

@@ -104,7 +104,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 		return
 	}
 	r.Load.Count(load.MultiPut, len(w.Page))
-	r.Write(tracked(w, &out), func(o kv.Outcome, err error) {
+	writeInSteps(r, tracked(w, &out), func(o kv.Outcome, err error) {
 		if err == nil && o.Status != kv.OK {
 			err = fmt.Errorf("%w: the shard holds too many wipes or drops", kv.ErrBusy)
 		}

@@ -138,7 +138,8 @@ type machine struct {
 	// closed is told after done was closed. It must not block.
 	closed func()
 
-	growth growth
+	growth   growth
+	largeRun largeRun
 }
 
 // answered holds the outcomes of a locally proposed entry until its run is stored. They alias
@@ -176,6 +177,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	}
 	e, m.applier = deferred.Over(gaps.Over(e), st.Deferred, st.Wipes()), applier
 	m.applier.Remember(m.known)
+	m.applier.OnLargeRun(m.largeRun.begin)
 	m.recent.reset()
 	m.noteForCopies(st)
 	m.setClock(e, st)
@@ -313,6 +315,7 @@ func (m *machine) beginRun(bytes int) {
 // endBatch empties the batch and lets go of a large one. A node has hundreds of shards, and each
 // would otherwise keep the memory of its largest run.
 func (m *machine) endBatch() {
+	m.largeRun.end()
 	size := m.batch.Size()
 	m.batch.Reset()
 	switch {

@@ -436,6 +436,7 @@ func (r *proposer) send(f *flight) {
 	if details&command.OldValues != 0 && writes > 1 { // apply may turn back any write but the first
 		f.barrier = true
 	}
+	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes)
 	cmd := r.encode(f, now, details)
 	if err := checkEntry(cmd); err != nil { // nobody could apply it
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))

@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -300,8 +301,15 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 	if err := p.load(); err != nil {
 		return err
 	}
-	if !p.stored.Equal(next) {
+	if p.stored.Equal(next) {
+		return nil
+	}
+	// Apply ends a step early if its records have many index entries.
+	applied := slices.IndexFunc(changes, func(c command.Change) bool {
+		return p.stored.Equal(command.Pass{Rules: s.Expect.Rules, Began: s.Expect.Began, From: c.Key})
+	})
+	if applied < 1 {
 		return errOvertaken
 	}
-	return nil
+	return p.step(next, changes[applied:])
 }

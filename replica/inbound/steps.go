@@ -1,0 +1,47 @@
+package inbound
+
+import (
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// writeInSteps writes a page, in several log entries if its records have too many index entries for one.
+func writeInSteps(r *host.Replica, w *kv.Duplicate, done shard.Done) {
+	r.Write(w, func(out kv.Outcome, err error) {
+		if err != nil || out.Status != kv.Incomplete {
+			done(out, err)
+			return
+		}
+		go writeRest(r, w, out.Sum, done) // the shard's goroutine must not wait for the copy of the page
+	})
+}
+
+// writeRest writes the changes of w that follow the first ones. The marks of transactions, and the deletes that a copy
+// implies, need the whole page. So such a page is then written again, which repeats none of its changes.
+func writeRest(r *host.Replica, w *kv.Duplicate, written int64, done shard.Done) {
+	rest := &kv.Duplicate{Sender: w.Sender, Table: w.Table, Slots: w.Slots}
+	err := w.Each(func(version uint64, c *feed.Change) error {
+		if written > 0 {
+			written--
+		} else {
+			rest.Page = c.AppendTo(rest.Page, version)
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		done(kv.Outcome{}, err)
+	case !w.Track.On && len(w.Copied.To) == 0:
+		writeInSteps(r, rest, done)
+	default:
+		writeInSteps(r, rest, func(out kv.Outcome, err error) {
+			if err != nil || out.Status != kv.OK {
+				done(out, err)
+				return
+			}
+			writeInSteps(r, w, done)
+		})
+	}
+}
