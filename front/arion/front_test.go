@@ -83,7 +83,6 @@ func (s *server) testMalformed(t *testing.T) {
 	require.True(t, s.get(t).Exists)
 }
 
-// Changes are read on a goroutine of their own, where a panic would end the process.
 func (s *server) testLimits(t *testing.T) {
 	for _, n := range []int32{math.MinInt32, -1, 0, math.MaxInt32} {
 		for _, from := range [][]byte{nil, {}, {0}, {0xff, 0xff, 0xff, 0xff, 0xff}} {

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
@@ -203,7 +204,7 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 			}
 		}
 	}
-	var work sync.WaitGroup
+	var work panics.WaitGroup
 	for i, g := range shares {
 		if i == 0 || g.shard != shares[i-1].shard {
 			work.Go(func() { lockShard(i) })
