@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -29,6 +30,9 @@ type progressJSON struct {
 	Failure string  `json:"failure"`
 }
 
+// keptFailureRunes bounds what a waiting poll keeps of a failure. The group stores less.
+const keptFailureRunes = 1000
+
 // parseBody reads the cursor and the failure, both of which may be absent.
 func (r *feedRequest) parseBody() error {
 	own := feedCursor{Table: r.table, Group: r.params["group"], Worker: r.params["worker"]}
@@ -41,7 +45,8 @@ func (r *feedRequest) parseBody() error {
 	if err := cmp.Or(unmarshal(body, &given), rejectNull(body)); err != nil {
 		return err
 	}
-	if r.failure = given.Failure; given.Cursor == nil {
+	r.failure = fmt.Sprintf("%.*s", keptFailureRunes, given.Failure)
+	if given.Cursor == nil {
 		return nil
 	}
 	var c feedCursor

@@ -12,6 +12,9 @@ import (
 // firstBuffer takes the beginning of a body. Like the connection's own buffers, it is not charged while it fills.
 const firstBuffer = 4 << 10
 
+// smallBody is the size up to which a body does not wait for larger ones to finish.
+const smallBody = 256 << 10
+
 // uploads are the bodies that are arriving. Each doubles its buffer whenever that is full, so a length that is unknown
 // or only announced costs nothing.
 //
@@ -87,7 +90,7 @@ func (u *upload) charge(more int64) bool {
 	all := &u.uploads
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	shares := all.shared+more <= u.maxBytes-maxBody-2*u.headroom()
+	shares := u.charged+more <= smallBody || all.shared+more <= u.maxBytes-maxBody-2*u.headroom()
 	if !shares && all.finishing != nil && all.finishing != u {
 		return false
 	}

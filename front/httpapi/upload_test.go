@@ -67,7 +67,7 @@ func TestLargeBodiesAllArriveAndDelayNoSmallRequest(t *testing.T) {
 		h := smallestHandler()
 		finish := h.stall(5, strings.Repeat("x", maxBody*2/3), -1)
 		began := time.Now()
-		for _, body := range []string{"", "{}"} {
+		for _, body := range []string{"", "{}", strings.Repeat("x", smallBody/2)} {
 			_, err := h.takeBody(strings.NewReader(body), int64(len(body)))
 			require.NoError(t, err)
 		}
