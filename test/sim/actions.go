@@ -70,7 +70,7 @@ var events = []action{
 	{"slow-apply", 2, faultOn(aReplica, param{"5ms", "400ms", "80s"}), fault(slowApply)},
 	{"slow-snapshots", 2, faultOn(param{"all-replicas"}, param{"3s", "20s"}), fault(slowSnapshots)},
 	{"outage", 8, []param{aTable, anOutage, {"leader", "leader", "follower"}, {"2s", "8s", "30s"}}, onTable((*run).outage)},
-	{"bad-sectors", 3, []param{aTable, {"leader", "follower"}, {"walks", "all"}, aFailure}, onTable((*run).badSectors)},
+	{"bad-sectors", 4, []param{aTable, {"leader", "follower"}, {"walks", "all"}, aFailure}, onTable((*run).badSectors)},
 	{"blackout", 2, []param{{records, records, bins}, {"100ms", "1s"}}, (*run).blackout},
 	{"fall-behind", 2, []param{aTable, aSnapshot}, onRecords((*run).fallBehind)},
 	{"pipeline", 4, []param{aTable, {"split", "split", "storm"}, {"slow-log", "slow-apply"}}, onRecords((*run).pipeline)},

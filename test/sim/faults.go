@@ -145,7 +145,15 @@ func crashMidway(s strike) func() error {
 	return s.exclusive(func(name string) { after(name, 1+s.random.IntN(80)) }, func(name string) { after(name, 0) })
 }
 
-func stop(s strike) func() error { return s.exclusive(s.Stop, nothing) }
+// stop shuts servers down. One whose log or apply is stuck is right to say that it could not finish.
+func stop(s strike) func() error {
+	return s.exclusive(func(name string) {
+		delayed := s.delays.affect(name)
+		if err := s.TryStop(name); err != nil && !delayed && !s.delays.affect(name) {
+			s.run.fail(violated("runs", "%s of %s does not stop: %v", name, s.name, err))
+		}
+	}, nothing)
+}
 
 func fillDisk(s strike) func() error {
 	return s.exclusive(

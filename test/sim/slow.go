@@ -40,6 +40,7 @@ func slowApply(s strike) func() error {
 	for _, name := range s.victims {
 		undo := s.engine(name).Add(faulty.Fault{Op: faulty.Apply, Hook: func() { sleep(ctx, vary(args{s.detail}.duration(0))) }})
 		context.AfterFunc(ctx, undo)
+		s.delays.add(delay{ctx, name, nil, args{s.detail}.duration(0)})
 	}
 	return func() error {
 		end()
@@ -59,7 +60,7 @@ func (s strike) slowSyncs(files *regexp.Regexp) func() error {
 	}
 }
 
-// A delay slows the syncs of some files of a server, until ctx ends.
+// A delay slows the syncs of some files of a server, until ctx ends. Without files it stands for a slow apply.
 type delay struct {
 	ctx    context.Context
 	server string
@@ -79,6 +80,15 @@ func (ds *delays) add(d delay) {
 	ds.all = append(ds.all, d)
 }
 
+// affect reports whether a delay of seconds is in force on a server.
+func (ds *delays) affect(server string) bool {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	return slices.ContainsFunc(ds.all, func(d delay) bool {
+		return d.server == server && d.length >= time.Second && d.ctx.Err() == nil
+	})
+}
+
 // spend sleeps for as long as the sync of a file takes.
 func (ds *delays) spend(server, path string) {
 	ds.mu.Lock()
@@ -86,7 +96,7 @@ func (ds *delays) spend(server, path string) {
 	all := slices.Clone(ds.all)
 	ds.mu.Unlock()
 	for _, d := range all {
-		if d.server == server && d.files.MatchString(filepath.ToSlash(path)) && !holdsLock() {
+		if d.server == server && d.files != nil && d.files.MatchString(filepath.ToSlash(path)) && !holdsLock() {
 			sleep(d.ctx, vary(d.length))
 		}
 	}
