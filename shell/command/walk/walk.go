@@ -88,14 +88,34 @@ var ScopeFlags = []string{
 
 // Scope returns the part of a command that must not change when it is resumed. It holds the text of
 // each argument, so it does not notice if the content of a file: pattern has changed.
-func Scope(c *cli.Run) string {
+func Scope(c *cli.Run) string { return scopeWith(c, typedValues) }
+
+// typedValues returns the values of a flag as they can be typed again.
+func typedValues(c *cli.Run, name string) []string {
+	switch value := c.Flags.Lookup(name).Value; value.Type() {
+	case "stringArray":
+		return c.FlagList(name)
+	case "stringSlice": // printed as a line of CSV in brackets
+		text := value.String()
+		return []string{text[1 : len(text)-1]}
+	}
+	return printedValue(c, name)
+}
+
+// printedValue has a list in brackets, as the resume files of earlier releases do.
+func printedValue(c *cli.Run, name string) []string { return []string{c.FlagText(name)} }
+
+func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string {
 	words := []string{c.Verb}
 	for _, text := range c.Texts(0) {
 		words = append(words, cli.AsWord(text))
 	}
 	for _, name := range slices.Concat(ScopeFlags, importScopeFlags) {
-		if c.Flags.Changed(name) {
-			words = append(words, "--"+name+"="+cli.AsWord(c.FlagText(name)))
+		if !c.Flags.Changed(name) {
+			continue
+		}
+		for _, value := range values(c, name) {
+			words = append(words, "--"+name+"="+cli.AsWord(value))
 		}
 	}
 	return strings.Join(words, " ")
@@ -103,7 +123,7 @@ func Scope(c *cli.Run) string {
 
 // CheckScope keeps, above all, a clear_data from going on without its filter.
 func CheckScope(c *cli.Run, begun string) error {
-	if begun != Scope(c) {
+	if begun != Scope(c) && begun != scopeWith(c, printedValue) {
 		return cli.Usagef("--resume goes on only with the same filters and target; the run began as: " + begun)
 	}
 	return nil
@@ -282,7 +302,7 @@ func (w *Walk) finished(i int) {
 var importScopeFlags = []string{
 	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "document", "ignore_columns", "delimiter", "encoding", "literal",
 	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
-	"types", "generate_keys",
+	"types", "generate_keys", "century_start",
 }
 
 // Scanners divides the table among at most split scanners, or returns one for the partition of
