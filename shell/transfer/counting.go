@@ -7,9 +7,10 @@ const (
 	countsFolders        = 3 // of a partitioned data set, and rejects a hash of an RDB file whole
 	countsNewestChanges  = 4 // of DynamoDB only, and makes records of the index of pandas and under compound ids
 	countsUnindentedJSON = 5 // as one document, although lines within it begin with a brace
+	countsSettledHeaders = 6 // whatever the key is, stores unnamed columns, and gives each sheet its own keys
 
 	// CountRevision is the revision of this release.
-	CountRevision = countsUnindentedJSON
+	CountRevision = countsSettledHeaders
 )
 
 // OldestEqualCount returns the oldest revision that counts alike all the records which r has read so far.

@@ -62,3 +62,13 @@ func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 		r.m.warnings.add(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
 	}
 }
+
+// warnOfKeptEscapes finds backslashes in a file that begins like an export, and is imported as documents.
+func (r *csvRows) warnOfKeptEscapes(whole textfile.Piece) {
+	names := r.header.cells
+	exported := len(names) > 2 && names[0].name == recordHeader[0] && names[1].name == recordHeader[1]
+	if exported && r.m.Document && r.escapes == literal && !r.m.Literal && !r.backslashes &&
+		bytes.IndexByte(whole.Text, '\\') >= 0 {
+		r.m.warnings.add(whole.Line, "a backslash is stored as it stands; if export wrote it, --escapes decodes it")
+	}
+}

@@ -40,10 +40,28 @@ type header struct {
 	splitter
 	row       // has a cell without text for each column
 	found int // of the columns that the mapping needs
+	// columns have the names under which cells are stored. taken has those names, folded, with their last suffixes.
+	columns []*column
+	taken   map[string]int
+	// maybeSingle says that the rows show no sign of an unknown delimiter.
+	maybeSingle bool
+}
+
+const aboveHeader = "skipped, because it is above the header"
+
+func isEmptyLine(text []byte, candidates string) bool {
+	return len(bytes.Trim(text, ` "`+candidates)) == 0 || textfile.IsFence(text)
+}
+
+func (m *mapper) headerSplitter(delimiter byte) splitter {
+	s := m.newSplitter(delimiter)
+	s.skipBefore = delimiter != ' '
+	return s
 }
 
 // findHeader reads up to the first line that has the columns which the mapping needs. That settles
-// the delimiter too. It returns nil for a file without any text.
+// the delimiter too. If no flag names them, the shape of the rows decides.
+// It returns nil for a file without any text.
 func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	candidates := delimiters
 	if m.Delimiter != 0 || m.format.hasBackslashes() {
@@ -60,7 +78,7 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 			return nil, closest.lacks(m)
 		case err != nil:
 			return nil, err
-		case len(bytes.Trim(line.Text, ` "`+candidates)) == 0 || textfile.IsFence(line.Text):
+		case isEmptyLine(line.Text, candidates):
 			continue
 		}
 		if sep := bytes.Trim(line.Text, `"`); len(titles) == 0 && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
@@ -70,13 +88,16 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		if len(m.ColumnNames) > 0 {
 			return givenHeader(in, line, candidates, m)
 		}
+		if m.guessesHeader() {
+			return guessHeader(in, line, candidates, m)
+		}
 		h, err := bestHeader(in, line, candidates, m)
 		if err != nil {
 			return nil, err
 		}
 		if h.found == len(m.needed) && h.hasEnough(m) {
 			for _, title := range titles {
-				m.warnings.add(title, "skipped, because it is above the header")
+				m.warnings.add(title, aboveHeader)
 			}
 			return h, h.check(in, m)
 		}
@@ -93,14 +114,17 @@ func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *
 	line.Text = bytes.Clone(line.Text)
 	best := &header{}
 	for _, delimiter := range []byte(candidates) {
-		s := m.newSplitter(delimiter)
-		s.skipBefore = delimiter != ' '
-		h, err := readHeader(in, line, s, m)
+		h, err := readHeader(in, line, m.headerSplitter(delimiter), m)
 		switch {
 		case err != nil:
 			return nil, err
 		case h.found == len(m.needed) && best.found == h.found && len(h.cells) > 1 && len(best.cells) > 1:
-			return nil, fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", line.Line, best.delimiter, delimiter)
+			if m.format != TSV || (best.delimiter != '\t' && delimiter != '\t') {
+				return nil, errTwoDelimiters(line.Line, best.delimiter, delimiter)
+			}
+			if delimiter == '\t' {
+				best = h
+			}
 		case h.found > best.found || h.found == best.found && len(h.cells) > len(best.cells):
 			best = h
 		}
@@ -129,23 +153,24 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 	for i := range s.filled(whole.Text) {
 		h.cells = append(h.cells, cell{column: newColumn(trimName(string(s.cell(whole.Text, i))))})
 	}
-	for _, w := range m.needed {
-		if h.has(w) {
-			h.found++
-		}
+	width := len(h.cells)
+	if m.inventsNames() {
+		width = len(s.spans)
 	}
+	h.nameColumns(m, width)
 	return h, nil
 }
 
 func (h *header) has(w *wanted) bool {
 	lacksPart := slices.ContainsFunc(w.parts, func(part *wanted) bool { return !h.has(part) })
-	return h.cellNamed(w.folded) != nil || len(w.parts) > 0 && !lacksPart
+	named := slices.ContainsFunc(h.columns, func(c *column) bool { return c.folded == w.folded })
+	return named || (len(w.parts) > 0 && !lacksPart)
 }
 
 // hasEnough reports whether there is anything to store besides the key.
 func (h *header) hasEnough(m *mapper) bool {
-	if len(m.needed) == 0 { // only its width tells the header from a title
-		return len(h.cells) > 1 || m.Header || len(m.ColumnNames) > 0
+	if len(m.needed) == 0 {
+		return len(h.cells) > 1 || h.maybeSingle || m.Header || len(m.ColumnNames) > 0
 	}
 	return len(h.cells) > 1 || !m.Spread && m.Model != setting.ModelBins
 }
@@ -173,7 +198,7 @@ func (h *header) lacks(m *mapper) error {
 		if w == m.key && !m.named() && m.Model == setting.ModelRecords && len(h.cells) > 1 {
 			advice += "; --document --types auto stores each row as a document"
 		}
-		return fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice)
+		return m.faultOf(w, fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice))
 	}
 	if !h.hasEnough(m) && len(m.needed) == 0 {
 		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns, "+
@@ -197,7 +222,10 @@ func (h *header) checkColumns(m *mapper) error {
 	if err := h.lacks(m); err != nil {
 		return err
 	}
-	r := row{cells: slices.Clone(h.cells)}
+	var r row
+	for _, c := range h.columns {
+		r.cells = append(r.cells, cell{column: c})
+	}
 	m.dropIgnored(&r)
 	for _, w := range []*wanted{m.key, m.sortKey, m.value, m.set, m.expires, m.ttl} {
 		if _, err := r.take(w); err != nil {

@@ -68,6 +68,7 @@ func (r *csvRows) next() (*row, error) {
 		}
 		r.warnOfSwallowedRows(whole)
 		r.warnOfSecondHeader(whole)
+		r.warnOfKeptEscapes(whole)
 		r.warnOfPostgresText(whole)
 		return r.fill(whole), nil
 	}
@@ -123,7 +124,7 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	switch {
 	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
 		return fmt.Errorf("it has %s, and --column_names has %s", plural.Count(n, "cell"), plural.Count(named, "name"))
-	case n < named || r.filled(whole.Text) > named || n > len(r.header.spans) && n != r.width:
+	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > len(r.header.spans) && n != r.width):
 		return fmt.Errorf("it has %s, the header has %d", plural.Count(n, "cell"), named)
 	case n > len(r.header.spans):
 		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
@@ -134,13 +135,9 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 // fill pairs the cells with their columns.
 func (r *csvRows) fill(whole textfile.Piece) *row {
 	r.row = row{line: whole.Line, text: whole.Text, cells: r.row.cells[:0], escaped: r.escapes >= probablyEscaped}
-	for i, c := range r.header.cells {
-		switch {
-		case c.name != "":
-			r.row.cells = append(r.row.cells, r.cellOf(c.column, whole.Text, i))
-		case !c.unused && !r.isBlank(whole.Text, i):
-			c.unused = true
-			r.m.warnings.add(0, fmt.Sprintf("column %d has no name and is not imported", i+1))
+	for i, c := range r.header.columns[:min(len(r.header.columns), len(r.spans))] {
+		if r.m.admits(c, c.unnamed && r.isBlank(whole.Text, i)) {
+			r.row.cells = append(r.row.cells, r.cellOf(c, whole.Text, i))
 		}
 	}
 	if text := escapeWarnings[r.escapes]; text != "" && r.hasEscapes(whole.Text) {

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -37,6 +38,42 @@ var (
 // zoned says whether text has a zone of its own, without which it is in zone.
 func parseTime(text string, zone *time.Location, order string) (t time.Time, zoned bool, err error) {
 	return parseTimeWith(unixTime, text, zone, order)
+}
+
+// openOrder matches the start of a date whose first number can be the day or the month.
+var openOrder = regexp.MustCompile(`^\d{1,2}[/-]\d{1,2}[/-]`)
+
+// cutShortYear divides a time behind its date, and reports whether that date ends with a year of two digits.
+func cutShortYear(text string) (date, rest string, found bool) {
+	text = plainSpaces.Replace(text)
+	rest = clock.FindString(text)
+	date = strings.TrimSuffix(text, rest)
+	return date, rest, shortYear.MatchString(date)
+}
+
+// readTime is parseTimeWith under the flags for times.
+func (o *Options) readTime(unix unixReader, text string) (t time.Time, zoned bool, err error) {
+	if text, err = o.withFullYear(text); err != nil {
+		return t, false, err
+	}
+	return parseTimeWith(unix, text, cmp.Or(o.Zone, time.UTC), o.DateOrder)
+}
+
+// withFullYear applies --century_start. It guesses no order, since 24-03-01 may even begin with its year.
+func (o *Options) withFullYear(text string) (string, error) {
+	if o.CenturyStart == 0 {
+		return text, nil
+	}
+	date, rest, found := cutShortYear(text)
+	if !found {
+		return text, nil
+	}
+	if o.DateOrder == "" && openOrder.MatchString(date) {
+		return "", fmt.Errorf("%q leaves the order of its numbers open; give --date_order dmy or mdy", text)
+	}
+	at := len(date) - 2
+	year := o.CenturyStart + (atoi(date[at:])-o.CenturyStart%100+100)%100
+	return date[:at] + strconv.Itoa(year) + rest, nil
 }
 
 // unixReader reads a Unix time. n is the value of text, and may have lost its last digits.
@@ -121,7 +158,8 @@ func unixTime(n float64, text string) (time.Time, error) {
 
 func parseDate(text, order string) (time.Time, error) {
 	if shortYear.MatchString(text) {
-		return time.Time{}, fmt.Errorf("%q has a two-digit year, which leaves the century open; write the year with four digits", text)
+		return time.Time{}, fmt.Errorf("%q has a two-digit year, which leaves the century open; "+
+			"--century_start 1950 reads such years as 1950 to 2049", text)
 	}
 	layouts, date := dateLayouts, text
 	if found := yearLast.FindStringSubmatch(text); found != nil {

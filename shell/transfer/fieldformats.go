@@ -17,7 +17,7 @@ import (
 func (w *FieldWriter) writeCSV(columns []Column, places []int) error {
 	texts := make([]string, len(columns))
 	for i, c := range columns {
-		texts[i] = render.CSVField([]byte(c.Name))
+		texts[i] = w.csvText([]byte(c.Name))
 	}
 	out, err := newCSVWriter(w.format, w.out, texts)
 	if err != nil {
@@ -25,7 +25,7 @@ func (w *FieldWriter) writeCSV(columns []Column, places []int) error {
 	}
 	err = w.eachRow(func() error {
 		for i, at := range places {
-			texts[i] = render.CSVField(w.cells[at].text)
+			texts[i] = w.csvText(w.cells[at].text)
 		}
 		return out.csv.Write(texts)
 	})

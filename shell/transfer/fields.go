@@ -26,6 +26,7 @@ const maxFieldColumns = 2000
 // FieldWriter writes the fields of documents as columns. The header needs the names and types of all of them, so the
 // records wait in a temporary file until End.
 type FieldWriter struct {
+	csvCells
 	format Format
 	out    io.Writer
 	paths  *expr.Paths // of the first columns of fields; nil if none is named
@@ -77,6 +78,7 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	}
 	var paths []string
 	for _, path := range fields {
+		path = pathOfName(path)
 		if path != AllFields && !slices.Contains(paths, path) {
 			paths = append(paths, path)
 			w.placeOf(columnName(path))
@@ -95,6 +97,18 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 		return nil, errors.Join(err, w.Close())
 	}
 	return w, nil
+}
+
+// pathOfName accepts the name of a column such as Product line, with or without double quotes, in place of a path.
+func pathOfName(text string) string {
+	name, err := strconv.Unquote(text)
+	if err != nil || text[0] != '"' {
+		if _, err := expr.ParsePaths(text); err == nil || !strings.Contains(text, " ") {
+			return text
+		}
+		name = text
+	}
+	return "$value[" + strconv.Quote(name) + "]"
 }
 
 // columnName is the path, or the bare name of a field that had to be quoted.
@@ -283,14 +297,14 @@ func (w *FieldWriter) eachRow(write func() error) error {
 	}
 }
 
-// Warnings names the fields that no record has.
+// Warnings names the fields that no record has, and counts the cells that CSV has changed.
 func (w *FieldWriter) Warnings() (all []string) {
 	for _, c := range w.columns[firstFieldPlace : firstFieldPlace+w.named] {
 		if !c.filled {
 			all = append(all, fmt.Sprintf("no exported record has a value in the field %.60q", c.Name))
 		}
 	}
-	return all
+	return append(all, w.csvCells.Warnings()...)
 }
 
 // Close removes the temporary files.

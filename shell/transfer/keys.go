@@ -2,6 +2,8 @@ package transfer
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -34,10 +36,24 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	}
 	c, err := r.need(w)
 	if err != nil {
-		return nil, false, err
+		return nil, false, m.faultOf(w, err)
 	}
 	key, err = m.keyOf(r, c)
-	return key, len(c.text) == 0, err
+	return key, len(c.text) == 0, m.faultOf(w, err)
+}
+
+// missingKeyError marks the error of a row or a file that has no usable hash key.
+type missingKeyError struct{ error }
+
+// LacksKey reports whether a row or a file has failed because it has no usable hash key.
+func LacksKey(err error) bool { return errors.As(err, new(missingKeyError)) }
+
+// faultOf marks an error about a column, if that column holds the hash key.
+func (m *mapper) faultOf(w *wanted, err error) error {
+	if err == nil || w != m.key {
+		return err
+	}
+	return missingKeyError{err}
 }
 
 var keyEscapes = strings.NewReplacer(`\`, `\\`, ":", `\:`)
@@ -71,6 +87,21 @@ func (m *mapper) generateKey(r *row) (key []byte, blank bool, err error) {
 	}
 	m.warnOfTotal(r, r.firstText())
 	return fmt.Appendf(nil, "%s-%09d", m.KeyPrefix, m.generated), false, nil
+}
+
+// KeyPrefixLen gives 64 bits, so that the files of one table do not share a prefix by chance.
+const KeyPrefixLen = 16
+
+// addSheetToPrefix keeps the generated keys of a workbook's sheets apart. The default sheet has the prefix of the
+// file, whether or not a flag names it.
+func (m *mapper) addSheetToPrefix(sheet Sheet) {
+	name, isDefault := sheet.Name()
+	if m.KeyPrefix == "" || isDefault {
+		return
+	}
+	sum := sha256.Sum256([]byte(m.KeyPrefix + "\x00" + name))
+	m.KeyPrefix = hex.EncodeToString(sum[:])[:KeyPrefixLen]
+	m.countedSince(countsSettledHeaders)
 }
 
 // soleWrapper returns an error if the only document of a file has an array of objects. Since it needs no key,

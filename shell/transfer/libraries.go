@@ -27,8 +27,18 @@ type source interface {
 // Sheet is a sheet of a workbook. Its errors are final, and io.EOF is its regular end.
 type Sheet interface {
 	source
-	// Next returns the next row and its number, counted from 1. Empty cells at its end may be missing.
-	Next() (number int64, cells []string, err error)
+	// Name returns its name, and whether it is the sheet that is read when none is named.
+	Name() (name string, isDefault bool)
+	// Next returns the next row, which the caller may keep.
+	Next() (SheetRow, error)
+}
+
+// SheetRow is a row of a sheet. Empty cells at its end may be missing.
+type SheetRow struct {
+	Number int64 // counted from 1
+	Cells  []string
+	// Numeric says for each cell whether the sheet holds it as a number, and its text is a number of JSON.
+	Numeric []bool
 }
 
 // TypedRows are the rows of a file whose columns have types.
@@ -148,6 +158,7 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 		return nil, err
 	}
 	l.source = sheet
+	l.addSheetToPrefix(sheet)
 	l.rows, err = newSheetRows(sheet, l.mapper)
 	return l, err
 }
@@ -225,7 +236,7 @@ func (r *fieldRows) next() (*row, error) {
 	if r.row.line == 1 { // all rows have the same columns, so a missing one is the fault of the file
 		for _, w := range r.m.needed {
 			if _, err := r.row.need(w); err != nil && len(w.parts) == 0 {
-				return nil, err
+				return nil, r.m.faultOf(w, err)
 			}
 		}
 	}

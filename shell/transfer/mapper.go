@@ -43,9 +43,9 @@ func newMapper(o Options, f Format) *mapper {
 		m.textColumns = append(m.textColumns, m.want(name, "", "--text_columns"))
 	}
 	if o.Model == setting.ModelRecords {
-		m.key = m.wantKey(o.HashKey, "hash_key", "--hash_key_column")
+		m.key = m.wantKey(o.HashKey, m.usualKey(), "--hash_key_column")
 	} else {
-		m.key = m.wantKey(o.HashKey, "key", "--key_column")
+		m.key = m.wantKey(o.HashKey, m.usualKey(), "--key_column")
 	}
 	if o.KeyPrefix == "" {
 		m.needed = append(m.needed, m.key)
@@ -222,7 +222,7 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if atText != "" {
-		t, zoned, err := parseTime(atText, cmp.Or(m.Zone, time.UTC), m.DateOrder)
+		t, zoned, err := m.readTime(unixTime, atText)
 		if err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
 		}

@@ -23,11 +23,7 @@ func headerOf(names []string, line int64, m *mapper) *header {
 	for _, name := range names {
 		h.cells = append(h.cells, cell{column: newColumn(trimName(name))})
 	}
-	for _, w := range m.needed {
-		if h.has(w) {
-			h.found++
-		}
-	}
+	h.nameColumns(m, 0)
 	return h
 }
 
@@ -38,6 +34,9 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	h, want := headerOf(m.ColumnNames, first.Line, m), len(m.ColumnNames)
 	var fitting *header
 	most := 0
+	if m.format == TSV && candidates == delimiters && bytes.Count(first.Text, []byte("\t")) == want-1 {
+		candidates = "\t"
+	}
 	for _, delimiter := range []byte(candidates) {
 		split, err := readHeader(in, first, m.newSplitter(delimiter), m)
 		if err != nil {
@@ -47,7 +46,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 			continue
 		}
 		if fitting != nil && want > 1 {
-			return nil, fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", first.Line, fitting.delimiter, delimiter)
+			return nil, errTwoDelimiters(first.Line, fitting.delimiter, delimiter)
 		}
 		if fitting == nil {
 			fitting = split
@@ -108,10 +107,10 @@ func (r *csvRows) checkFirstRow() error {
 // doubtsHeader reports whether a header has a name that could be a value. Columns that are numbered, as
 // pandas numbers those without names, do not count.
 func (m *mapper) doubtsHeader(h *header) bool {
-	if m.Header || len(m.ColumnNames) > 0 || !m.named() {
+	if m.Header || len(m.ColumnNames) > 0 || !m.named() || len(h.cells) == 0 {
 		return false
 	}
-	numbered, shaped := true, false
+	numbered, shaped := !m.guessesHeader() || atoi(h.cells[0].name) <= 1, false
 	for i, c := range h.cells {
 		numbered = numbered && (c.name == "" || c.name == strconv.Itoa(i+atoi(h.cells[0].name)) || h.cells[0].name == "" && c.name == strconv.Itoa(i-1))
 		shaped = shaped || shapeOf(c.name) != ""

@@ -42,7 +42,7 @@ func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
 	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell: // a longer one is refused anyway
 		text = unescapeDump(text, r.m.format)
 	}
-	return cell{column: c, text: text}
+	return cell{column: c, text: text, quoted: r.spans[i].quoted}
 }
 
 // escapedCell finds the end of a cell in which a backslash can escape the delimiter or the end of the line.

@@ -36,7 +36,7 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		m.warnOfPoint(r, c)
 	}
 	wasMixed := c.numbers && c.strings
-	particle, bits := parseNumber(data, m.DecimalComma)
+	particle, bits := parseNumber(data, m.DecimalComma && !c.number)
 	if particle != bins.ParticleString {
 		c.numbers, data = true, binary.BigEndian.AppendUint64(nil, bits)
 	} else if !c.strings {

@@ -49,7 +49,7 @@ func (m *mapper) orderedRecord(r *row) (record Record, err error) {
 	}
 	switch {
 	case blank || len(record.HashKey) == 0 && m.named():
-		return record, errors.New("it has no key")
+		return record, missingKeyError{errors.New("it has no key")}
 	case !utf8.Valid(record.HashKey):
 		return record, errors.New("its key is not UTF-8")
 	}

@@ -60,6 +60,8 @@ type Options struct {
 	// The columns, or members of JSON objects, that make up a record. Empty names are those that
 	// export writes. HashKey is also the key of the other models.
 	HashKey, SortKey, Value string
+	// KeyChosen says that the import has chosen HashKey among the columns, so that it does not identify the header.
+	KeyChosen bool
 	// Spread makes a record of every other column: the column's name is the sort key, the cell the
 	// value.
 	Spread bool
@@ -80,6 +82,8 @@ type Options struct {
 	Zone *time.Location
 	// DateOrder is "dmy" or "mdy", for dates such as 01/02/2031.
 	DateOrder string
+	// CenturyStart is the first of the hundred years that a year of two digits can mean; 0 = such years are refused.
+	CenturyStart int
 
 	// Set is that of all records of the model bins, and SetColumn holds that of each.
 	Set, SetColumn string

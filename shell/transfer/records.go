@@ -6,7 +6,7 @@ import (
 )
 
 // errNoKey refuses rows without any key. A hash key alone may be empty.
-var errNoKey = errors.New("it has no hash key")
+var errNoKey error = missingKeyError{errors.New("it has no hash key")}
 
 // plainRecords maps a row for the model records.
 func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {

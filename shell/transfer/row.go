@@ -30,6 +30,10 @@ type cell struct {
 	null bool
 	// binary marks a JSON string that holds bytes in base64.
 	binary bool
+	// number marks a numeric cell of a sheet. Its text is a number of JSON, whatever the flags say of separators.
+	number bool
+	// quoted marks a cell of CSV that stood in quotes.
+	quoted bool
 }
 
 // column is what the cells of one name share.
@@ -38,11 +42,16 @@ type column struct {
 	folded string // by which it is matched
 	// What has been seen of it, so that each is reported once.
 	unused, numbers, strings bool
+	// unnamed says that the header has no name for it. note tells what was done about its name, until that is reported.
+	unnamed bool
+	note    string
+	// unit is the percent or currency sign that its numbers have had.
+	unit string
 }
 
 func newColumn(name string) *column { return &column{name: name, folded: fold(name)} }
 
-var foldedSeparators = strings.NewReplacer(" ", "_", "-", "_", "\u00a0", "_")
+var foldedSeparators = strings.NewReplacer(" ", "_", "-", "_", "\u00a0", "_", "\r\n", "_", "\n", "_")
 
 // fold makes names equal that differ only in letter case, in blanks around them, or in how their
 // words are separated.

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// sheetRows reads the rows below the header of a sheet. Its cells are text, as those of CSV are.
+// sheetRows reads the rows below the header of a sheet.
 type sheetRows struct {
 	sheet  Sheet
 	m      *mapper
 	header *header // nil: the sheet is empty
-	// ahead is a row that has been read and is yet to be returned, with its number.
-	ahead  []string
-	number int64
-	row    row
+	// ahead has the rows that have been read and are yet to be returned, and err is what ended that reading.
+	ahead []SheetRow
+	err   error
+	row   row
 }
 
 func newSheetRows(sheet Sheet, m *mapper) (r *sheetRows, err error) {
@@ -27,41 +27,71 @@ func newSheetRows(sheet Sheet, m *mapper) (r *sheetRows, err error) {
 	if err := r.header.checkColumns(m); err != nil || !m.doubtsHeader(r.header) {
 		return r, err
 	}
-	if r.ahead, err = r.nextFilled(); err != nil && !errors.Is(err, io.EOF) {
-		return r, err
+	if !r.peek(0) {
+		return r, nil
 	}
-	return r, m.checkHeaderAgainst(r.header, r.ahead)
+	return r, m.checkHeaderAgainst(r.header, r.ahead[0].Cells)
+}
+
+// guessHeader reads up to the header that the outline shows. The sheet must have a row.
+func (r *sheetRows) guessHeader() (*header, error) {
+	var o outline
+	for i, size := 0, 0; i < outlineRows && size <= maxHeader && r.peek(i); i++ {
+		next := r.ahead[i]
+		short := outlineRow{line: next.Number, width: maxColumns, afterGap: i > 0 && next.Number > o[i-1].line+1}
+		for _, text := range next.Cells {
+			short.cells = append(short.cells, shortCell(text))
+			size += len(text) + 1
+		}
+		o = append(o, short)
+	}
+	for at := o.withoutMargin().settle(r.m); r.ahead[0].Number < at; {
+		r.m.warnings.add(r.take().Number, aboveHeader)
+	}
+	h := r.headerOf(r.take())
+	h.maybeSingle = true
+	if err := h.lacks(r.m); err != nil {
+		return nil, fmt.Errorf("%w; --sheet names another sheet", err)
+	}
+	return h, nil
+}
+
+func (r *sheetRows) headerOf(names SheetRow) *header {
+	h := headerOf(names.Cells, names.Number, r.m)
+	h.widen(r.m, r.m.lastNamedPlace())
+	return h
 }
 
 // findHeader reads up to the first row that has the columns which the mapping needs.
 func (r *sheetRows) findHeader() (*header, error) {
+	if r.m.guessesHeader() && r.peek(0) {
+		return r.guessHeader()
+	}
 	var closest *header
 	var titles []int64
-	for len(titles) < maxTitleLines {
-		cells, err := r.nextFilled()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		h := headerOf(cells, r.number, r.m)
+	for len(titles) < maxTitleLines && r.peek(0) {
+		h := r.headerOf(r.ahead[0])
 		if len(r.m.ColumnNames) > 0 {
-			given := headerOf(r.m.ColumnNames, r.number, r.m)
-			if !r.m.isReplacedHeader(h, given) {
-				r.ahead = cells
+			given := headerOf(r.m.ColumnNames, h.line, r.m)
+			if r.m.isReplacedHeader(h, given) {
+				r.take()
 			}
 			return given, nil
 		}
+		r.take()
 		if h.found == len(r.m.needed) && h.hasEnough(r.m) {
 			for _, title := range titles {
-				r.m.warnings.add(title, "skipped, because it is above the header")
+				r.m.warnings.add(title, aboveHeader)
 			}
 			return h, nil
 		}
-		if titles = append(titles, r.number); closest == nil || h.found > closest.found || h.found == closest.found && len(closest.cells) < 2 {
+		titles = append(titles, h.line)
+		if closest == nil || h.found > closest.found || (h.found == closest.found && len(closest.cells) < 2) {
 			closest = h
 		}
+	}
+	if r.err != nil && !errors.Is(r.err, io.EOF) {
+		return nil, r.err
 	}
 	if closest == nil {
 		return nil, nil
@@ -69,15 +99,26 @@ func (r *sheetRows) findHeader() (*header, error) {
 	return nil, fmt.Errorf("%w; --sheet names another sheet", closest.lacks(r.m))
 }
 
-// nextFilled returns the next row that has any text, without the blank cells at its end.
-func (r *sheetRows) nextFilled() (cells []string, err error) {
-	for cells, r.ahead = r.ahead, nil; len(cells) == 0 && err == nil; {
-		r.number, cells, err = r.sheet.Next()
-		for len(cells) > 0 && strings.TrimSpace(cells[len(cells)-1]) == "" {
-			cells = cells[:len(cells)-1]
+// peek reports whether r.ahead[i] exists, and reads up to it. It drops empty rows, and blank cells at the ends of rows.
+func (r *sheetRows) peek(i int) bool {
+	for len(r.ahead) <= i && r.err == nil {
+		var next SheetRow
+		next, r.err = r.sheet.Next()
+		for len(next.Cells) > 0 && strings.TrimSpace(next.Cells[len(next.Cells)-1]) == "" {
+			next.Cells = next.Cells[:len(next.Cells)-1]
+		}
+		if r.err == nil && len(next.Cells) > 0 {
+			r.ahead = append(r.ahead, next)
 		}
 	}
-	return cells, err
+	return i < len(r.ahead)
+}
+
+// take consumes a row that peek has found.
+func (r *sheetRows) take() SheetRow {
+	next := r.ahead[0]
+	r.ahead = slices.Delete(r.ahead, 0, 1)
+	return next
 }
 
 func (r *sheetRows) atEnd() error {
@@ -88,30 +129,33 @@ func (r *sheetRows) atEnd() error {
 }
 
 func (r *sheetRows) next() (*row, error) {
-	cells, err := r.nextFilled()
-	for err == nil && slices.EqualFunc(cells, r.header.cells, func(text string, c cell) bool { return trimName(text) == c.name }) {
-		r.m.warnings.add(r.number, "skipped, because it repeats the header")
-		cells, err = r.nextFilled()
+	isName := func(text string, c cell) bool { return trimName(text) == c.name }
+	for r.peek(0) {
+		next := r.take()
+		if !slices.EqualFunc(next.Cells, r.header.cells, isName) {
+			return r.fill(next), nil
+		}
+		r.m.warnings.add(next.Number, "skipped, because it repeats the header")
 	}
-	if err != nil {
-		return nil, err
-	}
-	r.row = row{line: r.number, text: []byte(strings.Join(cells, "\t")), cells: r.row.cells[:0]}
-	for i := range max(len(cells), len(r.header.cells)) {
-		text := ""
-		if i < len(cells) {
-			text = cells[i]
+	return nil, r.err
+}
+
+// fill pairs the cells with their columns.
+func (r *sheetRows) fill(next SheetRow) *row {
+	r.row = row{line: next.Number, text: []byte(strings.Join(next.Cells, "\t")), cells: r.row.cells[:0]}
+	r.header.widen(r.m, len(next.Cells))
+	for i, c := range r.header.columns[:max(len(next.Cells), len(r.header.cells))] {
+		text, number := "", false
+		if i < len(next.Cells) {
+			text, number = next.Cells[i], next.Numeric[i]
 		}
 		switch {
-		case i >= len(r.header.cells) || r.header.cells[i].name == "":
-			if strings.TrimSpace(text) != "" {
-				r.m.warnings.add(0, fmt.Sprintf("column %d has no name and is not imported", i+1))
-			}
+		case !r.m.admits(c, strings.TrimSpace(text) == ""):
 		case r.m.Null != nil && text == *r.m.Null:
-			r.row.cells = append(r.row.cells, cell{column: r.header.cells[i].column, null: true})
+			r.row.cells = append(r.row.cells, cell{column: c, null: true})
 		default:
-			r.row.cells = append(r.row.cells, cell{column: r.header.cells[i].column, text: []byte(text)})
+			r.row.cells = append(r.row.cells, cell{column: c, text: []byte(text), number: number})
 		}
 	}
-	return &r.row, nil
+	return &r.row
 }

@@ -5,6 +5,10 @@
 // (records.go, bins.go, ordered.go) makes records of each row. What a step leaves out or has to guess
 // becomes a warning, and a row that it cannot use becomes a *Malformed error.
 //
+// What the flags leave open is settled once and in this order: the encoding (package textfile), the delimiter
+// (csvoutline.go), the header (outline.go) and the names (names.go). The types (typesurvey.go) and the key need all
+// rows, so the caller settles them beforehand.
+//
 // Workbooks and Parquet files yield the same rows through libraries that the program registers
 // (libraries.go), and the RDB files of Redis yield records directly (rdb.go).
 //

@@ -38,10 +38,13 @@ var typeNames = map[string]cellType{
 type Types struct {
 	// Auto asks for the types of the columns that are not named. They are taken from Inferred.
 	Auto     bool
-	Inferred *TypeSurvey
+	Inferred InferredTypes
 	names    []string
 	given    map[string]cellType // by folded name
 }
+
+// InferredTypes has the types other than text, by the exact names of their columns.
+type InferredTypes map[string]cellType
 
 // ParseTypes reads the items of --types: auto, text, or COLUMN=TYPE.
 func ParseTypes(items []string) (Types, error) {
@@ -77,17 +80,29 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	switch {
 	case r.isNull(c):
 		return append(out, "null"...), nil
-	case r.json && (kind == "" || kind == typeNumber && jsontext.Value(c.text).Kind() == '0'):
+	case r.json && kind == "":
+		m.Survey.observe(m, r, c)
 		return jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
 	}
 	content, err := r.bytes(c)
 	if err != nil {
 		return nil, err
 	}
+	m.Survey.observePoint(m, r, c, kind)
 	if kind == "" {
-		m.Survey.observe(m, r, c, content)
-		kind = m.Types.Inferred.typeOf(c.name)
+		m.Survey.observe(m, r, c)
+		kind = cmp.Or(m.Types.Inferred[c.name], typeText)
 	}
+	return m.appendAs(out, r, c, kind, content)
+}
+
+// isNumber reports whether the file itself gives a cell the type of a number.
+func (r *row) isNumber(c *cell) bool {
+	return c.number || (r.json && jsontext.Value(c.text).Kind() == '0')
+}
+
+// appendAs appends the content of a cell as JSON of a type.
+func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []byte) ([]byte, error) {
 	if kind == typeText {
 		return jsontext.AppendQuote(out, content)
 	}
@@ -97,6 +112,8 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 		return appendList(out, content)
 	case len(content) == 0:
 		return append(out, "null"...), nil
+	case kind == typeNumber && r.isNumber(c):
+		return append(out, content...), nil
 	case kind == typeNumber:
 		return m.appendNumber(out, r, c, string(content))
 	case kind == typeBool:
@@ -118,7 +135,7 @@ var (
 
 // appendNumber keeps all digits, since queries compare and add numbers exactly.
 func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]byte, error) {
-	text := written
+	text, unit := cutUnit(written)
 	switch {
 	case m.DecimalComma:
 		text = commaToPoint.Replace(text)
@@ -129,12 +146,11 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 			"with --decimal_comma it is not", c.name))
 	}
 	if value := jsontext.Value(text); value.Kind() == '0' && value.IsValid() {
-		return append(out, text...), nil
+		return append(out, text...), m.dropUnit(r, c, unit)
 	}
 	parts := writtenNumber.FindStringSubmatch(text)
 	if parts == nil || parts[2]+parts[3] == "" {
-		return nil, fmt.Errorf("%.60q is not a number; --null names the text of missing values, "+
-			"and --decimal_comma reads 12,5", written)
+		return nil, fmt.Errorf("%.60q is not a number%s", written, m.adviceOnNumber(r, c, text))
 	}
 	if parts[1] != "" && parts[1] != "+" {
 		out = append(out, '-')
@@ -144,8 +160,25 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 	if parts[3] != "" {
 		out = append(out, "."+parts[3]...)
 	}
-	return append(out, parts[4]...), nil
+	return append(out, parts[4]...), m.dropUnit(r, c, unit)
 }
+
+// adviceOnNumber names the flag, if there is one, with which a cell that is no number would be accepted.
+func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
+	hasDigits := strings.ContainsAny(text, decimalDigits)
+	switch {
+	case !hasDigits && m.couldBeNull(r, c):
+		return "; --null names the text of missing values"
+	case hasDigits && !m.DecimalComma && writtenNumber.MatchString(commaToPoint.Replace(text)):
+		return "; --decimal_comma reads 12,5"
+	}
+	return ""
+}
+
+const decimalDigits = "0123456789"
+
+// couldBeNull reports whether adding --null can make a cell NULL.
+func (m *mapper) couldBeNull(r *row, c *cell) bool { return !r.json && !c.quoted && !m.hasNulls() }
 
 func appendBool(out []byte, text string) ([]byte, error) {
 	switch strings.ToLower(text) {
@@ -190,7 +223,7 @@ const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
 var secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
 
 func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
-	t, zoned, err := parseTimeWith(unixTimeOfField, text, cmp.Or(m.Zone, time.UTC), m.DateOrder)
+	t, zoned, err := m.readTime(unixTimeOfField, text)
 	if err != nil {
 		return nil, err
 	}

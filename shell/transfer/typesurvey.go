@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,22 +12,47 @@ import (
 )
 
 // TypeSurvey infers the types of the columns of CSV and workbooks. A column gets a type only if all its cells have it,
-// because a filter on a column of numbers and texts would silently miss one of the two. The zero value is ready.
+// because a filter on a column of numbers and texts would silently miss one of the two.
+// Fields of JSON keep their types, and are surveyed only for warnings. The zero value is ready.
 type TypeSurvey struct {
 	// MaxCells, unless 0, is how many cells of each column are examined.
 	MaxCells int64
 	columns  []*surveyedColumn
-	byName   map[string]*surveyedColumn
+	byName   map[columnID]*surveyedColumn
+	// spellings counts the columns of each folded name.
+	spellings map[string]int
+	given     *Options // of the current file
+	headers   int      // the number of files that have one
+	// decimalPoints says that some cell is a number which --decimal_comma would spoil.
+	decimalPoints bool
+}
+
+type columnID struct {
+	name string
+	json bool
 }
 
 type surveyedColumn struct {
-	name   string
+	columnID
 	isKey  bool
 	cells  int64 // that are not empty
 	counts map[cellType]int64
 	// formatted counts the texts that people would call numbers, and dates those that are dates but do not sort.
 	formatted, dates int64
 	firstText        string // with its line
+	// headers counts the files whose header has it, of which lastHeader is the latest.
+	headers, lastHeader int
+
+	// missing counts the cells that have missingText, the first text without digits. nullable says that --null would
+	// match them all.
+	missing     int64
+	missingText string
+	nullable    bool
+	// conversions have accepted all other cells. obstacle is the cell at which the last one failed.
+	conversions []*conversion
+	obstacle    string
+	// Some dates need --century_start, or --date_order.
+	shortYears, openOrder bool
 }
 
 var (
@@ -35,43 +61,120 @@ var (
 	bareFraction    = regexp.MustCompile(`^-?\.\d+$`)
 )
 
-func (s *TypeSurvey) observe(m *mapper, r *row, c *cell, content []byte) {
-	content = bytes.TrimSpace(content)
-	if s == nil || len(content) == 0 {
+func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
+	if s == nil {
 		return
 	}
-	column := s.column(c.name)
-	if s.MaxCells > 0 && column.cells == s.MaxCells {
+	column := s.column(m, columnID{c.name, r.json})
+	if column == nil || (s.MaxCells > 0 && column.cells == s.MaxCells) {
 		return
 	}
-	kind := inferType(content, m.DecimalComma)
+	content := surveyedContent(r, c)
+	if len(content) == 0 {
+		return
+	}
+	kind := typeText
+	switch {
+	case r.isNumber(c):
+		kind = typeNumber
+	case !r.json:
+		kind = inferType(content, m.DecimalComma)
+	}
+	s.observePoint(m, r, c, kind)
 	column.isKey = c.folded == m.key.folded
 	column.cells++
 	column.counts[kind]++
-	if kind != typeText {
-		return
+	if kind == typeText {
+		column.observeText(r, content)
 	}
-	if column.firstText == "" {
-		column.firstText = fmt.Sprintf("line %d has %.40q", r.line, content)
-	}
-	switch {
-	case len(content) > longestNumber:
-	case formattedNumber.Match(content):
-		column.formatted++
-	case unsortedDate.Match(content):
-		column.dates++
+	if kind != typeText || !column.observeMissing(m, r, c) {
+		column.tryConversions(r, content, kind)
 	}
 }
 
-func (s *TypeSurvey) column(name string) *surveyedColumn {
+// observePoint notes a number that is written with a decimal point. Between semicolons, 1.234 is probably none.
+func (s *TypeSurvey) observePoint(m *mapper, r *row, c *cell, kind cellType) {
+	if s != nil && !s.decimalPoints && kind == typeNumber && !r.isNumber(c) && bytes.IndexByte(c.text, '.') >= 0 {
+		s.decimalPoints = !m.semicolons || !pointedThousands.Match(c.text)
+	}
+}
+
+// surveyedContent returns a cell without blanks around it. Long values of JSON are not worth decoding.
+func surveyedContent(r *row, c *cell) []byte {
+	content := c.text
+	if r.escaped || (r.json && len(content) <= longestShaped) {
+		content, _ = r.bytes(c) // the import rejects such a row
+	}
+	return bytes.TrimSpace(content)
+}
+
+func describeCell(r *row, content []byte) string {
+	return fmt.Sprintf("line %d has %.40q", r.line, content)
+}
+
+func (c *surveyedColumn) observeText(r *row, content []byte) {
+	if c.firstText == "" {
+		c.firstText = describeCell(r, content)
+	}
+	switch {
+	case len(content) > longestNumber:
+	case formattedNumber.Match(content), c.json && fraction.Match(content):
+		c.formatted++
+	case unsortedDate.Match(content):
+		c.dates++
+		if len(c.conversions) > 0 && !c.shortYears {
+			_, _, c.shortYears = cutShortYear(string(content))
+		}
+		c.openOrder = c.openOrder || openOrder.Match(content)
+	}
+}
+
+// observeMissing reports whether a cell has the text that seems to stand for a missing value.
+func (c *surveyedColumn) observeMissing(m *mapper, r *row, seen *cell) bool {
+	if c.missing == 0 && len(seen.text) <= longestNumber && !bytes.ContainsAny(seen.text, decimalDigits) {
+		c.missingText, c.nullable = string(seen.text), true
+	}
+	if string(seen.text) != c.missingText {
+		return false
+	}
+	c.missing++
+	c.nullable = c.nullable && m.couldBeNull(r, seen)
+	return true
+}
+
+func (c *surveyedColumn) tryConversions(r *row, content []byte, kind cellType) {
+	c.conversions = slices.DeleteFunc(c.conversions, func(v *conversion) bool { return !v.try(content, kind) })
+	if len(c.conversions) == 0 && c.obstacle == "" {
+		c.obstacle = describeCell(r, content)
+	}
+}
+
+// column returns nil for a further field of JSON whose names are data.
+func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 	if s.byName == nil {
-		s.byName = map[string]*surveyedColumn{}
+		s.byName, s.spellings = map[columnID]*surveyedColumn{}, map[string]int{}
 	}
-	if s.byName[name] == nil {
-		s.byName[name] = &surveyedColumn{name: name, counts: map[cellType]int64{}}
-		s.columns = append(s.columns, s.byName[name])
+	if s.given != &m.Options && !id.json {
+		s.headers++
 	}
-	return s.byName[name]
+	s.given = &m.Options
+	c := s.byName[id]
+	if c == nil {
+		if id.json && (len(s.columns) >= maxFieldColumns || len(id.name) > longestShaped) {
+			return nil
+		}
+		c = &surveyedColumn{columnID: id, counts: map[cellType]int64{}}
+		if len(s.columns) < maxFieldColumns { // bounds the memory that advice takes
+			c.conversions = conversionsFor(s.given)
+		}
+		s.byName[id] = c
+		s.columns = append(s.columns, c)
+		s.spellings[fold(id.name)]++
+	}
+	if !id.json && c.lastHeader != s.headers {
+		c.headers, c.lastHeader = c.headers+1, s.headers
+	}
+	return c
 }
 
 // inferType returns a type other than text only if nothing is lost by it.
@@ -99,58 +202,77 @@ func inferType(content []byte, decimalComma bool) cellType {
 	return typeText
 }
 
-func (s *TypeSurvey) typeOf(name string) cellType {
-	if s == nil || s.byName[name] == nil {
-		return typeText
-	}
-	c := s.byName[name]
+// commonType returns the type that so many cells have, or else text.
+func (c *surveyedColumn) commonType(cells int64) cellType {
 	for kind, count := range c.counts {
-		if count == c.cells {
+		if count == cells && kind != typeText {
 			return kind
 		}
 	}
 	return typeText
 }
 
-// Found returns the types other than text, as --types takes them.
-func (s *TypeSurvey) Found() []string {
-	items := []string{}
+// Found returns the types other than text, and lists them as COLUMN=TYPE in the order of the file.
+func (s *TypeSurvey) Found() (types InferredTypes, items []string) {
+	types, items = InferredTypes{}, []string{}
 	for _, c := range s.columns {
-		if kind := s.typeOf(c.name); kind != typeText {
+		if kind := c.commonType(c.cells); kind != typeText && !c.json {
+			types[c.name] = kind
 			items = append(items, c.name+"="+string(kind))
 		}
 	}
-	return items
+	return types, items
 }
 
 // Warnings names the columns that stay text although a user may expect another type.
 func (s *TypeSurvey) Warnings() []string {
 	var all warnings
 	for _, c := range s.columns {
-		numbers := c.counts[typeNumber] + c.formatted
+		typed := c.cells - c.counts[typeText]
 		switch {
 		case c.firstText == "":
-		case 2*c.dates > c.cells:
-			all.add(0, fmt.Sprintf("the column %.60q stays text, which does not sort by time: %s; "+
-				"--types 'auto,%.60s=time' converts it", c.name, c.firstText, c.name))
-		case numbers == c.cells:
-			all.add(0, fmt.Sprintf("the column %.60q stays text, because %s; --types 'auto,%.60s=number' drops leading "+
-				"zeros and thousands separators, and --decimal_comma reads 12,5", c.name, c.firstText, c.name))
-		case 10*(c.cells-c.counts[typeText]) >= c.cells:
-			all.add(0, fmt.Sprintf("the column %.60q stays text, because %s; --null names the text of missing values",
-				c.name, c.firstText))
+		case 2*c.dates > c.cells-c.missing:
+			all.add(0, s.warning(c, "stays text, which does not sort by time:"))
+		case c.json && c.hasQuotedNumbers():
+			all.add(0, s.warning(c, quotedNumbers))
+		case c.json:
+		case 2*(typed+c.formatted) > c.cells-c.missing, 10*typed >= c.cells:
+			all.add(0, s.warning(c, "stays text, because"))
 		}
 	}
 	return all.list()
 }
 
+const quotedNumbers = "has numbers in quotes, which queries cannot compare or add:"
+
+func (c *surveyedColumn) hasQuotedNumbers() bool {
+	return !c.isKey && c.formatted > 0 && 2*(c.counts[typeNumber]+c.formatted) > c.cells-c.missing
+}
+
+// warning ends with advice that works, or else with the cell that prevents a conversion.
+func (s *TypeSurvey) warning(c *surveyedColumn, problem string) string {
+	end := s.advice(c)
+	if end == "" && c.obstacle != "" && c.obstacle != c.firstText {
+		end = ", and " + c.obstacle
+	}
+	return fmt.Sprintf("the column %.60q %s %s%s", c.name, problem, c.firstText, end)
+}
+
 // Hint returns the warning for an import without --types, if it has stored numbers as text.
-func (s *TypeSurvey) Hint() []string {
+func (s *TypeSurvey) Hint() (hint []string) {
+	const silence = "--types text ends this warning"
 	for _, c := range s.columns {
-		if !c.isKey && 2*c.counts[typeNumber] > c.cells {
+		switch {
+		case c.isKey:
+		case !c.json && c.commonType(c.cells) == typeNumber:
 			return []string{fmt.Sprintf("numbers such as those in the column %.60q are stored as text, so queries cannot "+
-				"compare or add them; --types auto stores numbers, and --types text ends this warning", c.name)}
+				"compare or add them; --types auto stores numbers, and %s", c.name, silence)}
+		case hint != nil || c.firstText == "":
+		case c.json && c.hasQuotedNumbers():
+			hint = []string{s.warning(c, quotedNumbers) + "; " + silence}
+		case !c.json && 2*c.counts[typeNumber] > c.cells:
+			hint = []string{s.warning(c, "is stored as text, so queries cannot add its numbers:") + "; " + silence}
 		}
 	}
-	return nil
+	return hint
 }

@@ -117,10 +117,14 @@ func (w *jsonlWriter) End() error   { return w.out.Flush() }
 
 var recordHeader = []string{"hash_key", "sort_key", "value", "expires"}
 
-type csvWriter struct{ csv *csv.Writer }
+type csvWriter struct {
+	csvCells
+	csv *csv.Writer
+}
 
 func newCSVWriter(f Format, w io.Writer, header []string) (*csvWriter, error) {
-	c := &csvWriter{csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))} // package csv adopts the buffer, and flushes it
+	// Package csv adopts the buffer, and flushes it.
+	c := &csvWriter{csv: csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))}
 	if f == TSV {
 		c.csv.Comma = '\t'
 	}
@@ -137,9 +141,9 @@ func (w *csvWriter) Write(r Record) error {
 	}
 	texts := make([]string, len(cells))
 	for i, b := range cells {
-		texts[i] = render.CSVField(b)
+		texts[i] = w.csvText(b)
 	}
-	if r.isKeyless() {
+	if r.isKeyless() && !w.plain {
 		texts[0] = "hex:"
 	}
 	return w.csv.Write(texts)

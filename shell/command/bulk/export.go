@@ -44,9 +44,30 @@ func fileVerbs() []cli.Verb {
 func exportFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx, parquet or binary; default: by the ending of the file")
 	f.StringArray("fields", nil, "write these fields of JSON documents as columns, such as id,user.name; '*' = all")
+	noEscapesFlag(f)
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
 	f.Bool("overwrite", false, "replace a file that exists")
+}
+
+func noEscapesFlag(f *pflag.FlagSet) {
+	f.Bool("no_escapes", false, "csv: write cells as they stand, even those that a spreadsheet would run as formulas")
+}
+
+// applyNoEscapes passes that flag on to a new writer.
+func applyNoEscapes(c *cli.Run, w transfer.Writer) {
+	if c.FlagOn("no_escapes") {
+		transfer.WithoutEscapes(w)
+	}
+}
+
+// exportFormat returns the format of an export, and checks that the flags suit it.
+func exportFormat(c *cli.Run) (transfer.Format, error) {
+	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
+	if err == nil && c.FlagOn("no_escapes") && format != transfer.CSV && format != transfer.TSV {
+		return "", cli.Usagef("--no_escapes is for csv and tsv, and the format is " + string(format))
+	}
+	return format, err
 }
 
 // fileFormat is that of the flag, or else the fallback.
@@ -103,7 +124,7 @@ func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 
 func runExport(ctx context.Context, c *cli.Run) error {
 	path := c.Text(0)
-	format, err := fileFormat(c, transfer.FormatOf(path))
+	format, err := exportFormat(c)
 	if err != nil {
 		return err
 	}
@@ -143,7 +164,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	return c.DoneWithWarnings(render.Summary{
 		Text:   fmt.Sprintf("%s of %s exported to %s, %s", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table), path, render.HumanBytes(size)),
 		Fields: []render.Field{{Name: "records", Value: w.State.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
-	}, append(endingWarnings(c), e.warnings()...))
+	}, append(endingWarnings(c), transfer.WarningsOf(e.out)...))
 }
 
 func exportedFields(c *cli.Run) (fields []string, _ error) {
@@ -168,13 +189,6 @@ func (e *exporter) newWriter(c *cli.Run, format transfer.Format) (transfer.Write
 		return nil, cli.Usagef("--fields: " + err.Error())
 	}
 	return w, nil
-}
-
-func (e *exporter) warnings() []string {
-	if w, ok := e.out.(*transfer.FieldWriter); ok {
-		return w.Warnings()
-	}
-	return nil
 }
 
 // writeFile keeps the file of a failed export only if the export can be resumed.
@@ -217,7 +231,7 @@ func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *wa
 		return err
 	}
 	c.Say("%s of %s exported", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table))
-	c.PrintWarnings(e.warnings())
+	c.PrintWarnings(transfer.WarningsOf(e.out))
 	return nil
 }
 
@@ -259,6 +273,7 @@ func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format
 		return err
 	}
 	defer removeTemporary(e.out)
+	applyNoEscapes(w.Command, e.out)
 	if err := e.page(ctx, nil); err != nil {
 		return err
 	}

@@ -65,6 +65,7 @@ func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
 		return 0, err
 	}
 	defer removeTemporary(w)
+	applyNoEscapes(c, w)
 	bar := c.Progress("records")
 	defer bar.End()
 	err = e.scan(func(r transfer.Record) error {
@@ -75,6 +76,7 @@ func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
 	if err != nil {
 		return n, err
 	}
+	e.warnings = append(transfer.WarningsOf(w), e.warnings...)
 	return n, errors.Join(w.End(), packed.Flush())
 }
 
@@ -103,12 +105,13 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 
 func orderedExportFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx or parquet; default: by the ending of the file")
+	noEscapesFlag(f)
 	f.Bool("overwrite", false, "replace a file that exists")
 }
 
 // runOrderedExport leaves out ephemeral records, which an import would make permanent.
 func runOrderedExport(ctx context.Context, c *cli.Run) error {
-	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
+	format, err := exportFormat(c)
 	if err != nil {
 		return err
 	}

@@ -52,10 +52,7 @@ type importer struct {
 	fileWarnings []string // of the readers
 	causes       []string // of the first rejects
 
-	generatesKeys bool
-	chosenKey     string            // the column that chooseKey has found
-	whyGenerated  string            // why it has found none
-	spooled       map[string]string // the temporary copies of pipes, by the pipes' names
+	spooled map[string]string // the temporary copies of pipes, by the pipes' names
 }
 
 // importState is the content of an import's resume file. The position is a count of records and not
@@ -77,6 +74,8 @@ type importState struct {
 	Current   string `json:"current,omitempty"`
 	// KeyPrefix begins the generated keys of that file.
 	KeyPrefix string `json:"key_prefix,omitempty"`
+	// Plan is missing in the files of earlier releases.
+	Plan *importPlan `json:"plan,omitempty"`
 }
 
 // importFormat rises when the records of a file are counted differently.
@@ -137,6 +136,9 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	m.target = hashes.around(m.target)
 	m.setOldRejectsAside()
 	err = m.run(ctx)
+	if lost := m.commitRejects(); lost != nil {
+		m.path, err = "", errors.Join(err, lost) // a resumed run would skip those rows
+	}
 	if m.warnings = append(m.warnings, hashes.warnings()...); m.unreadable && m.state.Records == 0 {
 		m.path = "" // there is nothing to resume, and it would not help
 	}
@@ -164,8 +166,9 @@ func (m *importer) warnOfEarlierRecords(ctx context.Context, t *client.Table) {
 		return
 	case transfer.IsRDB(m.in):
 		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
-	case m.chosenKey != "":
-		effect = "each row replaces any record whose key is its " + m.chosenKey + "; --generate_keys adds the rows instead"
+	case m.state.Plan.KeyColumn != "":
+		effect = "each row replaces any record whose key is its " + m.state.Plan.KeyColumn +
+			"; --generate_keys adds the rows instead"
 	default:
 		return
 	}
@@ -197,7 +200,6 @@ func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
-	m.generatesKeys = c.FlagOn("generate_keys")
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
 		m.warnings = append(m.warnings, "--ttl "+ttl+" is taken as a duration of more than 31 years, and not as a Unix time")
 	}

@@ -66,12 +66,19 @@ func (m *importer) open(ctx context.Context) (err error) {
 		m.path, m.rejectsPath = "", "stdin"+rejectsEnding
 	}
 	m.rejectsPath = cmp.Or(m.c.FlagText("rejects"), m.rejectsPath)
-	if err := m.prepareDocuments(ctx); err != nil {
+	resume := m.c.FlagText("resume")
+	resumes := resume != "" && m.files[0] != cli.StdStream
+	if resumes {
+		if err := m.loadState(resume); err != nil {
+			return err
+		}
+	}
+	if err := m.settlePlan(ctx); err != nil {
 		return err
 	}
 	m.options.ItemTimes = &transfer.ItemTimes{Survey: func() { m.survey(ctx, m.options, nil) }}
-	if resume := m.c.FlagText("resume"); resume != "" && m.files[0] != cli.StdStream {
-		return m.skipDone(resume)
+	if resumes {
+		return m.skipDone()
 	}
 	return m.openCurrent()
 }
@@ -113,7 +120,7 @@ func (m *importer) openCurrent() error {
 	if err != nil {
 		return err
 	}
-	if m.generatesKeys && m.state.KeyPrefix == "" {
+	if m.state.Plan.GeneratesKeys && m.state.KeyPrefix == "" {
 		if m.state.KeyPrefix, err = keyPrefix(path); err != nil {
 			return err
 		}
@@ -179,8 +186,8 @@ func (m *importer) allWarnings() []string {
 	return slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.causes)
 }
 
-// skipDone opens the file that an interrupted run was reading, and reads over what it has written.
-func (m *importer) skipDone(path string) error {
+// loadState reads the resume file of an interrupted run.
+func (m *importer) loadState(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return cli.Usagef("--resume: " + err.Error())
@@ -199,6 +206,17 @@ func (m *importer) skipDone(path string) error {
 		return cli.Usagef("--resume: the pattern matches other files than it did; the import had reached " + saved.Current)
 	}
 	m.path, m.state = path, saved
+	return nil
+}
+
+// skipDone opens the file that an interrupted run was reading, and reads over what it has written.
+func (m *importer) skipDone() error {
+	saved := m.state
+	otherKeys := saved.Plan.GeneratesKeys != (saved.KeyPrefix != "")
+	if otherKeys && saved.Format < importFormat && saved.Records > 0 {
+		return cli.Usagef("--resume: an earlier release began this import, and chose other keys; " +
+			"finish it with that release")
+	}
 	m.state.Format = importFormat
 	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
 	if err := m.openCurrent(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"time"
+	_ "time/tzdata" // for --time_zone, since a container may have no zones
 
 	"github.com/spf13/pflag"
 
@@ -71,6 +72,7 @@ func expiryColumnFlags(f *pflag.FlagSet) {
 func timeFlags(f *pflag.FlagSet) {
 	f.String("time_zone", "", "zone of times that name none, such as Europe/Berlin or Local; default UTC")
 	f.String("date_order", "", "dmy or mdy, for dates such as 01/02/2031")
+	f.Int("century_start", 0, "first year that a two-digit year can mean: 1950 reads 50 as 1950, and 49 as 2049")
 }
 
 func sharedImportFlags(f *pflag.FlagSet) {
@@ -132,6 +134,10 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	}
 	if c.FlagOn("no_ttl") && (c.Flags.Changed("ttl") || o.ExpiresColumn+o.TTLColumn != "") {
 		return o, cli.Usagef("--no_ttl excludes --ttl, --ttl_column and --expires_column")
+	}
+	o.CenturyStart = c.FlagInt("century_start")
+	if c.Flags.Changed("century_start") && (o.CenturyStart < 1000 || o.CenturyStart > 9900) {
+		return o, cli.Usagef("--century_start takes a year from 1000 to 9900, such as 1950")
 	}
 	if zone := c.FlagText("time_zone"); zone != "" {
 		if o.Zone, err = time.LoadLocation(zone); err != nil {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
@@ -45,7 +46,12 @@ func (m *importer) setOldRejectsAside() {
 	if collects || !isRegular(m.rejectsPath) || slices.Contains(m.files, m.rejectsPath) {
 		return
 	}
-	if err := os.Rename(m.rejectsPath, first+".previous"+rejectsEnding); err != nil {
+	previous := first + ".previous" + rejectsEnding
+	err := os.Rename(m.rejectsPath, previous)
+	if err == nil {
+		err = durable.SyncName(previous)
+	}
+	if err != nil {
 		m.warnings = append(m.warnings, "the rejects of an earlier import remain: "+err.Error())
 	}
 }
@@ -73,6 +79,19 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 		_, err = m.rejects.Write(append(render.AppendSafeJSON(nil, line), '\n'))
 	}
 	if err != nil {
+		return fmt.Errorf("rejects: %w", err)
+	}
+	return nil
+}
+
+// commitRejects makes the rejects durable, before a result or a resume file says that their rows are dealt with.
+func (m *importer) commitRejects() error {
+	if m.rejects == nil {
+		return nil
+	}
+	file := m.rejects
+	m.rejects = nil
+	if err := durable.Commit(file, m.rejectsPath); err != nil {
 		return fmt.Errorf("rejects: %w", err)
 	}
 	return nil

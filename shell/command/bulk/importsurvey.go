@@ -21,81 +21,118 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file has what an import learns by reading its files beforehand. A resumed import learns the same again.
+// This file has what an import learns by reading its files beforehand.
 
 // sampleRows are enough for the hint on types.
 const sampleRows = 1000
 
-// prepareDocuments chooses the key and infers the types, where the flags leave them open.
-func (m *importer) prepareDocuments(ctx context.Context) error {
-	o := &m.options
+// importPlan has the choices that depend on all rows of all files. A dry run shows it, and a resume file keeps it.
+// The delimiter, the header and the names depend only on the beginning of each file, and never on the plan.
+type importPlan struct {
+	KeyColumn     string `json:"key_column,omitempty"` // empty unless the import has chosen it
+	GeneratesKeys bool   `json:"generates_keys,omitempty"`
+	WhyGenerated  string `json:"why_generated,omitempty"` // empty if the user has asked for it
+	// Types are those of --types auto, and TypeList describes them.
+	Types    transfer.InferredTypes `json:"types"`
+	TypeList []string               `json:"type_list"`
+}
+
+// applyTo returns the options for reading by the plan.
+func (p *importPlan) applyTo(o transfer.Options) transfer.Options {
+	if p.KeyColumn != "" {
+		o.HashKey, o.KeyChosen = p.KeyColumn, true
+	}
+	if p.GeneratesKeys {
+		o.KeyPrefix = trialPrefix
+	}
+	o.Types.Inferred = p.Types
+	return o
+}
+
+// settlePlan makes the plan, unless a resume file has brought it, and sets the options by it.
+func (m *importer) settlePlan(ctx context.Context) (err error) {
+	if m.state.Plan == nil {
+		if m.state.Plan, err = m.makePlan(ctx); err != nil {
+			return err
+		}
+	}
+	m.options = m.state.Plan.applyTo(m.options)
+	if m.options.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
+		m.options.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
+	}
+	return nil
+}
+
+// makePlan chooses the key and infers the types, where the flags leave them open.
+func (m *importer) makePlan(ctx context.Context) (plan *importPlan, err error) {
+	o := m.options
 	if o.Types.Auto {
 		if err := m.spoolPipes(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	if o.Document && o.HashKey == "" && !m.generatesKeys && !slices.ContainsFunc(m.files, m.isPipe) {
-		if err := m.chooseKey(ctx); err != nil {
-			return err
+	plan = &importPlan{GeneratesKeys: m.c.FlagOn("generate_keys")}
+	if o.Document && o.HashKey == "" && !plan.GeneratesKeys && !slices.ContainsFunc(m.files, m.isPipe) {
+		if plan, err = m.chooseKey(ctx); err != nil {
+			return nil, err
 		}
 	}
 	if o.Types.Auto {
-		trial := *o
-		trial.Survey = &transfer.TypeSurvey{}
-		m.survey(ctx, trial, nil)
-		o.Types.Inferred = trial.Survey
-		m.warnings = append(m.warnings, trial.Survey.Warnings()...)
-	} else if o.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
-		o.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
+		o.Survey = &transfer.TypeSurvey{}
+		m.survey(ctx, plan.applyTo(o), nil)
+		plan.Types, plan.TypeList = o.Survey.Found()
+		m.warnings = append(m.warnings, o.Survey.Warnings()...)
 	}
-	return ctx.Err()
+	return plan, ctx.Err()
 }
 
 // chooseKey takes the usual column, or else an id that tells all rows apart. Failing both, it generates keys.
-func (m *importer) chooseKey(ctx context.Context) error {
+func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
 	trial := m.options
 	trial.Types = transfer.Types{} // a cell of the wrong type must not change the keys
 	if m.yieldsRecords(ctx, trial) {
-		return nil
+		return &importPlan{}, nil
 	}
 	reason := "no row has an id"
-	for _, name := range []string{"id", "_id"} {
-		trial.HashKey = name
-		if !m.yieldsRecords(ctx, trial) {
+	for _, name := range transfer.IDColumns {
+		plan := &importPlan{KeyColumn: name}
+		if !m.yieldsRecords(ctx, plan.applyTo(trial)) {
 			continue
 		}
-		distinct, err := m.hasDistinctKeys(ctx, trial)
-		if err != nil {
-			return err
+		flaw, err := m.flawOfKey(ctx, plan.applyTo(trial))
+		if flaw == "" || err != nil {
+			return plan, err
 		}
-		if distinct {
-			m.options.HashKey, m.chosenKey = name, name
-			return nil
-		}
-		reason = "values of the column " + name + " repeat"
+		reason = flaw
 	}
-	m.generatesKeys, m.whyGenerated = true, reason
-	return nil
+	return &importPlan{GeneratesKeys: true, WhyGenerated: reason}, nil
 }
 
 // maxComparedKeys keeps their hashes within 40 MB. docs/reference/limits.md states it.
 const maxComparedKeys = 5_000_000
 
-func (m *importer) hasDistinctKeys(ctx context.Context, o transfer.Options) (bool, error) {
+// flawOfKey says why a column does not tell all rows apart, or returns "" if it does.
+func (m *importer) flawOfKey(ctx context.Context, o transfer.Options) (flaw string, _ error) {
 	seed := maphash.MakeSeed()
 	var hashes []uint64
 	m.survey(ctx, o, func(r transfer.Record, err error) bool {
 		if err == nil {
 			hashes = append(hashes, maphash.Bytes(seed, appendIdentity(nil, r)))
 		}
-		return len(hashes) <= maxComparedKeys
+		if transfer.LacksKey(err) {
+			flaw = "some rows have no " + o.HashKey
+		}
+		return flaw == "" && len(hashes) <= maxComparedKeys
 	})
 	if len(hashes) > maxComparedKeys {
-		return false, cli.Usagef(fmt.Sprintf("there are too many rows to see whether the column %s tells them apart; "+
+		return "", cli.Usagef(fmt.Sprintf("there are too many rows to see whether the column %s tells them apart; "+
 			"give --hash_key_column %[1]s, or --generate_keys", o.HashKey))
 	}
 	slices.Sort(hashes)
-	return len(slices.Compact(hashes)) == len(hashes), nil
+	if len(slices.Compact(hashes)) < len(hashes) {
+		flaw = "values of the column " + o.HashKey + " repeat"
+	}
+	return flaw, nil
 }
 
 func (m *importer) yieldsRecords(ctx context.Context, o transfer.Options) (found bool) {
@@ -109,18 +146,18 @@ func (m *importer) yieldsRecords(ctx context.Context, o transfer.Options) (found
 // trialPrefix stands for the prefix of generated keys while nothing is written.
 const trialPrefix = "trial"
 
-// A rowVisitor gets a record or a *transfer.Malformed, and returns false to stop reading.
+// A rowVisitor gets a record, a *transfer.Malformed or the error that ends a file, and returns false to stop reading.
 type rowVisitor func(transfer.Record, error) bool
 
 // survey reads all files that can be read twice. visit may be nil.
 func (m *importer) survey(ctx context.Context, o transfer.Options, visit rowVisitor) {
-	if m.generatesKeys {
-		o.KeyPrefix = trialPrefix
-	}
 	for _, path := range m.files {
 		o.FileName = path
-		// The import meets the same error, and reports it in its place.
-		if !m.isPipe(path) && m.readThrough(ctx, o, visit) == nil {
+		if m.isPipe(path) {
+			continue
+		}
+		err := m.readThrough(ctx, o, visit) // the import meets the same error, and reports it in its place
+		if err == nil || (visit != nil && !visit(transfer.Record{}, err)) {
 			return
 		}
 	}
@@ -187,14 +224,11 @@ func (m *importer) spoolPipes() error {
 	return nil
 }
 
-// keyPrefixLen gives 64 bits, so that the files of one table do not share a prefix by chance.
-const keyPrefixLen = 16
-
 // keyPrefix returns the beginning of a file's generated keys. It depends on the file's path and content, so a repeated
 // or resumed import adds no records, and another file replaces none. A pipe gets a random prefix.
 func keyPrefix(path string) (string, error) {
 	if path == cli.StdStream || !isRegular(path) {
-		return strings.ToLower(rand.Text()[:keyPrefixLen]), nil
+		return strings.ToLower(rand.Text()[:transfer.KeyPrefixLen]), nil
 	}
 	absolute, err := filepath.Abs(path)
 	if err != nil {
@@ -207,23 +241,24 @@ func keyPrefix(path string) (string, error) {
 	defer file.Close()
 	sum := sha256.New()
 	_, err = io.Copy(sum, io.MultiReader(strings.NewReader(absolute+"\x00"), file))
-	return hex.EncodeToString(sum.Sum(nil))[:keyPrefixLen], err
+	return hex.EncodeToString(sum.Sum(nil))[:transfer.KeyPrefixLen], err
 }
 
 // addChoices tells in a summary what the import has chosen by itself.
 func (m *importer) addChoices(s *render.Summary) {
-	if m.whyGenerated != "" && m.state.Written > 0 {
-		m.warnings = append(m.warnings, "the keys are generated, because "+m.whyGenerated+
+	plan := m.state.Plan
+	if plan.WhyGenerated != "" && m.state.Written > 0 {
+		m.warnings = append(m.warnings, "the keys are generated, because "+plan.WhyGenerated+
 			"; --hash_key_column names the columns of a key, and --generate_keys ends this warning")
 	}
-	if m.chosenKey != "" {
-		s.Text += "; the key is the column " + m.chosenKey
-		s.Fields = append(s.Fields, render.Field{Name: "key_column", Value: m.chosenKey})
+	if plan.KeyColumn != "" {
+		s.Text += "; the key is the column " + plan.KeyColumn
+		s.Fields = append(s.Fields, render.Field{Name: "key_column", Value: plan.KeyColumn})
 	}
-	if m.options.Types.Inferred == nil {
+	if !m.options.Types.Auto {
 		return
 	}
-	found := m.options.Types.Inferred.Found()
+	found := plan.TypeList
 	s.Fields = append(s.Fields, render.Field{Name: "types", Value: found})
 	if len(found) > 0 {
 		s.Text += "; inferred types: " + render.SafeText(strings.Join(found, ", "))

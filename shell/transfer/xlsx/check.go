@@ -30,6 +30,9 @@ type findings struct {
 	longIntegers bool
 	lastRow      int
 	needsRewrite bool // see copy.go
+	numeric      *numericCells
+	name         string
+	isDefault    bool // it is the first visible sheet
 }
 
 func (f *findings) note(text string) { f.warnings = append(f.warnings, text) }
@@ -264,6 +267,9 @@ func (s *sheetCheck) endCell() error {
 		}
 	case isLongInteger(value):
 		s.longIntegers = true
+	}
+	if len(s.value) > 0 && (s.kind == "" || s.kind == "n") {
+		return s.numeric.add(s.row, s.column)
 	}
 	return nil
 }

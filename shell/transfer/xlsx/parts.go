@@ -169,9 +169,11 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 		}
 	}
 	sheets = slices.DeleteFunc(sheets, func(s listedSheet) bool { return parts[s.Relation] == "" }) // charts
-	i := slices.IndexFunc(sheets, func(s listedSheet) bool {
-		return strings.EqualFold(s.Name, name) || name == "" && (s.State == "" || s.State == "visible")
-	})
+	first := slices.IndexFunc(sheets, func(s listedSheet) bool { return s.State == "" || s.State == "visible" })
+	i := first
+	if name != "" {
+		i = slices.IndexFunc(sheets, func(s listedSheet) bool { return strings.EqualFold(s.Name, name) })
+	}
 	switch {
 	case i < 0:
 		return nil, fmt.Errorf("the workbook has no visible sheet %q; --sheet takes one of %s", name, sheetNames(sheets))
@@ -180,6 +182,7 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 	case name == "" && len(sheets) > 1:
 		found.note(fmt.Sprintf("only the sheet %q is imported; --sheet takes one of %s", sheets[i].Name, sheetNames(sheets)))
 	}
+	found.name, found.isDefault = sheets[i].Name, i == first
 	return a[parts[sheets[i].Relation]], nil
 }
 

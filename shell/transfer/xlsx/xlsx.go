@@ -6,11 +6,13 @@
 package xlsx
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/xuri/excelize/v2"
 
@@ -52,7 +54,13 @@ func (s *sheet) open(file *io.SectionReader, name string) (err error) {
 		return err
 	}
 	s.from1904 = parts.from1904
+	if s.numeric, err = newNumericCells(s.dir); err != nil {
+		return err
+	}
 	if err := parts.copyChecked(path, &s.findings); err != nil {
+		return err
+	}
+	if err := s.numeric.rewind(); err != nil {
 		return err
 	}
 	if s.book, err = excelize.OpenFile(path, excelize.Options{TmpDir: s.dir, UnzipXMLSizeLimit: inMemory}); err != nil {
@@ -67,13 +75,36 @@ func (s *sheet) open(file *io.SectionReader, name string) (err error) {
 	return err
 }
 
-func (s *sheet) Next() (number int64, cells []string, err error) {
+func (s *sheet) Name() (name string, isDefault bool) { return s.name, s.isDefault }
+
+func (s *sheet) Next() (transfer.SheetRow, error) {
+	cells, err := s.nextTexts()
+	if err != nil {
+		return transfer.SheetRow{}, err
+	}
+	next := transfer.SheetRow{Number: s.number, Cells: cells, Numeric: make([]bool, len(cells))}
+	for i, text := range cells {
+		numeric, err := s.numeric.has(int(s.number), i+1)
+		if err != nil {
+			return transfer.SheetRow{}, err
+		}
+		next.Numeric[i] = numeric && isPlainNumber(text)
+	}
+	return next, nil
+}
+
+// isPlainNumber is false for a number that its format has made a date, or a code such as 01067.
+func isPlainNumber(text string) bool {
+	return strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text))
+}
+
+func (s *sheet) nextTexts() (cells []string, err error) {
 	defer recoverAsError(&err)
 	if !s.rows.Next() {
 		if err := s.rows.Error(); err != nil {
-			return 0, nil, corrupt(err)
+			return nil, corrupt(err)
 		}
-		return 0, nil, io.EOF
+		return nil, io.EOF
 	}
 	s.number++
 	if cells, err = s.rows.Columns(); err == nil && s.raw != nil && s.raw.Next() {
@@ -89,12 +120,12 @@ func (s *sheet) Next() (number int64, cells []string, err error) {
 		}
 	}
 	if err != nil {
-		return 0, nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
+		return nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
 	}
 	for i, text := range cells {
 		cells[i] = writeTime(text, s.from1904)
 	}
-	return s.number, cells, nil
+	return cells, nil
 }
 
 // warnOnce gives the warning of a format, if it has one, for a column of the current row.
@@ -113,6 +144,9 @@ func (s *sheet) Close() (err error) {
 		if rows != nil {
 			err = errors.Join(err, rows.Close())
 		}
+	}
+	if s.numeric != nil {
+		err = errors.Join(err, s.numeric.file.Close())
 	}
 	if s.book != nil {
 		err = errors.Join(err, s.book.Close())

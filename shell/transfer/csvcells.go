@@ -1,0 +1,59 @@
+package transfer
+
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// csvCells makes the cells of an exported CSV file, and counts those that its reader should know of.
+type csvCells struct {
+	plain             bool // without escapes
+	escaped, formulas int64
+}
+
+// WithoutEscapes makes a new writer of CSV write all cells as they stand. Other writers have no such escapes.
+func WithoutEscapes(w Writer) {
+	if cells, ok := w.(interface{ dropEscapes() }); ok {
+		cells.dropEscapes()
+	}
+}
+
+// WarningsOf says what a writer has changed or missed.
+func WarningsOf(w Writer) []string {
+	if warner, ok := w.(interface{ Warnings() []string }); ok {
+		return warner.Warnings()
+	}
+	return nil
+}
+
+func (c *csvCells) dropEscapes() { c.plain = true }
+
+func (c *csvCells) csvText(b []byte) string {
+	if c.plain {
+		text := string(b)
+		if render.MayBeFormula(text) {
+			c.formulas++
+		}
+		return text
+	}
+	text := render.CSVField(b)
+	if text != string(b) {
+		c.escaped++
+	}
+	return text
+}
+
+// Warnings counts the cells that were escaped, or else those that may be formulas.
+func (c *csvCells) Warnings() []string {
+	switch {
+	case c.escaped > 0:
+		return []string{fmt.Sprintf(`escapes such as \\, \n or \x2B were written in %s, and only import decodes them; `+
+			"--no_escapes writes plain CSV for other programs", plural.Count(c.escaped, "cell"))}
+	case c.formulas > 0:
+		return []string{fmt.Sprintf("a spreadsheet may run a formula in %s; an export to .xlsx keeps such text safe",
+			plural.Count(c.formulas, "cell"))}
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// This file chooses the delimiter of a file whose header no flag identifies, by comparing an outline for each one.
+
+// maxPeekedLines leaves room for cells of several lines in the rows of an outline.
+const maxPeekedLines = 1000
+
+// guessHeader reads up to the header. first is the first line that has text, and has just been read.
+func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
+	best, err := chooseDialect(peekLines(in, first), candidates, m)
+	if err != nil {
+		return nil, err
+	}
+	at := best.outline.settle(m)
+	line, err := in.Line(maxHeader)
+	for ; err == nil && line.Line < at; line, err = in.Line(maxHeader) {
+		if !isEmptyLine(line.Text, candidates) {
+			m.warnings.add(line.Line, aboveHeader)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	line.Text = bytes.Clone(line.Text)
+	h, err := readHeader(in, line, m.headerSplitter(best.delimiter), m)
+	if err != nil {
+		return nil, err
+	}
+	_, fault, err := h.splitRow(in, line)
+	if err != nil {
+		return nil, err
+	}
+	if fault != nil {
+		return nil, fmt.Errorf("line %d cannot be read as the header: %w", line.Line, fault)
+	}
+	h.maybeSingle = !best.outline.hasOtherDelimiter()
+	if len(h.cells) == 1 && len(m.needed) == 0 && !m.Header {
+		m.warnings.add(0, "the file is read as the single column "+h.names()+"; --header ends this warning")
+	}
+	return h, h.check(in, m)
+}
+
+// peekLines returns a line that has just been read and those behind it, and leaves them all to be read again.
+// They are valid until then.
+func peekLines(in *textfile.Reader, line textfile.Piece) (lines []textfile.Piece) {
+	var err error // the reader repeats it when its turn comes
+	for size := 0; err == nil; line, err = in.Line(maxLine) {
+		size += len(line.Text)
+		if size > maxHeader || len(lines) == maxPeekedLines {
+			lines = append(lines, line) // the latest line needs no copy
+			break
+		}
+		line.Text = bytes.Clone(line.Text)
+		lines = append(lines, line)
+	}
+	for _, line := range slices.Backward(lines) {
+		in.Unread(line)
+	}
+	return lines
+}
+
+// outlineOf splits lines into rows. A line that is no row has no cells.
+func outlineOf(lines []textfile.Piece, s splitter, candidates string) (o outline) {
+	gap := false
+	for len(lines) > 0 && len(o) < outlineRows {
+		if len(o) > 0 && isEmptyLine(lines[0].Text, candidates) {
+			lines, gap = lines[1:], true
+			continue
+		}
+		text, used := slices.Clip(lines[0].Text), 1
+		fault := s.split(text)
+		for ; errors.Is(fault, errOpenQuote) && used < len(lines) && len(lines[used].Text) <= maxHeader; used++ {
+			text = append(append(text, '\n'), lines[used].Text...)
+			fault = s.scan(text)
+		}
+		if fault != nil {
+			s.reset()
+			used = 1
+		}
+		r := outlineRow{line: lines[0].Line, width: len(s.spans), afterGap: gap}
+		for _, cell := range s.spans[:s.filled(text)] {
+			r.cells = append(r.cells, shortCell(text[cell.from:cell.to]))
+		}
+		o = append(o, r)
+		lines, gap = lines[used:], false
+	}
+	return o.withoutMargin()
+}
+
+// dialect is the beginning of a file as one delimiter splits it.
+type dialect struct {
+	delimiter byte
+	outline   outline
+	header    outlineRow
+	// merits are compared in order, and the greater one wins.
+	merits []int64
+}
+
+func newDialect(delimiter byte, o outline, m *mapper) dialect {
+	at := o.header(m)
+	h, below := o[at], o[at+1:]
+	fitting := below.count(h.fits)
+	d := dialect{delimiter: delimiter, outline: o, header: h}
+	for _, merit := range []bool{
+		len(h.cells) > 0,
+		h.width > 1,
+		h.keyPlace(m) >= 0,
+		delimiter == '\t' && m.format == TSV,
+		fitting == len(below) && !h.hasValues() && o.headsValues(at),
+		2*fitting > len(below),
+	} {
+		var points int64
+		if merit {
+			points = 1
+		}
+		d.merits = append(d.merits, points)
+	}
+	d.merits = append(d.merits, -h.line, int64(fitting-len(below)))
+	return d
+}
+
+func chooseDialect(lines []textfile.Piece, candidates string, m *mapper) (dialect, error) {
+	var all []dialect
+	for _, delimiter := range []byte(candidates) {
+		all = append(all, newDialect(delimiter, outlineOf(lines, m.headerSplitter(delimiter), candidates), m))
+	}
+	slices.SortStableFunc(all, func(a, b dialect) int { return slices.Compare(b.merits, a.merits) })
+	best := all[0]
+	if len(all) > 1 && best.header.width > 1 && slices.Equal(best.merits, all[1].merits) {
+		return best, errTwoDelimiters(best.header.line, best.delimiter, all[1].delimiter)
+	}
+	return best, nil
+}
+
+func errTwoDelimiters(line int64, a, b byte) error {
+	return fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", line, a, b)
+}
+
+// hasOtherDelimiter reports whether the first cell of every row has the same character that might separate columns.
+func (o outline) hasOtherDelimiter() bool {
+	return strings.ContainsFunc(delimiters+" :~^#\x01\x1f", func(r rune) bool {
+		return o.columnHasOnly(0, func(text string) bool { return strings.ContainsRune(text, r) })
+	})
+}

@@ -1,0 +1,62 @@
+package transfer
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestHeaderIsFoundByShape(t *testing.T) {
+	for file, want := range map[string]string{
+		"state,code\nHawaii,HI\nIdaho,ID\nIowa,IA\n":       "',', header in line 1",
+		"code,language\nde,German\n\nid,Indonesian\nit,X":  "',', header in line 1",
+		"state,code,n\nIdaho,ID,unknown\nIowa,IA,3\n":      "',', header in line 1",
+		"field,meaning\nid,the key\nname,the name\n":       "',', header in line 1",
+		"name\nAda\nBob; Cleo\nDan\n":                      "',', header in line 1",
+		"field,type\n_id,object\nname,text\n":              "',', header in line 1",
+		"place\nParis\nBoise, ID\nRome\n":                  "';', header in line 1",
+		"price\n1,5\n2,5\n":                                "';', header in line 1",
+		",name\nAda,x\nBob,y\n":                            "',', header in line 1",
+		"a,b,,\n1,2,3,4\n5,6,7,8\n":                        "',', header in line 1",
+		"name,\nAda,3\nBob,4\n":                            "',', header in line 1",
+		"a,b\nx,1\n\nc,d\ny,2\n":                           "',', header in line 1",
+		"a;area, km2\nx;1\ny;2\n":                          "';', header in line 1",
+		"a;b\nx;1,5\ny;2,5\nz;3,5;note\nEnd\n":             "';', header in line 1",
+		"Report\na,b\nx,y\n":                               "',', header in line 2",
+		"Report,May\nid,name\nu1,Ada\n":                    "',', header in line 2",
+		"Report, May\na;b\nx;1,5\ny;2,5\n":                 "';', header in line 2",
+		",Report,\n,a,b\n,x,y\n":                           "',', header in line 2",
+		"Source,a bank\n\nland,2019,2020\nx,1,2\ny,3,4\n":  "',', header in line 3",
+		"Customer,Acme\nDate,today\n\nid,name\nada,Ada L.": "',', header in line 4",
+	} {
+		r, err := NewReader(CSV, strings.NewReader(file), Options{KeyPrefix: "p", Document: true})
+		require.NoError(t, err, file)
+		require.Equal(t, "delimiter "+want, Layout(r), file)
+	}
+}
+
+func TestEveryColumnGetsAName(t *testing.T) {
+	byID := Options{HashKey: "id", KeyChosen: true, Document: true}
+	runFileCases(t, []fileCase{
+		{"the first", "\"\",id\nFiat,1\n", byID, `1/={"column1":"Fiat","id":"1"}`, `stored as "column1"`},
+		{"the last", "id,a,\n1,x,y\n2,x,\n", byID, `1/={"id":"1","a":"x","column3":"y"} | 2/={"id":"2","a":"x"}`, "column3"},
+		{"a taken name", "id,id,id_2\n1,2,3\n", byID, `1/={"id":"1","id_3":"2","id_2":"3"}`, `repeats the name "id"`},
+		{"as the key", ",a\nk,1\n", Options{HashKey: "column1", Spread: true}, "k/a=1", "column1"},
+		{"ignored", ",k,a,b,b\n0,x,1,2,3\n", Options{HashKey: "k", Spread: true, Ignore: []string{"column1", "b"}},
+			"x/a=1", ""},
+		{"left out by the user", "k,1,2\n", Options{HashKey: "id", Spread: true, ColumnNames: []string{"id", "", "b"}},
+			"k/b=2", "column 2 has no name and is not imported"},
+	})
+}
+
+func TestDoubtfulDelimiters(t *testing.T) {
+	const file = "a\tarea, km2\nx\t1,5\n"
+	generated := Options{KeyPrefix: "p", Document: true}
+	runFileCases(t, []fileCase{
+		{"two fit", file, generated, "refused: line 1: both…", ""},
+		{"the ending decides", file, Options{KeyPrefix: "p", Document: true, FileName: "x.tsv"},
+			`p-000000001/={"a":"x","area, km2":"1,5"}`, ""},
+		{"an unknown one", "a:b\nx:1\n", generated, "refused: there is no other column…", ""},
+	})
+}
