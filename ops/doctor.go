@@ -532,12 +532,14 @@ func (d *doctor) shards() {
 		}
 		if t.Replicas < 3 {
 			next := fmt.Sprintf("table replicas %s 3", t.Name)
+			evidence := plural.Count(t.Replicas, "replica")
 			if len(d.now.Nodes) < 3 {
-				next = "add nodes until there are three, then: " + next
-			} else if len(d.now.Nodes)-d.now.deadNodes() < 3 {
+				evidence += "; three replicas need three nodes, so add nodes first"
+			}
+			if d.now.deadNodes() > 0 && len(d.now.Nodes)-d.now.deadNodes() < 3 {
 				next = "once three nodes are alive: " + next
 			}
-			d.find(Note, subject, "it would not survive the loss of a node", plural.Count(t.Replicas, "replica"), next)
+			d.find(Note, subject, "it would not survive the loss of a node", evidence, next)
 		}
 	}
 }

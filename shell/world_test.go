@@ -273,6 +273,10 @@ func (w *world) hotkey(_ *fakekv.Node, args []byte) frame.Message {
 }
 
 func (w *world) web(n *fakekv.Node, out http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/configs" {
+		_, _ = fmt.Fprint(out, "{}")
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	text, known := w.metrics[n.Addr()]
