@@ -70,6 +70,11 @@ func Collect(ctx context.Context, s store.Store, key []byte, now time.Time) erro
 	if err != nil {
 		return err // what cannot be read may name any file
 	}
+	copies, err := readCopies(ctx, s)
+	if err != nil {
+		return err
+	}
+	left = append(left, copies...)
 	return errors.Join(removeChanges(ctx, s, left, now), collectFiles(ctx, s, left, key, now))
 }
 
@@ -123,6 +128,30 @@ func readAllManifests(ctx context.Context, s store.Store) (all []*Manifest, fail
 		}
 	}
 	return all, failure
+}
+
+// readCopies returns the manifests that an operator has copied or renamed, so that their files stay too. An encrypted
+// manifest opens only under its own name. If its new name still begins with a time, that is an error.
+func readCopies(ctx context.Context, s store.Store) (copies []*Manifest, _ error) {
+	objects, err := s.List(ctx, manifestDir)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range objects {
+		id, isJSON := strings.CutSuffix(strings.TrimPrefix(o.Name, manifestDir), manifestSuffix)
+		if !isJSON || isID(id) {
+			continue
+		}
+		_, undated := plan.Began(path.Base(id))
+		m, err := readManifest(ctx, s, id)
+		foreign := errors.Is(err, ErrDamaged) || (errors.Is(err, store.ErrSealed) && undated != nil)
+		if err == nil {
+			copies = append(copies, m)
+		} else if !foreign {
+			return nil, err
+		}
+	}
+	return copies, nil
 }
 
 // isUnlisted confirms that a backup is gone. Another plan may have retired it since the last listing.

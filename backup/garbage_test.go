@@ -193,3 +193,19 @@ func TestGarbageIsListedOnce(t *testing.T) {
 	require.NoError(t, Collect(p.ctx, p, nil, first.Add(garbageAge)))
 	require.Empty(t, objects)
 }
+
+func TestRenamedManifestKeepsItsFiles(t *testing.T) {
+	const id = "20261216-030000-p"
+	for _, name := range []string{id + ".keep", "before-migration", "saved/" + id} {
+		p, objects := inMemory(t)
+		needed, unused := p.file("needed"), p.file("unused")
+		p.backup(id, "p", feed.Position{}, needed)
+		objects[manifestName(name)] = objects[manifestName(id)]
+		delete(objects, manifestName(id))
+		for _, later := range []time.Duration{0, garbageAge} {
+			require.NoError(t, Collect(p.ctx, p, nil, time.Unix(1_800_000_000, 0).Add(later)))
+		}
+		require.True(t, p.has(needed), name)
+		require.False(t, p.has(unused), name)
+	}
+}

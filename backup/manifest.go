@@ -280,6 +280,15 @@ func (m *Manifest) eachFile(visit func(*Table, *Shard, *File) error) error {
 // Read gets the manifest of a backup. Errors wrap store.ErrNotExist or ErrDamaged, or come
 // from the store.
 func Read(ctx context.Context, s store.Store, id string) (*Manifest, error) {
+	m, err := readManifest(ctx, s, id)
+	if err == nil && m.ID != id {
+		return nil, fmt.Errorf("%w: %s is that of backup %s", ErrDamaged, manifestName(id), m.ID)
+	}
+	return m, err
+}
+
+// readManifest is Read for a manifest that may have been copied or renamed to id.
+func readManifest(ctx context.Context, s store.Store, id string) (*Manifest, error) {
 	text, err := readAll(ctx, s, manifestName(id))
 	if err != nil {
 		return nil, fmt.Errorf("backup %s: %w", id, err)
@@ -295,9 +304,6 @@ func Read(ctx context.Context, s store.Store, id string) (*Manifest, error) {
 	}
 	if m.Format != manifestFormat {
 		return nil, fmt.Errorf("backup %s has format %d, this build knows %d: use the newer release", id, m.Format, manifestFormat)
-	}
-	if m.ID != id {
-		return nil, fmt.Errorf("%w: %s is that of backup %s", ErrDamaged, manifestName(id), m.ID)
 	}
 	if err := m.eachFile(func(_ *Table, _ *Shard, f *File) error { return f.check() }); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName(id), err)

@@ -44,6 +44,7 @@ func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
 			task.Idle()
 			continue
 		}
+		task.Expect(scanTimeout)
 		task.Report(h.check(ctx, state, p))
 	}
 }

@@ -102,6 +102,7 @@ type watcher struct {
 
 func (w *watcher) run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
+		w.task.Load().Expect(2 * placeTimeout) // a mount that hangs ignores the timeout
 		err := w.look(ctx)
 		w.task.Load().Report(err)
 		switch {

@@ -21,12 +21,10 @@ const (
 	// for a long backup.
 	retireWithin  = time.Hour
 	collectWithin = 24 * time.Hour
-	// retentionPause is the least time between a failure and the next attempt. After a slow attempt the pause is
-	// retentionRest times as long as that took, since backups wait during a collection.
-	retentionPause = 30 * time.Second
-	retentionRest  = 10
-	// maxRetentionPause bounds that pause.
-	maxRetentionPause = time.Hour
+	// The pause after a failure doubles from retentionPause up to maxRetentionPause, since each attempt reads all
+	// manifests, and backups wait during a collection.
+	retentionPause    = 30 * time.Second
+	maxRetentionPause = 15 * time.Minute
 	// oneOffFor is how long a plan that does not repeat is looked after. Its place may be taken away afterwards.
 	oneOffFor = 2 * collectWithin
 )
@@ -43,7 +41,7 @@ type retention struct {
 // result, and deletes nothing before it has made a backup of its own.
 func (k *Scheduler) needsRetention(p plan.Plan) bool {
 	current := p.Every > 0 || k.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) < oneOffFor
-	return p.Keep > 0 && p.Last.Whole != 0 && p.Last.Whole >= p.First && current
+	return p.Keep > 0 && !p.Paused && p.Last.Whole != 0 && p.Last.Whole >= p.First && current
 }
 
 // retireBackups deletes the manifests beyond Keep after each successful backup, until ctx ends.
@@ -83,20 +81,21 @@ func (r *retention) follow(
 	ctx context.Context, name string, task *tasks.Task, version func(plan.Plan) int64, work func(plan.Plan) error,
 ) {
 	var done int64
+	pause := retentionPause
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
 		p, err := plan.Parse(r.k.o.Group.State().Plans()[name])
 		due := version(p)
 		if err != nil || due == done || !r.k.needsRetention(p) {
 			continue
 		}
-		began := time.Now()
 		err = work(p)
 		task.Report(err)
 		if err == nil {
-			done = due
+			done, pause = due, retentionPause
 		} else if ctx.Err() == nil {
 			r.k.o.Log.WithError(err).WithField("plan", name).Warn("old backups are not removed")
-			wait.Sleep(ctx, min(max(retentionPause, retentionRest*time.Since(began)), maxRetentionPause))
+			wait.Sleep(ctx, pause)
+			pause = min(2*pause, maxRetentionPause)
 		}
 	}
 }
