@@ -267,7 +267,7 @@ func (p *pass) judge() (changes []command.Change, from []byte, err error) {
 		}
 		h, value, err := record.Decode(page.Value(i))
 		if err != nil {
-			return nil, nil, fmt.Errorf("record %x: %w: %w", k, engine.ErrCorruption, err)
+			return nil, nil, fmt.Errorf("a record cannot be decoded: %w: %w", engine.ErrCorruption, err)
 		}
 		hashKey, sortKey, err := p.Model.SplitKey(k)
 		if err != nil {
