@@ -81,7 +81,8 @@ func (s *TypeSurvey) advice(c *surveyedColumn) string {
 // conversionFlags returns the flags of the best conversion that is left, and describes their effect.
 func (s *TypeSurvey) conversionFlags(c *surveyedColumn) (flags []string, effect string) {
 	viable := slices.DeleteFunc(slices.Clone(c.conversions), func(v *conversion) bool {
-		return v.mapper.DecimalComma && !s.given.DecimalComma && s.decimalPoints
+		mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // as 50% and 0.25 do
+		return mixesScales || (v.mapper.DecimalComma && !s.given.DecimalComma && s.decimalPoints)
 	})
 	name := lineBreaks.Replace(c.name)
 	if len(viable) == 0 || !isPrintable(name) || !s.canName(c) {
@@ -112,6 +113,9 @@ func (s *TypeSurvey) conversionFlags(c *surveyedColumn) (flags []string, effect 
 		if hasRival {
 			effect += "; no cell shows whether the day comes first, so write dmy if it does"
 		}
+	}
+	if c.shortYears && !c.yearIsLast {
+		effect += "; that is wrong if these dates begin with their year, which then needs four digits"
 	}
 	return flags, effect
 }

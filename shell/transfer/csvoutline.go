@@ -21,11 +21,11 @@ func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	if err != nil {
 		return nil, err
 	}
-	at := best.outline.settle(m)
+	at, skipped := best.outline.settle(m), best.outline.skipWarning(m)
 	line, err := in.Line(maxHeader)
 	for ; err == nil && line.Line < at; line, err = in.Line(maxHeader) {
 		if !isEmptyLine(line.Text, candidates) {
-			m.warnings.add(line.Line, aboveHeader)
+			m.warnings.add(line.Line, skipped)
 		}
 	}
 	if err != nil {

@@ -85,7 +85,7 @@ func (o outline) namesKey(i int, m *mapper) bool {
 	at := o[i].keyPlace(m)
 	needsKey := !m.Document && m.KeyPrefix == ""
 	switch {
-	case fold(o[i].cells[at]) == recordHeader[0]: // unlike id and key, it is no ordinary word
+	case fold(o[i].cells[at]) == recordHeader[0] && (i == 1 || needsKey): // it is no ordinary word
 		return true
 	case o[:i].allSingle() && len(o[i].cells) > 1:
 		return i == 1 || needsKey || o.isWiderThanAbove(i) || o.followsTitles(i)
@@ -97,7 +97,30 @@ func (o outline) namesKey(i int, m *mapper) bool {
 		return false
 	}
 	hasDigits := func(text string) bool { return shapeOf(text) != "" }
-	return needsKey || o.isSetOff(i) || o.headsValues(i) || o[i+1:].columnHasOnly(at, hasDigits)
+	if needsKey || o[i+1:].columnHasOnly(at, hasDigits) {
+		return true
+	}
+	return !o.isInsideTable(i) && (o.isSetOff(i) || o.headsValues(i))
+}
+
+// isInsideTable reports whether the rows above row i look like a header and data of its own width. A preamble often
+// has two columns as well, so those need values above and below the row.
+func (o outline) isInsideTable(i int) bool {
+	width := len(o[i].cells)
+	if i < 2 || o[0].hasValues() || o[0].filled() < width || o[1].filled() < width {
+		return false
+	}
+	return width > 2 || slices.Concat(o[1:i], o[i+1:]).columnHasOnly(1, isValue)
+}
+
+// skipWarning is the warning for the lines above the header. It names --header if that would keep them.
+func (o outline) skipWarning(m *mapper) string {
+	insisting := *m
+	insisting.Header = true
+	if o.header(&insisting) == 0 {
+		return aboveHeader + "; --header takes the first line for the header"
+	}
+	return aboveHeader
 }
 
 // isAmongCodes reports whether a cell has the length and the letter case of the others in its column.

@@ -16,6 +16,9 @@ func TestHeaderIsFoundByShape(t *testing.T) {
 		"name\nAda\nBob; Cleo\nDan\n":                      "',', header in line 1",
 		"field,type\n_id,object\nname,text\n":              "',', header in line 1",
 		"place\nParis\nBoise, ID\nRome\n":                  "';', header in line 1",
+		"field,type\nname,text\nhash_key,bytes\nage,int":   "',', header in line 1",
+		"a,doc,n\nAnn,visa,5\nBob,ID,absent\nCy,visa,7":    "',', header in line 1",
+		"doc,n\nvisa,5\n\nID,absent\nlicence,7":            "',', header in line 1",
 		"price\n1,5\n2,5\n":                                "';', header in line 1",
 		",name\nAda,x\nBob,y\n":                            "',', header in line 1",
 		"a,b,,\n1,2,3,4\n5,6,7,8\n":                        "',', header in line 1",
@@ -58,5 +61,14 @@ func TestDoubtfulDelimiters(t *testing.T) {
 		{"the ending decides", file, Options{KeyPrefix: "p", Document: true, FileName: "x.tsv"},
 			`p-000000001/={"a":"x","area, km2":"1,5"}`, ""},
 		{"an unknown one", "a:b\nx:1\n", generated, "refused: there is no other column…", ""},
+	})
+}
+
+func TestHeaderFlagKeepsTheFirstLine(t *testing.T) {
+	const file = "name\nDoe, J.\nRoe, R.\n"
+	runFileCases(t, []fileCase{
+		{"is advised", file, Options{KeyPrefix: "p", Document: true}, "p-000000001/=…", "--header takes the first line"},
+		{"works", file, Options{KeyPrefix: "p", Document: true, Header: true},
+			`p-000000001/={"name":"Doe, J."} | p-000000002/={"name":"Roe, R."}`, ""},
 	})
 }

@@ -45,8 +45,10 @@ func (r *sheetRows) guessHeader() (*header, error) {
 		}
 		o = append(o, short)
 	}
-	for at := o.withoutMargin().settle(r.m); r.ahead[0].Number < at; {
-		r.m.warnings.add(r.take().Number, aboveHeader)
+	o = o.withoutMargin()
+	at, skipped := o.settle(r.m), o.skipWarning(r.m)
+	for r.ahead[0].Number < at {
+		r.m.warnings.add(r.take().Number, skipped)
 	}
 	h := r.headerOf(r.take())
 	h.maybeSingle = true

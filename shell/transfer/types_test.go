@@ -83,3 +83,15 @@ func TestGeneratedKeys(t *testing.T) {
 		{"a total", "a,b\nx,1\nTotal,1\n", generated, "p-000000001/=…", "line 3: the row looks like a total"},
 	})
 }
+
+func TestAdviceThatCouldMislead(t *testing.T) {
+	for cells, want := range map[string]string{
+		"24-03-15\n23-12-30": "wrong if these dates begin with their year",
+		"24-03-15\n23-12-99": "from 1950 to 2049$",
+		"50%\n0.25":          `has "50%"$`,
+	} {
+		survey := &TypeSurvey{}
+		outcome(strings.NewReader("v\n"+cells), Options{KeyPrefix: "p", Document: true, Survey: survey})
+		require.Regexp(t, want, strings.Join(survey.Warnings(), "\n"))
+	}
+}

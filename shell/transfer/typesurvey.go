@@ -53,11 +53,14 @@ type surveyedColumn struct {
 	obstacle    string
 	// Some dates need --century_start, or --date_order.
 	shortYears, openOrder bool
+	// yearIsLast says that some date cannot begin with its year.
+	yearIsLast bool
 }
 
 var (
 	formattedNumber = regexp.MustCompile(`^[-+(\x{2212}]?\p{Sc}?\pZ?-?\d+([,.'\pZ\x{2019}]\d{3})*([,.]\d+)?\pZ?[%)\p{Sc}-]?$`)
 	unsortedDate    = regexp.MustCompile(`^(\d\d?[./-]\d\d?[./-]|\d\d?[ -]\pL{3,9}[ -]|\pL{3,9} \d\d?,? )\d\d(\d\d)?\b`)
+	maybeYearFirst  = regexp.MustCompile(`^\d\d[./-](0[1-9]|1[0-2])[./-](0[1-9]|[12]\d|3[01])\b`)
 	bareFraction    = regexp.MustCompile(`^-?\.\d+$`)
 )
 
@@ -125,6 +128,7 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 		if len(c.conversions) > 0 && !c.shortYears {
 			_, _, c.shortYears = cutShortYear(string(content))
 		}
+		c.yearIsLast = c.yearIsLast || !maybeYearFirst.Match(content)
 		c.openOrder = c.openOrder || openOrder.Match(content)
 	}
 }
