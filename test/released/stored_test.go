@@ -109,6 +109,9 @@ func (s *site) checkFixture(want expected) {
 	if want.HasArrays {
 		s.checkArrays(c)
 	}
+	if want.HasElements {
+		s.checkElements(c)
+	}
 	if want.HasGroup {
 		s.checkGroup(c)
 	}

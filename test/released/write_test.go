@@ -48,6 +48,7 @@ type expected struct {
 	HasRenewed     bool     // a large hash whose expiry a transaction has extended
 	HasSwap        bool
 	HasArrays      bool
+	HasElements    bool
 	HasGroup       bool
 	HasRecordIndex bool
 	HasRestored    bool // a table that was restored to a moment among transactions
@@ -90,6 +91,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	want.HasSwap = s.swapTables()
 	want.HasRecordIndex = s.writeIndex(c)
 	want.HasArrays = s.writeArrays()
+	want.HasElements = s.writeElements(c)
 	want.HasGroup = s.writeGroup()
 	if want.HasLedger = s.createLedger(c); want.HasLedger {
 		s.writeLedger(c)
