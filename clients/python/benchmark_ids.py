@@ -1,7 +1,8 @@
-"""Measures what write ids cost the servers, on a onebox of each program that is named. It needs Linux.
+"""Measures what a write_id costs the servers of a onebox, which it starts. It needs Linux.
 
-    python3 clients/python/benchmark_ids.py bin/arion "$(scripts/build-commit.sh COMMIT)"
+    ARION_BIN=bin/arion python3 clients/python/benchmark_ids.py
 
+Without a write_id, the server gives the write an id of its own, and need not look for an earlier outcome.
 Each cell is the median of alternating runs: the onebox's processor time for one put, in microseconds.
 """
 
@@ -11,10 +12,9 @@ import json
 import os
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
-from contextlib import ExitStack, closing
+from contextlib import closing
 from pathlib import Path
 
 from arion.testing import onebox
@@ -22,7 +22,7 @@ from arion.testing import onebox
 TABLE = "/api/v1/tables/temp/"
 VALUE = "x" * 100
 PUTS = [{"op": "put", "hash_key": f"key{i}", "sort_key": "s", "value": VALUE} for i in range(100)]
-RUNS, SINGLES, BATCHES = 9, 512, 60
+RUNS, SINGLES, BATCHES = 9, 256, 40
 
 senders = itertools.count()
 
@@ -38,30 +38,24 @@ def send(server: http.client.HTTPConnection, method: str, target: str, body: str
     return response.read()
 
 
-def measure(address: str, pid: str, batches: bool) -> float:
+def measure(address: str, pid: str, batches: bool, with_ids: bool) -> float:
     with closing(http.client.HTTPConnection(address)) as server:
         ids = f"table_id={json.loads(send(server, 'GET', 'identity'))['table_id']}&write_id={next(senders)}"
         batch = json.dumps({"operations": PUTS})
         before = processor_seconds(pid)
         for i in range(BATCHES if batches else SINGLES):
-            life = f"{time.time_ns() // 10**6}.30"
+            params = f"{ids}.{i * 1024 if batches else i}.{time.time_ns() // 10**6}.600" if with_ids else ""
             if batches:
-                send(server, "POST", f"batch?{ids}.{i * 1024}.{life}", batch)
+                send(server, "POST", f"batch?{params}", batch)
             else:
-                send(server, "PUT", f"records/key{i}/s?{ids}.{i}.{life}", VALUE)
+                send(server, "PUT", f"records/key{i}/s?{params}", VALUE)
         return (processor_seconds(pid) - before) * 1e6 / (BATCHES * len(PUTS) if batches else SINGLES)
 
 
 if __name__ == "__main__":
-    with ExitStack() as stack:
-        boxes = []
-        for program in sys.argv[1:]:
-            os.environ["ARION_BIN"] = program
-            directory = stack.enter_context(tempfile.TemporaryDirectory())
-            servers = stack.enter_context(onebox(Path(directory)))
-            newest = subprocess.check_output(["pgrep", "--newest", "--parent", str(os.getpid())], text=True)
-            boxes.append((servers[0], newest.strip()))
-        print("workload", *sys.argv[1:], sep="\t")
+    with tempfile.TemporaryDirectory() as directory, onebox(Path(directory)) as servers:
+        child = subprocess.check_output(["pgrep", "--parent", str(os.getpid())], text=True).strip()
+        print("workload", "without write_id", "with it", sep="\t")
         for name, batched in ("single puts", False), ("batches of 100", True):
-            runs = [[measure(*box, batched) for box in boxes] for _ in range(RUNS)]
+            runs = [[measure(servers[0], child, batched, ids) for ids in (False, True)] for _ in range(RUNS)]
             print(name, *(f"{statistics.median(column):.1f}" for column in zip(*runs, strict=True)), sep="\t")
