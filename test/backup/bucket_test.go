@@ -46,6 +46,8 @@ func serveBuckets(t *testing.T, stores map[string]store.Store) {
 
 func (b bucket) Location() any { return b.objects }
 
+func (bucket) Path() string { return "bucket" }
+
 func (b bucket) Put(ctx context.Context, name string, _ int64, r io.Reader) error {
 	if err := b.step(ctx, "put", name); err != nil {
 		return err
