@@ -123,12 +123,14 @@ func (o outline) skipWarning(m *mapper) string {
 	return aboveHeader
 }
 
-// isAmongCodes reports whether a cell has the length and the letter case of the others in its column.
+// isAmongCodes reports whether a cell has the letter case of the others in its column, and their length unless
+// they are all in capitals.
 func (o outline) isAmongCodes(i, at int) bool {
 	isLower := func(text string) bool { return text == strings.ToLower(text) }
 	name := o[i].cells[at]
 	return len(o[0].cells) >= len(o[i].cells) && o[1:].columnHasOnly(at, func(text string) bool {
-		return len(text) == len(name) && isLower(text) == isLower(name) && shapeOf(text) == ""
+		alike := len(text) == len(name) || (i > 1 && text == strings.ToUpper(text))
+		return alike && isLower(text) == isLower(name) && shapeOf(text) == ""
 	})
 }
 
@@ -155,8 +157,9 @@ func (o outline) followsPreamble(i int) bool {
 	if o.isWiderThanAbove(i) {
 		return 2*o[:i].mostFilled() <= o[i].filled() || o.headsValues(i) || o.isSetOff(i)
 	}
-	// After rows with values, this would be a second table, and the first one would be lost.
-	return o.isSetOff(i) && o.headsValues(i) && o[1:i].count(outlineRow.hasValues) == 0
+	// Two rows of this width may be a table already, and row i the start of its summary.
+	mayBeTable := func(r outlineRow) bool { return len(r.cells) > 1 && !r.isComment() }
+	return o.isSetOff(i) && o.headsValues(i) && o[:i].count(mayBeTable) < 2
 }
 
 // isWiderThanAbove reports whether row i, and most rows below it, have more cells than any row above it.
@@ -168,8 +171,7 @@ func (o outline) isWiderThanAbove(i int) bool {
 
 // isSetOff reports whether row i begins a block of rows below an empty line or below comments.
 func (o outline) isSetOff(i int) bool {
-	isComment := func(r outlineRow) bool { return len(r.cell(0)) > 1 && r.cell(0)[0] == '#' }
-	return i+1 < len(o) && ((o[i].afterGap && !o[i+1].afterGap) || o[:i].count(isComment) == i)
+	return i+1 < len(o) && ((o[i].afterGap && !o[i+1].afterGap) || o[:i].count(outlineRow.isComment) == i)
 }
 
 // headsValues reports whether row i has a name above a column of numbers or dates.
@@ -245,6 +247,8 @@ func (r outlineRow) cell(at int) string {
 	}
 	return r.cells[at]
 }
+
+func (r outlineRow) isComment() bool { return len(r.cell(0)) > 1 && r.cell(0)[0] == '#' }
 
 // filled counts the cells that have text. The first always counts, since R and pandas leave it empty in a header.
 func (r outlineRow) filled() (n int) {

@@ -19,6 +19,8 @@ func TestHeaderIsFoundByShape(t *testing.T) {
 		"field,type\nname,text\nhash_key,bytes\nage,int":   "',', header in line 1",
 		"a,doc,n\nAnn,visa,5\nBob,ID,absent\nCy,visa,7":    "',', header in line 1",
 		"doc,n\nvisa,5\n\nID,absent\nlicence,7":            "',', header in line 1",
+		"a,code\nAnn,DE\nBob,USA\n\nBudi,ID\nCy,FR":        "',', header in line 1",
+		"a,city\nAnn,Oslo\n\nTotal,people\nall,1":          "',', header in line 1",
 		"price\n1,5\n2,5\n":                                "';', header in line 1",
 		",name\nAda,x\nBob,y\n":                            "',', header in line 1",
 		"a,b,,\n1,2,3,4\n5,6,7,8\n":                        "',', header in line 1",
