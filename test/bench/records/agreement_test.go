@@ -8,7 +8,6 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -220,8 +219,7 @@ func postgresPrograms(t *testing.T) string {
 	}
 	root := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(root), 0o711))
-	out, err := exec.CommandContext(t.Context(), "cp", "-a", unpackedServers+"/.", root).CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, os.CopyFS(root, os.DirFS(unpackedServers)))
 	find := func(pattern string) []string {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		require.NoError(t, err)
