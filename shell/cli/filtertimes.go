@@ -17,8 +17,10 @@ import (
 
 var (
 	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
-	// anyDate also matches dates whose order of day and month is not known.
-	anyDate = regexp.MustCompile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}([T ]\d\d?:\d\d|$)`)
+	isoDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
+	// anyDate also matches 3/2/24, 20240302, 2 Mar 2024 and March 2, 2024.
+	anyDate = regexp.MustCompile(`^(\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|(19|20)\d{6}|` +
+		`\d\d?[-. ]+\pL{3,9}[-., ]+\d{2,4}|\pL{3,9}\.? \d\d?,? \d{4})([T ]\d\d?:\d\d|$)`)
 )
 
 // spelledTime is a time with the way in which it is written. Without a zone, it counts as UTC.
@@ -120,9 +122,13 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 			written.Text, stored.Format(stored.layout)),
 		fix: "spell it in the same way",
 	}
-	if ok {
+	mayStop := f.changes && (written.Operator != "=" || term.Negated) // an equality only selects too little
+	switch {
+	case ok:
 		d.fix = "write " + testOf(term.Path, right, term.Negated)
-		d.stops = f.changes && f.selectsWrongly(ctx, term, written, right)
+		d.stops = mayStop && f.selectsWrongly(ctx, term, written, right)
+	case !isoDate.MatchString(written.Text): // so its place among the stored times is arbitrary
+		d.stops = mayStop
 	}
 	f.note(d)
 }
@@ -130,9 +136,6 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 // selectsWrongly reports whether a search finds a match of the filter for which a test holds only by its spelling. If
 // just the decimals differ, it must lie exactly at the bound: a script that deletes by age may be off within a second.
 func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
-	if written.Operator == "=" && !term.Negated { // which selects too little
-		return false
-	}
 	tests := []string{
 		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),
 	}

@@ -49,6 +49,9 @@ func TestTimeInAnotherSpellingGetsTheRightBound(t *testing.T) {
 			assert.Contains(t, s.ok("scan --where '"+where+"'"), "write "+right)
 			assert.Regexp(t, "^0 records deleted[^\n]*$", s.ok("delete --yes --where '"+right+"'"))
 		}
+		for _, date := range []string{"3/2/2024", "25.03.2021", "25 Mar 2021", "March 2, 2024", "20240301"} {
+			assert.Contains(t, s.ends(ExitRefused, `delete --yes --where 'at < "`+date+`"'`), "spell it in the same way")
+		}
 		for where, warning := range map[string]string{
 			`at < "2024-03-01T00:00:00Z"`:  `write at < "2024-03-01T00:00:00.000000000Z"`,
 			`day < "2024-03-02T12:00:00Z"`: `write day <= "2024-03-02"`,

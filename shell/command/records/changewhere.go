@@ -177,11 +177,12 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	var warnings []string
 	if r.MayHaveMissed {
 		warnings = append(warnings, "records whose indexed fields were changed meanwhile may have been missed; "+
-			"without --index, the command reaches them all")
+			"a run without --index and without failures reaches them all")
 	}
 	if err == nil {
 		return c.DoneWithWarnings(render.Summary{}, warnings)
 	}
+	c.PrintWarnings(warnings)
 	partly := &cli.Refusal{
 		Code: "INCOMPLETE", What: c.Verb + ": not all matches were " + ch.done, Cause: err.Error(), Exit: cli.ExitFailed,
 		Try: "mend the cause, and repeat the command",
