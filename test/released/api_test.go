@@ -167,8 +167,14 @@ func (a *api) fields(name string, s *types.Struct) {
 	}
 }
 
+// standardAliases keep their names, because compilers differ in what they resolve them to.
+var standardAliases = []string{"any", "encoding/json.RawMessage"}
+
 // text writes a type without the names of parameters, which callers do not depend on, and adds the types that it names.
 func (a *api) text(t types.Type) string {
+	if name := t.String(); slices.Contains(standardAliases, name) {
+		return name
+	}
 	switch t := types.Unalias(t).(type) {
 	case *types.Named:
 		return a.named(t)
