@@ -33,11 +33,13 @@ func (h *history) ofExpressions() kv.Write {
 	conditions := oneOf(h, nil, []kv.Condition{ifMatch(sortKey, oneOf(h,
 		`n > 1.5 or not exists($value)`, `n != 1 and $hash_key = "h"`, `contains(l, "é") or $value in (1, true)`,
 		`begins_with(o.t, "x") or l[0] <= $value.n`, `$sort_key between "b" and "e"`,
+		`l[*].b is null`, `l[*].b is not null`,
 	))})
 	do := []kv.Mutation{patchOf(sortKey, oneOf(h,
 		`n += 1`, `n -= 0.25, o.t = "x\n"`, `append "é" to l`, `remove l[0], o`, `l[5] = {} remove n`, `n += 1e200`,
 	), oneOf[uint32](h, 30, 100)), get(sortKey)}
 	document := oneOf(h, `{}`, `{ "n" : 1.0, "l" : [0, "\u00e9"], "o" : null }`, `{"n":"1","l":1,"o":[]}`, `{"n":2,"n":1}`, `{"n":2`)
+	document = oneOf(h, document, document, `{"l":[{"b":1},{}]}`, `{"l":[{"b":null}]}`, `{"l":[]}`)
 	other := h.ofTransactions()
 	if s, ok := other.(*kv.KeyStep); ok && len(s.Parts) > 0 {
 		s.Parts[0] = kv.Part{HashKey: []byte("h"), If: h.withOwnCondition(conditions, sortKey), Do: do}
