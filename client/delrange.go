@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/halving"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -134,7 +135,7 @@ func (d *rangeDelete) clear(ctx context.Context, n int64) (int64, error) {
 // paged alternates between reading a page of keys and deleting them.
 func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
 	err = d.eachPage(ctx, deletedAtOnce, func(rows []Row) error {
-		removed, err := d.removeInParts(ctx, rows)
+		removed, err := halving.Write(rows, ErrTooLarge, func(some []Row) error { return d.remove(ctx, some) })
 		n += int64(removed)
 		return err
 	})
@@ -168,22 +169,4 @@ func (d *rangeDelete) remove(ctx context.Context, rows []Row) error {
 	}
 	_, err := d.t.multiDel(d.hashKey, keys).wait(ctx)
 	return err
-}
-
-// removeInParts is remove with smaller writes if one is too large. It returns the number of rows that it has deleted.
-func (d *rangeDelete) removeInParts(ctx context.Context, rows []Row) (removed int, _ error) {
-	size := len(rows)
-	for removed < len(rows) {
-		size = min(size, len(rows)-removed)
-		err := d.remove(ctx, rows[removed:removed+size])
-		switch {
-		case err == nil:
-			removed += size
-		case errors.Is(err, ErrTooLarge) && size > 1:
-			size /= 2
-		default:
-			return removed, err
-		}
-	}
-	return removed, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/halving"
 )
 
 const (
@@ -114,8 +115,11 @@ func write(ctx context.Context, to *client.Table, rows []client.Row) error {
 		for ; n < len(rows) && size+rowBytes(rows[n]) <= writeBytes; n++ {
 			size += rowBytes(rows[n])
 		}
-		errs, err := to.SetRows(ctx, rows[:n])
-		if err = cmp.Or(cmp.Or(errs...), err); err != nil {
+		_, err := halving.Write(rows[:n], client.ErrTooLarge, func(some []client.Row) error {
+			errs, err := to.SetRows(ctx, some)
+			return cmp.Or(cmp.Or(errs...), err)
+		})
+		if err != nil {
 			return err
 		}
 		rows = rows[n:]

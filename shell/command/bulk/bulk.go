@@ -16,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/halving"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -184,7 +185,10 @@ func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Ro
 	if c.FlagOn("no_overwrite") {
 		return setMissing(ctx, t, rows)
 	}
-	return 0, c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.SetRows(ctx, rows)) })
+	_, err = halving.Write(rows, client.ErrTooLarge, func(some []client.Row) error {
+		return c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.SetRows(ctx, some)) })
+	})
+	return 0, err
 }
 
 // setMissing writes the records that do not exist and counts the others. It starts all conditional

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/halving"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 )
@@ -49,7 +50,10 @@ func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, row
 		keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
 	}
 	if len(s.Checks) == 0 {
-		return 0, c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.BatchDel(ctx, keys)) })
+		_, err := halving.Write(keys, client.ErrTooLarge, func(some []client.Key) error {
+			return c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.BatchDel(ctx, some)) })
+		})
+		return 0, err
 	}
 	result, err := t.BatchDelIf(ctx, keys, s.Checks...)
 	return result.Skipped, err
