@@ -84,21 +84,21 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
-			"internal/mux", "internal/patience", "internal/plural",
+			"internal/halving", "internal/mux", "internal/patience", "internal/plural",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
-			"internal/cursor", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
+			"internal/cursor", "internal/halving", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
 		},
-		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/cursor, internal/mux, internal/retry, internal/socket and internal/wait only, so that users can import it without the servers",
+		instead: "client may use only the packages of this rule, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours},
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops",
-			"internal/durable", "internal/patience", "internal/plural", "internal/textfile",
+			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
 		},
 		instead: "shell speaks to servers through client only",
 	}, {
