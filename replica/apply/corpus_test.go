@@ -165,7 +165,7 @@ func TestNumbersBeyondTheCorpus(t *testing.T) {
 	require.EqualValues(t, 46, restoreBits)
 	require.EqualValues(t, 16<<20, maxOldBytes)
 	require.EqualValues(t, 4<<20, entryOldBytes)
-	require.EqualValues(t, 64<<20, maxWriteIndexBytes)
+	require.EqualValues(t, 40<<20, maxWriteIndexBytes)
 	require.EqualValues(t, 4<<20, entryIndexBytes)
 	require.EqualValues(t, 1<<20, buildIndexBytes)
 	require.EqualValues(t, 128, workPerRecord)

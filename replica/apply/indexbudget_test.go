@@ -46,7 +46,7 @@ func documents(n, ids int) []kv.Mutation {
 // Under longKey, the 16 entries of a record take a little more than 512 KB, and cost a test little time.
 var longKey = strings.Repeat("k", 32<<10)
 
-const longKeysPerWrite, longKeysPerEntry = 127, 8
+const longKeysPerWrite, longKeysPerEntry = 79, 8
 
 // loggedReplica keeps its log for the corpus.
 type loggedReplica struct {
@@ -113,7 +113,7 @@ func refusedWrites(t *testing.T) *loggedReplica {
 			require.Equal(t, object.TooMuch, v.Fault)
 		} else {
 			require.ErrorIs(t, out.Refusal, kv.ErrTooLarge, "write %d", i)
-			require.ErrorContains(t, out.Refusal, "64 MB of index entries")
+			require.ErrorContains(t, out.Refusal, "40 MB of index entries")
 		}
 		require.Zero(t, r.indexEntries())
 		require.Empty(t, r.txns.Locks)

@@ -20,7 +20,7 @@ import (
 // counted before its first change. Most writes have too few records to reach the limit, and need no count.
 
 // maxWriteIndexBytes bounds the indexCost.bytes of one write. It decides outcomes, and must never change.
-const maxWriteIndexBytes = 64 << 20
+const maxWriteIndexBytes = 40 << 20
 
 // tooManyEntries is the Outcome.Results of a refused write. Unlike an error, it is stored under the write's id.
 const tooManyEntries = "index entries"

@@ -28,7 +28,7 @@ func addsIndex(w write) bool {
 }
 
 const (
-	// largeRunMemory is about what the largest write takes while it is applied and stored.
+	// largeRunMemory is the heap that the largest write needs, with its garbage, while it is applied and stored.
 	largeRunMemory = 256 << 20
 	// longestTurn keeps a shard whose disk is full or hangs from holding up the others for long.
 	longestTurn = 30 * time.Second
