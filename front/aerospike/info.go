@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/version"
 )
@@ -97,6 +99,7 @@ func (s *session) tell(v *view, text string) string {
 	}
 	q := parseQuestion(text)
 	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
+		s.front.o.Guard.Audit(s.who, auth.Event{Remote: s.remote, Call: q.name, Err: acl.ErrRefused})
 		return infoError(aerospike.NotAuthenticated, "not authenticated")
 	}
 	if answer, ok := answers[q.name]; ok {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
 )
 
@@ -64,6 +65,8 @@ func (s *service) identify(ctx context.Context) (context.Context, error) {
 		}
 	}
 	if guard.Stranger(who) {
+		method, _ := grpc.Method(ctx)
+		guard.Audit(who, auth.Event{Remote: c.peer, Call: method, Err: acl.ErrRefused})
 		return ctx, errStranger
 	}
 	c.recognize()

@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/socket"
@@ -312,6 +313,7 @@ func (s *session) refusal(c *command, args [][]byte) string {
 	case s.guard.Starting():
 		return errStarting
 	case s.unproven():
+		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: c.name, Err: acl.ErrRefused})
 		return "NOAUTH Authentication required."
 	case s.guard.Occupy(&s.slot, s.who) != nil:
 		s.quit = true

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/oidc"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/internal/obs"
 )
 
@@ -35,7 +37,7 @@ func (n *Node) OpenGuard(rules func() *acl.Rules) {
 	n.Guard.Record = func(e auth.Event) {
 		refused.observe(e)
 		if line := log.WithFields(auditFields(e)); e.Stranger {
-			throttle.Log(line, logrus.InfoLevel, "stranger", "administration")
+			throttle.Log(line, logrus.InfoLevel, strangerKind(e), "administration")
 		} else {
 			line.Info("administration")
 		}
@@ -44,6 +46,14 @@ func (n *Node) OpenGuard(rules func() *acl.Rules) {
 		console.AuditTo(n.Guard.Record)
 	}
 	obs.Registered(n.Registerer(), guardMetrics{n.Guard})
+}
+
+// strangerKind throttles failed logins by themselves, so that a stream of other refusals cannot hide them.
+func strangerKind(e auth.Event) string {
+	if errors.Is(e.Err, secrets.ErrUnproven) {
+		return "login"
+	}
+	return "stranger"
 }
 
 func auditFields(e auth.Event) logrus.Fields {
