@@ -14,6 +14,10 @@ func (s *Service) checkRoom(before, after *catalog.State, differences []catalog.
 	if !slices.ContainsFunc(differences, grows) {
 		return nil
 	}
+	// A new leader does not know the limits yet. A new table has waited for them while it was placed.
+	if differences[0].Before != nil && s.Tracker.Awaited(after.Nodes()) {
+		return ErrYoung
+	}
 	had, wanted := plannedReplicas(before), plannedReplicas(after)
 	configured := s.Knobs.With(after).ShardsPerNode
 	for _, n := range after.Nodes() {
@@ -28,7 +32,9 @@ func (s *Service) checkRoom(before, after *catalog.State, differences []catalog.
 }
 
 func grows(d catalog.Difference) bool {
-	return d.Before == nil || d.After.ReplicaCount > d.Before.ReplicaCount || d.After.Splitting()
+	sameSplit := func(a, b catalog.Shard) bool { return a.SplitAt == b.SplitAt }
+	return d.Before == nil || d.After.ReplicaCount > d.Before.ReplicaCount ||
+		!slices.EqualFunc(d.Before.Shards, d.After.Shards, sameSplit)
 }
 
 // plannedReplicas counts the replicas of each node, as they will be once the requested splits and replicas exist.
@@ -69,5 +75,5 @@ func droppedNote(state *catalog.State, nodeID int64) string {
 	if dropped == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (dropped tables keep %d until they are purged)", dropped)
+	return fmt.Sprintf(" (dropped tables keep %d until they are purged; see `table drop --reserve`)", dropped)
 }
