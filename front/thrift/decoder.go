@@ -6,12 +6,14 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/arionkv/arion/idl/thrift/dialect"
+	"github.com/arionkv/arion/idl/thrift/store"
 	"github.com/arionkv/arion/replica/gateway"
 )
 
@@ -48,8 +50,9 @@ type decoder struct {
 	thrift.TProtocol
 	dialect dialect.Dialect
 	in      input
-	field   int16 // the id of the last field
-	refusal error // of a call that can still be read to its end
+	field   int16        // the id of the last field
+	items   thrift.TType // the type of the items in the call's list
+	refusal error        // of a call that can still be read to its end
 }
 
 // next reads a call of at most limit bytes. inStep is false if the start of the following call cannot be found.
@@ -114,12 +117,21 @@ func (d *decoder) arguments(m *message) (err error) {
 		err = d.Skip(context.Background(), thrift.STRUCT)
 	} else {
 		m.args = m.newArgs()
+		d.items = itemTypeOf(m.args)
 		err = m.args.Read(context.Background(), d)
 	}
 	if err == nil && d.dialect.Framed && d.in.used < d.in.limit {
 		return errors.New("the frame is longer than its call")
 	}
 	return err
+}
+
+// itemTypeOf returns the type of the items in a call's only list. Generated code would read any other as this one.
+func itemTypeOf(args thrift.TStruct) thrift.TType {
+	if _, ok := args.(*store.StoreMultiPutArgs); ok {
+		return thrift.STRUCT
+	}
+	return thrift.STRING
 }
 
 // explain returns the answer to a call whose arguments could not be read.
@@ -156,6 +168,8 @@ func (d *decoder) ReadListBegin(ctx context.Context) (thrift.TType, int, error) 
 		return kind, 0, err
 	case size > d.in.limit-d.in.used:
 		return kind, 0, errPastLimit
+	case size > 0 && kind != d.items:
+		return kind, 0, fmt.Errorf("a list has items of type %v instead of %v", kind, d.items)
 	case size > maxItems:
 		d.refusal = cmp.Or(d.refusal, errTooManyItems)
 		for ; size > 0 && err == nil; size-- {

@@ -20,7 +20,7 @@ func (s *session) admit(m *message) error {
 	switch {
 	case s.guard.Starting():
 		return gateway.ErrStarting
-	case m.effect == setsUser:
+	case m.effect == setsUser && m.refusal == nil:
 		return nil
 	case s.needsLogin():
 		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: m.Method, Err: acl.ErrRefused})

@@ -79,18 +79,18 @@ func (c *call) read(o operation, convert func(*route.Result) thrift.TStruct) err
 		c.reply(convert(r))
 		return nil
 	}
-	err := c.do(o, answer)
-	lacking := c.lacking.Load()
-	if err == nil || lacking == 0 {
-		return err
+	var size int64
+	for { // the result may grow between attempts, which end with the call's timeout
+		err := c.do(o, answer)
+		lacking := c.lacking.Swap(0)
+		if err == nil || lacking == 0 {
+			return err
+		}
+		size += lacking
+		if err := c.ReserveAnew(c.ctx, size); err != nil {
+			return err
+		}
 	}
-	if o.query != nil { // the first attempt may have been cut short
-		lacking += multiGetBytes + gateway.PageBytes
-	}
-	if err := c.ReserveAnew(c.ctx, lacking); err != nil {
-		return err
-	}
-	return c.do(o, answer)
 }
 
 func (c *call) countSortKeys(a *store.StoreCountSortKeysArgs) error {

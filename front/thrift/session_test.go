@@ -142,6 +142,25 @@ func TestRefusedCallsGetAnAnswer(t *testing.T) {
 	require.Equal(t, thrift.EXCEPTION, kind)
 }
 
+func TestAListOfAnotherTypeIsRefused(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	args := &store.StoreMultiRemoveArgs{Table: table, HashKey: h, SortKeys: [][]byte{{}}}
+	remove := exchange{"multi_remove", args, new(store.StoreMultiRemoveResult)}
+	sent := bytes.Replace(encode(t, framed, remove),
+		[]byte{thrift.LIST, 0, 3, thrift.STRING}, []byte{thrift.LIST, 0, 3, thrift.I32}, 1)
+	require.ErrorContains(t, s.receive(s.send(sent), remove), "items of type I32")
+}
+
+func TestAWriteIsChargedForEachCopyOfItsHashKey(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	args := &store.StoreMultiRemoveArgs{Table: table, HashKey: make([]byte, 10_000), SortKeys: make([][]byte, 100)}
+	c := newSession(s.front, s.dial(""), nil).newCall()
+	c.prepare(message{args: args})
+	defer c.release()
+	require.NoError(t, c.multiRemove(args))
+	require.GreaterOrEqual(t, s.front.budget.Used(), int64(1_000_000))
+}
+
 func TestAFrameMayBeginLikeAerospike(t *testing.T) {
 	s := newSite(t, gatetest.Options{})
 	put := putting(h, k, make([]byte, 4+128<<10-len(encode(t, framed, putting(h, k, nil)))))

@@ -177,6 +177,11 @@ func (c *call) write(
 	default:
 		id = c.writeID(*o.RequestID, sortKey...)
 	}
+	if repeated := kv.RepeatedKeyBytes(w); !c.Reserve(repeated) { // the hash key is stored with each item
+		if err := c.ReserveAnew(c.ctx, int64(repeated)); err != nil {
+			return err
+		}
+	}
 	return c.do(operation{op: op, write: w, id: id}, use)
 }
 

@@ -8,7 +8,8 @@
 // empty only in get, exists, ttl, put, remove and increment. A null key or value is refused.
 //
 // Calls may be pipelined, and are answered in order. Those on one hash key also run in order, whether
-// or not the earlier ones succeed. A call has at most 20 MiB, and a list at most 10,000 items.
+// or not the earlier ones succeed. Only a write that has ended with OUTCOME_UNKNOWN may take effect
+// after later calls. A call has at most 20 MiB, and a list at most 10,000 items.
 //
 // Later releases only add calls, optional fields and enum values. A server refuses a call with a
 // field that it does not know, so no option is ever ignored.
@@ -131,7 +132,10 @@ struct Range {
   7: optional bool keys_only
   /** The most records in a page, from 1 to 10,000. The default is 100. */
   8: optional i32 limit
-  /** A page ends with the record that reaches this size, at most 16 MiB. The default is 512 KiB. */
+  /**
+   * A page ends with the record that reaches this size, at most 16 MiB. The default is 512 KiB.
+   * Leave room below the client's limit on a frame, which is often 16,384,000 bytes.
+   */
   9: optional i32 max_bytes
   /** The cursor of the previous page. Only keys_only, limit and max_bytes may change between pages. */
   10: optional string cursor

@@ -1974,6 +1974,8 @@ func (p *MultiGetReply) String() string {
 //   - KeysOnly
 //   - Limit: The most records in a page, from 1 to 10,000. The default is 100.
 //   - MaxBytes: A page ends with the record that reaches this size, at most 16 MiB. The default is 512 KiB.
+//
+// Leave room below the client's limit on a frame, which is often 16,384,000 bytes.
 //   - Cursor: The cursor of the previous page. Only keys_only, limit and max_bytes may change between pages.
 type Range struct {
 	Start     []byte  `thrift:"start,1" db:"start" json:"start,omitempty"`
