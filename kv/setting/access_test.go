@@ -39,7 +39,9 @@ func TestWeakened(t *testing.T) {
 }
 
 func TestNoNewDuplicationGoesToASocket(t *testing.T) {
-	const text = `[{"id":1,"metas":["a:1","unix:admin.sock"],"table":"t"}]`
-	require.ErrorContains(t, CheckNew(DuplicateTo, text), "socket")
-	require.NoError(t, Check(DuplicateTo, text), "a stored one can still be listed and removed")
+	for _, metas := range []string{`"a:1","unix:admin.sock"`, `"a:1,unix:admin.sock"`, `" unix:admin.sock"`} {
+		text := `[{"id":1,"metas":[` + metas + `],"table":"t"}]`
+		require.ErrorContains(t, CheckNew(DuplicateTo, text), "socket", metas)
+		require.NoError(t, Check(DuplicateTo, text), "a stored one can still be listed and removed")
+	}
 }

@@ -96,8 +96,9 @@ func CheckDuplications(all []Duplication) error {
 // refuseSockets keeps a setting from making the servers open a path. Whoever reaches a meta server's socket is root.
 func refuseSockets(all []Duplication) error {
 	for _, d := range all {
-		for _, addr := range d.Metas {
-			if strings.HasPrefix(addr, "unix:") {
+		// The client takes each element as a list with commas, and ignores the spaces around an address.
+		for addr := range strings.SplitSeq(strings.Join(d.Metas, ","), ",") {
+			if strings.HasPrefix(strings.TrimSpace(addr), "unix:") {
 				return fmt.Errorf("a duplication cannot go to the socket %q: name the meta servers as HOST:PORT", addr)
 			}
 		}
