@@ -54,6 +54,12 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if need.Scope == needs.OnTable {
 		tables = tablesOf(s.Group.State(), q)
 	}
+	if _, byID := q.(*admin.ConfigurationRecallAppRequest); byID {
+		if _, err := s.Guard.Parts(who, 0, tables[0]); err != nil {
+			// A user without any right on the table must not learn its name, and gets the answer for an unknown id.
+			return &acl.Refusal{User: s.Guard.Name(who), Want: need.Want}
+		}
+	}
 	for _, t := range tables {
 		if err := s.Guard.May(who, need.Want, t); err != nil {
 			return err

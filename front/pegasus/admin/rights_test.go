@@ -286,6 +286,19 @@ func TestNewNameGivesNoNewRights(t *testing.T) {
 	require.NoError(t, ann.rename("hr2", "hr"))
 }
 
+func TestRecallHidesTheTablesOfOtherTenants(t *testing.T) {
+	ann := newTenant(t, ownsShops+`, {"role": "reader", "tables": "news"}`)
+	payroll, news := ann.given("payroll", nil), ann.given("news", nil)
+	unknown := ann.recall(news+1, "shop1")
+	require.ErrorContains(t, unknown, "lacks the right create")
+	require.Equal(t, unknown, ann.recall(payroll, "shop1"))
+	ann.Must(&catalog.DropTable{Name: "payroll"})
+	for _, name := range []string{"", "shop1", "payroll"} {
+		require.Equal(t, unknown, ann.recall(payroll, name))
+	}
+	require.ErrorContains(t, ann.recall(news, "shop1"), "lacks the right create on table news")
+}
+
 func TestRedisNumberOfAnotherTenant(t *testing.T) {
 	ann, three := newTenant(t, ownsShops), envs{setting.RedisDatabase: "3"}
 	former := ann.given("shop0", three)
