@@ -45,7 +45,12 @@ type header struct {
 	taken   map[string]int
 	// maybeSingle says that the rows show no sign of an unknown delimiter.
 	maybeSingle bool
+	// short says that the line has one cell less than the rows below it.
+	short bool
 }
+
+// width counts the cells of the line, and any that it lacks.
+func (h *header) width() int { return max(len(h.spans), len(h.cells)) }
 
 const aboveHeader = "skipped, because it is above the header"
 
@@ -67,23 +72,27 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	if m.Delimiter != 0 || m.format.hasBackslashes() {
 		candidates = string(cmp.Or(m.Delimiter, '\t'))
 	}
-	var closest *header
-	var titles []int64
-	for len(titles) < maxTitleLines {
+	search := headerSearch{m: m}
+	for search.goesOn() {
+		atStart := len(search.titles) == 0
 		line, err := in.Line(maxHeader)
 		switch {
-		case errors.Is(err, io.EOF) && len(titles) == 0:
+		case errors.Is(err, io.EOF) && atStart:
 			return nil, nil
-		case err != nil && closest != nil:
-			return nil, closest.lacks(m)
+		case err != nil && !atStart:
+			return nil, search.closest.lacks(m)
 		case err != nil:
 			return nil, err
 		case isEmptyLine(line.Text, candidates):
 			continue
 		}
-		if sep := bytes.Trim(line.Text, `"`); len(titles) == 0 && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
+		sep := bytes.Trim(line.Text, `"`)
+		if atStart && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
 			candidates = string(cmp.Or(m.Delimiter, sep[len("sep=")]))
 			continue
+		}
+		if candidates == delimiters && spacedNames.Match(line.Text) {
+			candidates += " "
 		}
 		if len(m.ColumnNames) > 0 {
 			return givenHeader(in, line, candidates, m)
@@ -95,41 +104,37 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		if err != nil {
 			return nil, err
 		}
-		if h.found == len(m.needed) && h.hasEnough(m) {
-			for _, title := range titles {
-				m.warnings.add(title, aboveHeader)
-			}
+		if search.accepts(h) {
 			return h, h.check(in, m)
 		}
-		if titles = append(titles, line.Line); closest == nil || h.found > closest.found || len(closest.cells) < 2 && len(h.cells) > 1 && h.found == closest.found {
-			closest = h
-		}
 	}
-	return nil, closest.lacks(m)
+	return nil, search.closest.lacks(m)
 }
 
 // bestHeader tries each delimiter on a line. If the result has the needed columns, the further lines
 // of names with line breaks are consumed.
 func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *mapper) (*header, error) {
 	line.Text = bytes.Clone(line.Text)
-	best := &header{}
+	best := &header{row: row{line: line.Line}}
+	var fitting []*header
 	for _, delimiter := range []byte(candidates) {
 		h, err := readHeader(in, line, m.headerSplitter(delimiter), m)
 		switch {
 		case err != nil:
 			return nil, err
-		case h.found == len(m.needed) && best.found == h.found && len(h.cells) > 1 && len(best.cells) > 1:
-			if m.format != TSV || (best.delimiter != '\t' && delimiter != '\t') {
-				return nil, errTwoDelimiters(line.Line, best.delimiter, delimiter)
-			}
-			if delimiter == '\t' {
-				best = h
-			}
+		case h.suffices(m) && len(h.cells) > 1:
+			fitting = append(fitting, h)
 		case h.found > best.found || h.found == best.found && len(h.cells) > len(best.cells):
 			best = h
 		}
 	}
-	if best.found == len(m.needed) && best.hasEnough(m) {
+	if len(fitting) > 0 {
+		var err error
+		if best, err = m.chooseSplit(fitting); err != nil {
+			return nil, err
+		}
+	}
+	if best.suffices(m) {
 		_, _, err := best.splitRow(in, line)
 		return best, err
 	}
@@ -152,6 +157,9 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 	}
 	for i := range s.filled(whole.Text) {
 		h.cells = append(h.cells, cell{column: newColumn(trimName(string(s.cell(whole.Text, i))))})
+	}
+	if len(whole.Text) == len(line.Text) {
+		h.allowForRowNames(in, m)
 	}
 	width := len(h.cells)
 	if m.inventsNames() {
@@ -254,7 +262,7 @@ func (h *header) rowSplitter(m *mapper) splitter {
 	s := m.newSplitter(h.delimiter)
 	s.skipBefore = m.Delimiter == 0 && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
 	s.skipAfter = s.skipBefore
-	for i := 1; i < len(h.cells) && s.skipBefore; i++ {
+	for i := 1; i < min(len(h.cells), len(h.spans)) && s.skipBefore; i++ {
 		between := h.text[h.spans[i-1].to:h.spans[i].from]
 		s.skipBefore = s.skipBefore && bytes.Contains(between, []byte{h.delimiter, ' '})
 		s.skipAfter = s.skipAfter && s.skipBefore && h.text[max(0, h.spans[i-1].to+bytes.IndexByte(between, h.delimiter)-1)] == ' '

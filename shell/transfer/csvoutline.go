@@ -115,7 +115,7 @@ func newDialect(delimiter byte, o outline, m *mapper) dialect {
 		len(h.cells) > 0,
 		h.width > 1,
 		h.keyPlace(m) >= 0,
-		delimiter == '\t' && m.format == TSV,
+		m.prefers(delimiter),
 		fitting == len(below) && !h.hasValues() && o.headsValues(at),
 		2*fitting > len(below),
 	} {

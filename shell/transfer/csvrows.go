@@ -34,6 +34,7 @@ func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
 		if m.format.hasBackslashes() {
 			r.escapes = literal // fill decodes the cells
 		}
+		h.warnIfShort(m)
 		m.semicolons = h.delimiter == ';'
 		r.exportHeader = r.hasExportHeader()
 		m.keylessAllowed = r.exportHeader && !m.named() && m.Model == setting.ModelRecords && len(m.ColumnNames) == 0
@@ -124,9 +125,9 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	switch {
 	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
 		return fmt.Errorf("it has %s, and --column_names has %s", plural.Count(n, "cell"), plural.Count(named, "name"))
-	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > len(r.header.spans) && n != r.width):
+	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > r.header.width() && n != r.width):
 		return fmt.Errorf("it has %s, the header has %d", plural.Count(n, "cell"), named)
-	case n > len(r.header.spans):
+	case n > r.header.width():
 		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
 	}
 	return nil

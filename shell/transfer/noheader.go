@@ -32,28 +32,30 @@ func headerOf(names []string, line int64, m *mapper) *header {
 func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
 	first.Text = bytes.Clone(first.Text)
 	h, want := headerOf(m.ColumnNames, first.Line, m), len(m.ColumnNames)
-	var fitting *header
+	var splits, short []*header
 	most := 0
-	if m.format == TSV && candidates == delimiters && bytes.Count(first.Text, []byte("\t")) == want-1 {
-		candidates = "\t"
-	}
 	for _, delimiter := range []byte(candidates) {
 		split, err := readHeader(in, first, m.newSplitter(delimiter), m)
 		if err != nil {
 			return nil, err
 		}
-		if most = max(most, len(split.spans)); len(split.spans) < want || len(split.cells) > want {
-			continue
-		}
-		if fitting != nil && want > 1 {
-			return nil, errTwoDelimiters(first.Line, fitting.delimiter, delimiter)
-		}
-		if fitting == nil {
-			fitting = split
+		most = max(most, split.width())
+		switch {
+		case split.width() >= want && len(split.cells) <= want:
+			splits = append(splits, split)
+		case m.Header && split.width() > 1 && split.width() == want-1: // it may lack a cell for row names
+			short = append(short, split)
 		}
 	}
-	if fitting == nil {
+	if len(splits) == 0 {
+		splits = short
+	}
+	if len(splits) == 0 {
 		return nil, fmt.Errorf("line %d has %s, and --column_names has %s%s", first.Line, plural.Count(most, "cell"), plural.Count(want, "name"), m.adviceOnCommas(first.Text))
+	}
+	fitting, err := m.chooseSplit(splits)
+	if err != nil {
+		return nil, err
 	}
 	h.splitter = fitting.splitter
 	if !m.isReplacedHeader(fitting, h) {

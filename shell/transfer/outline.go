@@ -90,14 +90,14 @@ func (o outline) namesKey(i int, m *mapper) bool {
 	case o[:i].allSingle() && len(o[i].cells) > 1:
 		return i == 1 || needsKey || o.isWiderThanAbove(i) || o.followsTitles(i)
 	case o.isAmongCodes(i, at):
-		return false
+		return !m.Header && o.signsOfPreamble(i, at) > 1
 	case o.isWiderThanAbove(i):
 		return true
 	case o[i].hasValues(), m.Header && !needsKey:
 		return false
 	}
 	hasDigits := func(text string) bool { return shapeOf(text) != "" }
-	if needsKey || o[i+1:].columnHasOnly(at, hasDigits) {
+	if needsKey || o[i+1:].columnHasOnly(at, hasDigits) || o.signsOfPreamble(i, at) > 0 {
 		return true
 	}
 	return !o.isInsideTable(i) && (o.isSetOff(i) || o.headsValues(i))

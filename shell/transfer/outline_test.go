@@ -74,3 +74,20 @@ func TestHeaderFlagKeepsTheFirstLine(t *testing.T) {
 			`p-000000001/={"name":"Doe, J."} | p-000000002/={"name":"Roe, R."}`, ""},
 	})
 }
+
+func TestWordsTellAPreambleFromAHeader(t *testing.T) {
+	for file, line := range map[string]string{
+		"Exported by,Ann\nid,name\nx,Ann\nyz,Bob\n":         "2",
+		"Exported by,Ann\nid,name\nab,Ann\ncd,Bob\n":        "2",
+		"Exported by,Ann\nname,id\nAnn,x\nBob,yz\n":         "2",
+		"Stand:,Mai\nID,Farbe\nrot,Rot\nblau,Blau\n":        "2",
+		"Shop,York\nOwner,Ann\nid,title\ntea,Green tea\n":   "3",
+		"Created by,Document\nAnn,ID\nBob,passport\n":       "1",
+		"Exported by,Product\nID,coal\nBR,coffee\n":         "1",
+		"old,new\nid,username\nname,full_name\nzip,place\n": "1",
+	} {
+		r, err := NewReader(CSV, strings.NewReader(file), Options{KeyPrefix: "p", Document: true})
+		require.NoError(t, err, file)
+		require.Equal(t, "delimiter ',', header in line "+line, Layout(r), file)
+	}
+}

@@ -69,9 +69,8 @@ func (r *sheetRows) findHeader() (*header, error) {
 	if r.m.guessesHeader() && r.peek(0) {
 		return r.guessHeader()
 	}
-	var closest *header
-	var titles []int64
-	for len(titles) < maxTitleLines && r.peek(0) {
+	search := headerSearch{m: r.m}
+	for search.goesOn() && r.peek(0) {
 		h := r.headerOf(r.ahead[0])
 		if len(r.m.ColumnNames) > 0 {
 			given := headerOf(r.m.ColumnNames, h.line, r.m)
@@ -81,24 +80,17 @@ func (r *sheetRows) findHeader() (*header, error) {
 			return given, nil
 		}
 		r.take()
-		if h.found == len(r.m.needed) && h.hasEnough(r.m) {
-			for _, title := range titles {
-				r.m.warnings.add(title, aboveHeader)
-			}
+		if search.accepts(h) {
 			return h, nil
-		}
-		titles = append(titles, h.line)
-		if closest == nil || h.found > closest.found || (h.found == closest.found && len(closest.cells) < 2) {
-			closest = h
 		}
 	}
 	if r.err != nil && !errors.Is(r.err, io.EOF) {
 		return nil, r.err
 	}
-	if closest == nil {
+	if search.closest == nil {
 		return nil, nil
 	}
-	return nil, fmt.Errorf("%w; --sheet names another sheet", closest.lacks(r.m))
+	return nil, fmt.Errorf("%w; --sheet names another sheet", search.closest.lacks(r.m))
 }
 
 // peek reports whether r.ahead[i] exists, and reads up to it. It drops empty rows, and blank cells at the ends of rows.
