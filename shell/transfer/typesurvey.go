@@ -55,11 +55,14 @@ type surveyedColumn struct {
 	shortYears, openOrder bool
 	// yearIsLast says that some date cannot begin with its year.
 	yearIsLast bool
+	// sortedDates counts the dates that sort as they stand, unless dates of another spelling are among them.
+	sortedDates int64
 }
 
 var (
 	formattedNumber = regexp.MustCompile(`^[-+(\x{2212}]?\p{Sc}?\pZ?-?\d+([,.'\pZ\x{2019}]\d{3})*([,.]\d+)?\pZ?[%)\p{Sc}-]?$`)
 	unsortedDate    = regexp.MustCompile(`^(\d\d?[./-]\d\d?[./-]|\d\d?[ -]\pL{3,9}[ -]|\pL{3,9} \d\d?,? )\d\d(\d\d)?\b`)
+	sortedDate      = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
 	maybeYearFirst  = regexp.MustCompile(`^\d\d[./-](0[1-9]|1[0-2])[./-](0[1-9]|[12]\d|3[01])\b`)
 	bareFraction    = regexp.MustCompile(`^-?\.\d+$`)
 )
@@ -123,7 +126,12 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 	case len(content) > longestNumber:
 	case formattedNumber.Match(content), c.json && fraction.Match(content):
 		c.formatted++
+	case sortedDate.Match(content):
+		c.sortedDates++
 	case unsortedDate.Match(content):
+		if c.dates == 0 && c.sortedDates > 0 {
+			c.firstText = describeCell(r, content)
+		}
 		c.dates++
 		if len(c.conversions) > 0 && !c.shortYears {
 			_, _, c.shortYears = cutShortYear(string(content))
@@ -235,7 +243,7 @@ func (s *TypeSurvey) Warnings() []string {
 		typed := c.cells - c.counts[typeText]
 		switch {
 		case c.firstText == "":
-		case 2*c.dates > c.cells-c.missing:
+		case c.dates > 0 && 2*(c.dates+c.sortedDates) > c.cells-c.missing:
 			all.add(0, s.warning(c, "stays text, which does not sort by time:"))
 		case c.json && c.hasQuotedNumbers():
 			all.add(0, s.warning(c, quotedNumbers))
