@@ -544,35 +544,72 @@ func (d *doctor) shards() {
 	}
 }
 
-// failed reports broken replicas, grouped by node and cause. They are critical if the table has no
-// other replica. Those of leaderless shards are left to stuck, and those on failed disks to failedDisk.
+// failed reports broken replicas, grouped by node and cause. They are critical if no other
+// replica works. Those of leaderless shards are left to stuck, and those on failed disks to failedDisk.
 func (d *doctor) failed() {
 	single := map[int32]bool{}
 	for _, t := range d.now.Tables {
 		single[t.ID] = t.Replicas == 1
 	}
+	noneWorks := d.withoutWorkingReplica()
 	for _, n := range d.now.Nodes {
 		failed, alone := map[string][]string{}, map[string][]string{}
+		all := map[string][]string{}
 		for _, r := range n.Replicas {
-			broken := r.Error != "" || r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
-			if broken && !d.isStuck(r) && !onFailedDisk(n, r) {
+			if isBroken(r) && !d.isStuck(r) && !onFailedDisk(n, r) {
 				why := cmp.Or(r.Error, strings.ToLower(r.State.String()))
-				if single[r.TableID] {
-					alone[why] = append(alone[why], d.shardName(r.TableID, r.Shard))
-					continue
+				switch name := d.shardName(r.TableID, r.Shard); {
+				case single[r.TableID]:
+					alone[why] = append(alone[why], name)
+				case noneWorks[name]:
+					all[why] = append(all[why], name)
+				default:
+					failed[why] = append(failed[why], name)
 				}
-				failed[why] = append(failed[why], d.shardName(r.TableID, r.Shard))
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
 			d.find(Critical, "node "+n.Addr, "replicas that are their shards' only ones have failed: "+some(alone[why])+"; what is damaged cannot be read", why,
 				"back up what can be read: export; then restore the table, see docs/operating/recovery.md")
 		}
+		for _, why := range slices.Sorted(maps.Keys(all)) {
+			what := "replicas on it do not work: " + some(all[why]) + "; no other can take over"
+			d.find(Critical, "node "+n.Addr, what+", so what is damaged cannot be read", why,
+				"cluster status; if all replicas are damaged, restore the table, see docs/operating/restore.md")
+		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {
 			d.find(Warning, "node "+n.Addr, "replicas on it do not work: "+some(failed[why])+"; the others serve", why,
 				"cluster status; look at the log of the node")
 		}
 	}
+}
+
+func isBroken(r *arion.ReplicaReport) bool {
+	return r.Error != "" || r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
+}
+
+// withoutWorkingReplica returns the names of the shards whose leader is broken and has no follower to yield to.
+func (d *doctor) withoutWorkingReplica() map[string]bool {
+	loneLeader := map[string]string{}
+	for _, t := range d.now.Tables {
+		for _, p := range t.Places {
+			if len(p.Followers) == 0 {
+				loneLeader[d.shardName(t.ID, int32(p.Index))] = p.Leader
+			}
+		}
+	}
+	names := map[string]bool{}
+	for _, n := range d.now.Nodes {
+		for _, r := range n.Replicas {
+			if !isBroken(r) {
+				continue
+			}
+			if name := d.shardName(r.TableID, r.Shard); loneLeader[name] == n.Addr {
+				names[name] = true
+			}
+		}
+	}
+	return names
 }
 
 func (d *doctor) isStuck(r *arion.ReplicaReport) bool {

@@ -165,6 +165,27 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 		{"the only replica is damaged", func(c *Cluster) {
 			c.Tables[0].Replicas, c.Nodes[1].Replicas[0].Error = 1, "block 7 is damaged"
 		}, []string{"critical|node n2|replicas that are their shards' only ones have failed: temp.0|block 7 is damaged", "note|table temp|it would not survive the loss of a node"}},
+		{"all replicas are damaged", func(c *Cluster) {
+			c.Tables[0].Places[0].Followers = nil
+			for _, n := range c.Nodes {
+				n.Replicas[0].Error = "block 7 is damaged"
+			}
+		}, []string{
+			"critical|node n1|temp.0; no other can take over|block 7 is damaged",
+			"critical|node n2|temp.0; no other can take over|block 7 is damaged",
+			"critical|node n3|temp.0; no other can take over|block 7 is damaged",
+			"warning|table temp|shards are missing replicas",
+		}},
+		{"all replicas but the leader are damaged", func(c *Cluster) {
+			c.Tables[0].Places[0].Leader, c.Tables[0].Places[0].Followers = "n1", nil
+			for _, n := range c.Nodes[1:] {
+				n.Replicas[0].Error = "block 7 is damaged"
+			}
+		}, []string{
+			"warning|table temp|shards are missing replicas",
+			"warning|node n2|temp.0; the others serve",
+			"warning|node n3|temp.0; the others serve",
+		}},
 		{"follower behind", func(c *Cluster) {
 			for _, n := range c.Nodes[:2] { // n3 follows
 				n.Replicas[1].AppliedIndex = 50000
