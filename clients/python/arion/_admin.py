@@ -16,7 +16,7 @@ from ._feed import Start
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import Codec, Duration, Object, seconds, to_json
-from .errors import ArionError, Denied, InvalidArgument, UnknownOutcome
+from .errors import ArionError, Denied, InvalidArgument, TableNotFound, TableReplaced, UnknownOutcome
 
 INDEX_POLL_SECONDS = 0.2
 
@@ -45,7 +45,10 @@ def _remove(cluster: Cluster, collection: str, name: str, params: str = "", tabl
             yield from Call(cluster, writes=True).complete(request.with_params(f"table_id={table_id}"))
         else:
             yield from _Unrepeatable(cluster, writes=True).complete(request)
-    except UnknownOutcome:
+    except (UnknownOutcome, TableNotFound, TableReplaced) as error:
+        # The table with this id has just been seen, so a proxy's earlier attempt may have dropped it.
+        if not table_id and not isinstance(error, UnknownOutcome):
+            raise
         member, removed = ("id", table_id) if table_id else ("name", name)
         with suppress(ArionError):
             left = yield from _list(cluster, collection, collection.rpartition("/")[2])

@@ -2,12 +2,13 @@
 
 import asyncio
 import json
+import socket
 import threading
 import time
 from collections.abc import Callable
 
 import pytest
-from conftest import Proxy
+from conftest import Proxy, read_message
 from test_faults import reply_of
 
 import arion
@@ -102,6 +103,23 @@ def test_a_repeated_drop_spares_a_new_table(arion_client: Client, arion_table: T
     sent = proxy.replace_reply(b"DELETE", losing_after(lambda: arion_client.create_table(name, replicas=1)))
     proxy.connect().drop_table(name)
     assert len(sent) == 2 and name in [table["name"] for table in arion_client.tables()]
+
+
+@pytest.mark.parametrize("recreated", [False, True])
+def test_a_drop_that_a_proxy_repeats_succeeds(recreated: bool, arion_client: Client, proxy: Proxy) -> None:
+    name = f"dropped_{recreated}"
+
+    def repeat() -> bytes:
+        if recreated:
+            arion_client.create_table(name, replicas=1)
+        with socket.create_connection(("127.0.0.1", proxy.port)) as server:
+            server.sendall(sent[0])
+            return read_message(server)
+
+    arion_client.create_table(name, replicas=1)
+    sent = proxy.replace_reply(b"DELETE", repeat)
+    proxy.connect().drop_table(name)
+    assert (name in [table["name"] for table in arion_client.tables()]) == recreated
 
 
 def test_changes_by_name_are_not_repeated(arion_table: Table, proxy: Proxy) -> None:
