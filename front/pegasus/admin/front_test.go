@@ -120,13 +120,13 @@ func TestActorSurvivesForwarding(t *testing.T) {
 	pool := rpc.NewPool(rpc.PoolOptions{})
 	defer pool.Close()
 	l, follower, actors := newLeader(t, 1), newLeader(t, 0), make(chan string, 1)
-	l.Create("a", 1)
+	drop := &admin.ConfigurationDropAppRequest{AppName: "a", Options: &admin.DropAppOptions{SuccessIfNotExist: true}}
 	l.Group = attributing{l.Fake, actors}
 	addr := l.Listen()
 	follower.Leads, follower.Elsewhere, follower.Caller, follower.Address = false, 2, pool, func(uint64) string { return addr }
 	for _, asked := range []string{addr, follower.Listen()} {
 		for name, call := range map[string][2]frame.Message{
-			frame.RPCDropApp: {&admin.ConfigurationDropAppRequest{AppName: "a", Options: &admin.DropAppOptions{}}, admin.NewConfigurationDropAppResponse()},
+			frame.RPCDropApp: {drop, admin.NewConfigurationDropAppResponse()},
 			frame.RPCCLICall: {&admin.Command{Cmd: "node.drain", Arguments: []string{metatest.Address(1)}}, &base.String{}},
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -119,7 +119,8 @@ func TestChangeOverHTTPHasAnActor(t *testing.T) {
 
 // The first field of most requests is a string, too. It must not be taken for the actor.
 func TestRequestThatIsForwardedWithoutAnActorHasNone(t *testing.T) {
-	l, actors := newLeader(t, 0), make(chan string, 1)
+	l, actors := newLeader(t, 1), make(chan string, 1)
+	l.Create("a", 1)
 	l.Group = attributing{l.Fake, actors}
 	l.Client()(frame.RPCRenameApp+dispatch.Forwarded, &admin.ConfigurationRenameAppRequest{OldAppName: "a", NewAppName_: "b"}, &metatest.Nothing{})
 	require.Len(t, actors, 1)

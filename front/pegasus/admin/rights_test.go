@@ -25,6 +25,8 @@ import (
 const (
 	ownsShops   = `{"role": "owner", "tables": "shop*"}`
 	duplication = `[{"id":1,"metas":["dr:1"],"table":"hr"}]`
+	deleteRule  = `{"ops":[{"type":"COT_DELETE","params":"",` +
+		`"rules":[{"type":"FRT_TTL_RANGE","params":"{\"start_ttl\":1,\"stop_ttl\":2}"}]}]}`
 )
 
 // sample is a value of a setting, and what the manual says about changing it.
@@ -58,7 +60,7 @@ var samples = map[string]sample{
 
 	"bins.indexes":              {value: "[]", model: "bins"},
 	setting.RecordIndexesName:   {value: "[]"},
-	"user_specified_compaction": {value: `{"ops":[]}`},
+	"user_specified_compaction": {value: deleteRule},
 	"business.info":             {value: "x"},
 	"changes.expiries":          {value: "true"},
 	"changes.keep":              {value: "60"},
