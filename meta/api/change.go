@@ -59,7 +59,8 @@ func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.
 }
 
 // settle makes sure that this server's state includes the previous turn. A command with an unknown outcome may still be
-// applied, but not after a later entry of the log.
+// applied, but not after a later entry of the log. If that entry's outcome is unknown too, the caller is told so, since
+// it may be repeating that very command.
 func (s *Service) settle(ctx context.Context) error {
 	if !s.Group.IsLeader() {
 		return ErrNotLeader
@@ -68,9 +69,6 @@ func (s *Service) settle(ctx context.Context) error {
 		return nil
 	}
 	err := s.apply(ctx, &catalog.NotePositions{}) // it changes nothing
-	if errors.Is(err, ErrOutcomeUnknown) {
-		return fault.Errorf(fault.Unavailable, "an earlier change of a table is not decided yet: try again")
-	}
 	s.unsettled = err != nil
 	return err
 }
