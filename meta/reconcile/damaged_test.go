@@ -23,3 +23,14 @@ func TestDamagedReplicaIsGivenUpOnlyBesideASoundOne(t *testing.T) {
 		require.Equal(t, want, q.Replicas[1].State)
 	}
 }
+
+func TestTwoDamagedFollowersAreReplacedByWayOfASpareNode(t *testing.T) {
+	f := restingFleet(t, 4, 1)
+	f.rewrite(func(r *arion.ReplicaReport) {
+		if r.ReplicaID == 2 || r.ReplicaID == 3 {
+			r.State, r.Error = arion.ReplicaState_FAILED, "damaged"
+		}
+	})
+	f.settle(f.w.check)
+	require.Equal(t, []int64{1, 4, 5}, f.replicaIDs())
+}

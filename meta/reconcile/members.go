@@ -214,6 +214,9 @@ func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 			if n := cluster.nodes[victim.NodeID]; n != nil {
 				n.replicas-- // the next shard sees it, so that they do not all go from one node
 			}
+		} else if voters <= want && victim.Error != "" && !q.allDamaged() {
+			// Damaged followers still vote, but do not count for a removal. A further sound copy makes it possible.
+			p.place(cluster, q, victim.ID, catalog.ForRepair, in)
 		}
 		return
 	}
