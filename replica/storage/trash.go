@@ -52,10 +52,19 @@ func (s *Set) EmptyTrash() (deleted int, err error) {
 }
 
 // emptyTrashOf deletes replicas from the trash of the disk at root, the oldest first, as long as needed says so.
+// Disputed replicas go last, since they may have the only copy of some writes.
 func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
 	s.trashMu.Lock()
 	defer s.trashMu.Unlock()
+	var ordinary, disputed []string
 	for _, dir := range trashed(root) {
+		if isDisputed(dir) {
+			disputed = append(disputed, dir)
+		} else {
+			ordinary = append(ordinary, dir)
+		}
+	}
+	for _, dir := range slices.Concat(ordinary, disputed) {
 		if s.ctx.Err() != nil || !needed() {
 			break
 		}

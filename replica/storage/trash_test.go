@@ -154,3 +154,16 @@ func TestDisputedReplicaAgesOnlyWithoutItsMark(t *testing.T) {
 	require.NoError(t, ageTrash(h.Dir, nil))
 	require.DirExists(t, dirs[0]+".1h")
 }
+
+func TestDisputedReplicaLeavesTheTrashLast(t *testing.T) {
+	h, a := withReplica(t.Context(), t)
+	h.RemoveLog = func(int64, int64) error { return nil }
+	require.NoError(t, h.ToTrash(a))
+	older := trashed(h.Dir)[0]
+	require.NoError(t, os.CopyFS(older+"0", os.DirFS(older)))
+	require.NoError(t, MarkDisputed(older, os.ErrInvalid))
+	deleted, err := h.emptyTrashOf(h.Dir, func() bool { return len(trashed(h.Dir)) > 1 })
+	require.NoError(t, err)
+	require.Equal(t, 1, deleted)
+	require.Equal(t, []string{older}, trashed(h.Dir))
+}
