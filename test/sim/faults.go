@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -149,7 +150,12 @@ func crashMidway(s strike) func() error {
 func stop(s strike) func() error {
 	return s.exclusive(func(name string) {
 		delayed := s.delays.affect(name)
-		if err := s.TryStop(name); err != nil && !delayed && !s.delays.affect(name) {
+		err := s.TryStop(name)
+		if err == nil {
+			return
+		}
+		delayed = delayed || s.delays.affect(name)
+		if !delayed || !strings.Contains(err.Error(), "raft has not let go") {
 			s.run.fail(violated("runs", "%s of %s does not stop: %v", name, s.name, err))
 		}
 	}, nothing)
