@@ -49,10 +49,25 @@ func parseRewritten(source string, flags syntax.Flags) (*syntax.Regexp, error) {
 		return nil, err
 	}
 	tree, err := syntax.Parse(rewritten, flags)
-	if err == nil {
-		w.disguise.remove(tree)
+	if err != nil {
+		return nil, err
 	}
-	return tree, err
+	if height(tree) > maxRewrittenHeight {
+		return nil, &syntax.Error{Code: syntax.ErrNestingDepth, Expr: source}
+	}
+	w.disguise.remove(tree)
+	return tree, nil
+}
+
+// maxRewrittenHeight keeps a pattern away from the 1,000 levels that package regexp allows, because taking off the
+// disguise adds levels with some compilers. Only a run of as many repetition operators reaches it within MaxLen.
+const maxRewrittenHeight = 975
+
+func height(tree *syntax.Regexp) (levels int) {
+	for _, sub := range tree.Sub {
+		levels = max(levels, height(sub))
+	}
+	return levels + 1
 }
 
 // Compile returns the matcher. Its method Expand must get its templates from Template.

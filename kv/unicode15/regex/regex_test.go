@@ -90,6 +90,13 @@ func TestNamedClassesAreFrozen(t *testing.T) {
 	require.Equal(t, uint32(0x4f8daf15), sum)
 }
 
+func TestDeepPatternsEndAlike(t *testing.T) {
+	for repetitions, valid := range map[int]bool{973: true, 974: false, 998: false} {
+		got := describe(Parse("(aɤ)"+strings.Repeat("?", repetitions), syntax.FoldCase))
+		require.Equal(t, valid, got != "invalid", repetitions)
+	}
+}
+
 func TestTemplate(t *testing.T) {
 	re := regexp.MustCompile(`(?P<n>x)`)
 	for template, want := range map[string]string{
@@ -107,7 +114,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(piece + "é")
 	}
 	f.Fuzz(func(t *testing.T, source string) {
-		source = source[:min(len(source), MaxLen)]
+		source = source[:min(len(source), maxRewrittenHeight)]
 		for _, flags := range []syntax.Flags{syntax.Perl, syntax.FoldCase} {
 			got, library := describe(Parse(source, flags)), describe(parseByLibrary(source, flags))
 			if isReference || library == "invalid" {
