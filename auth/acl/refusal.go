@@ -29,7 +29,7 @@ func (r *Refusal) Error() string {
 		on = "this part of " + on
 	}
 	if r.Want == 0 {
-		what = "any"
+		what = "to do anything"
 	}
 	text := fmt.Sprintf("the user %s lacks the right %s on %s; `grant` gives it", r.User, what, on)
 	if r.User == Anonymous {
