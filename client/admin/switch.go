@@ -183,6 +183,10 @@ func (h *handover) reachOther(ctx context.Context) error {
 // checkRightsThere fails if the other cluster would refuse the changes of takeOver. It sends them under a condition
 // that never holds, and servers report a missing right first.
 func (h *handover) checkRightsThere(ctx context.Context, t *Table, back []Destination) error {
+	who, _ := h.there.WhoAmI(ctx) // without an answer, the changes themselves will tell
+	if !who.Checked {
+		return nil
+	}
 	const impossible = "only checking the rights"
 	for _, change := range [][2]string{{setting.DuplicateTo, setting.DuplicationsText(back)}, {setting.DenyClients, ""}} {
 		key, value := change[0], change[1]
