@@ -161,7 +161,7 @@ func jsonValue(value any) any {
 		if utf8.Valid(v) {
 			return jsonBytes{UTF8: string(v)}
 		}
-		return jsonBytes{UTF8: string(v), B64: base64.StdEncoding.EncodeToString(v)}
+		return jsonBytes{UTF8: lossyText(v), B64: base64.StdEncoding.EncodeToString(v)}
 	case []string:
 		if v == nil {
 			return []string{}
@@ -178,7 +178,27 @@ func jsonValue(value any) any {
 	return value
 }
 
+// lossyText encodes bytes as a string, with the escape \ufffd for each byte that is not UTF-8. Package json would
+// escape that character only with some compilers.
+func lossyText(b []byte) json.RawMessage {
+	text, done := []byte{'"'}, 0
+	appendValid := func(end int) {
+		if done < end {
+			quoted := encodeJSON(string(b[done:end]))
+			text = append(text, quoted[1:len(quoted)-1]...)
+		}
+	}
+	for i, r := range string(b) {
+		if r == utf8.RuneError && !bytes.HasPrefix(b[i:], []byte("\ufffd")) {
+			appendValid(i)
+			text, done = append(text, `\ufffd`...), i+1
+		}
+	}
+	appendValid(len(b))
+	return append(text, '"')
+}
+
 type jsonBytes struct {
-	UTF8 string `json:"utf8"`
+	UTF8 any    `json:"utf8"`
 	B64  string `json:"b64,omitempty"`
 }
