@@ -173,7 +173,7 @@ func TestPromptInATerminal(t *testing.T) {
 	x.line(`get user1 \q`, "^")
 	x.line("gte user1 name", "did you mean: get")
 	x.types("use nowhere\r")
-	x.waits("no table \"nowhere\" was there", editing, "nowhere")
+	x.waits("no table \"nowhere\" exists yet", editing, "nowhere")
 	x.line("use temp", "OK")
 
 	// History: search, and lines with a leading blank are not kept.

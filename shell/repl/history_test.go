@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,8 +37,12 @@ func TestHistoryOfEachProfileIsInTheHome(t *testing.T) {
 
 func TestHistoryThatCannotBeTidiedIsKept(t *testing.T) {
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.Mkdir("unwritable.tmp", 0o700))
-	for path, text := range map[string]string{"unwritable": "a\na\n", "long": "a\na\n" + strings.Repeat("x", 1<<20) + "\nb\n"} {
+	file, err := os.Create("history")
+	require.NoError(t, err)
+	defer file.Close()
+	unwritable := fmt.Sprint("/dev/fd/", file.Fd()) // not even root can create a file beside it
+	long := "a\na\n" + strings.Repeat("x", 1<<20) + "\nb\n"
+	for path, text := range map[string]string{unwritable: "a\na\n", "long": long} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		tidy(path)
 		kept, err := os.ReadFile(path)
