@@ -41,6 +41,9 @@ func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.Config
 
 func (s *front) recallTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRecallAppRequest, r *admin.ConfigurationRecallAppResponse) error {
 	t, err := s.RecallTable(ctx, q.AppID, q.NewAppName_)
+	if fault.Of(err) == fault.NoTable { // upstream answers with the code alone
+		return &code.Error{Code: code.AppNotExist}
+	}
 	if err == nil {
 		r.Info = appInfo(t)
 		r.Info.Status = admin.AppStatus_AS_AVAILABLE // the times of the drop stay in this one reply, as upstream has it
