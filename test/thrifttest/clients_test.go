@@ -68,7 +68,7 @@ func TestGeneratedClients(t *testing.T) {
 	})
 	guide := source(t, "docs/guides/thrift.md")
 	t.Run("example", func(t *testing.T) {
-		printed := python(t, "py:twisted", source(t, "examples/twisted/orders.py"), host, port)
+		printed := python(t, "py:twisted", source(t, "examples/twisted/shop.py"), host, port)
 		require.Contains(t, guide, "```text\n"+printed+"```")
 	})
 	t.Run("guide", func(t *testing.T) {

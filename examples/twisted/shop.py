@@ -1,7 +1,7 @@
 """Stores and reads orders with a client that the Thrift compiler has generated for Twisted.
 
     thrift --gen py:twisted -out examples/twisted idl/thrift/store.thrift
-    python3 examples/twisted/orders.py [HOST PORT]
+    python3 examples/twisted/shop.py [HOST PORT]
 """
 
 # mypy: disable-error-code="import-not-found,import-untyped"
