@@ -15,7 +15,7 @@ trap 'rm -rf "$work"' EXIT
 # Raft directories are named after the machine, so it gets a neutral name where that is allowed.
 rename=(unshare --uts sh -c 'hostname fixture && exec "$@"' sh)
 "${rename[@]}" true 2>/dev/null || rename=()
-"${rename[@]}" go test -trimpath -tags invariants -count=1 ./test/released -run TestWriteFixtures -released.program="$program" -released.dir="$work"
+"${rename[@]}" go test -trimpath -ldflags "$(scripts/link-flags.sh --test)" -count=1 ./test/released -run TestWriteFixtures -released.program="$program" -released.dir="$work"
 
 mkdir -p "$to"
 for ending in stopped killed; do
