@@ -9,11 +9,6 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-func (r *request) findTable(ctx context.Context) (*route.Description, error) {
-	t, err := r.shared().FindTable(ctx)
-	return t, fromGateway(err)
-}
-
 // onOneTable keeps the calls of work with one table; see gateway.Request.OnOneTable.
 func (r *request) onOneTable(ctx context.Context, work func(*route.Description) error) error {
 	shared := r.shared()

@@ -33,7 +33,7 @@ func TestAPipelineKeepsTheOrderOfEachHashKey(t *testing.T) {
 			calls = append(calls, getting(hashKey, sortKey))
 		default:
 			calls = append(calls, putting(hashKey, sortKey, fmt.Append(nil, i)))
-			state[fmt.Sprint(hashKey, sortKey)] = fmt.Sprint(i)
+			state[fmt.Sprintf("%s/%s", hashKey, sortKey)] = fmt.Sprint(i)
 		}
 	}
 	s.pipeline(calls...)
@@ -42,10 +42,10 @@ func TestAPipelineKeepsTheOrderOfEachHashKey(t *testing.T) {
 		switch result := c.result.(type) {
 		case *store.StoreGetResult:
 			a := c.args.(*store.StoreGetArgs)
-			require.Equal(t, states[i][fmt.Sprint(a.HashKey, a.SortKey)], string(result.Success.Value))
+			require.Equal(t, states[i][fmt.Sprintf("%s/%s", a.HashKey, a.SortKey)], string(result.Success.Value))
 		case *store.StoreScanResult:
 			for _, r := range result.Success.Records {
-				require.Equal(t, states[i][fmt.Sprint(r.HashKey, r.SortKey)], string(r.Value))
+				require.Equal(t, states[i][fmt.Sprintf("%s/%s", r.HashKey, r.SortKey)], string(r.Value))
 			}
 		}
 	}

@@ -1,5 +1,5 @@
 // Package relay lets a server tell a meta server for which client it makes an administrative call. The leader then
-// authorizes and audits the change in that client's name. See docs/design/0016-trust.md.
+// authorises and audits the change in that client's name. See docs/design/0016-trust.md.
 package relay
 
 import (

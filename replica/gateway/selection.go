@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// DefaultLimit and MaxLimit are numbers of records in a page.
+	// DefaultLimit is the number of records in a page whose request gives none.
 	DefaultLimit = 100
-	MaxLimit     = 10_000
+	// MaxLimit is the greatest number of records in a page.
+	MaxLimit = 10_000
 	// PageBytes of keys and values end the page of a listing, and any page while memory is short. The record that
 	// crosses the line is still in it.
 	PageBytes = 512 << 10

@@ -56,7 +56,7 @@ func TestReplicaStaysClosedWhileItsReadKeepsFailing(t *testing.T) {
 	s, bad := n.slots[refOf(assigned(0))], true
 	n.raft.Fail(uint64(r.Group()), 1, &engine.ReadError{Err: syscall.EIO, Persists: func() bool { return bad }})
 	n.giveUp(s)
-	n.Host.open(s)
+	n.open(s)
 	require.ErrorIs(t, s.err, syscall.EIO)
 	require.Equal(t, arion.ReplicaState_FAILED, n.Host.report(s).State)
 	require.Empty(t, n.Disputed())

@@ -19,7 +19,7 @@ func TestPageWithManyIndexEntriesArrivesWhole(t *testing.T) {
 	n := node(t, gatetest.Options{})
 	n.AddIndexes(16)
 	count := func() int {
-		return int(n.Must(t, gatetest.QueryCall("bob", &kv.Range{Span: kv.Span{Upper: key.StoredEnd}})).Count)
+		return n.Must(t, gatetest.QueryCall("bob", &kv.Range{Span: kv.Span{Upper: key.StoredEnd}})).Count
 	}
 	for i, w := range []*kv.Duplicate{{Table: 5}, {Table: 5, Track: kv.Track{On: true}}, {Sender: kv.SenderPegasus}} {
 		w.Slots = key.AllSlots
