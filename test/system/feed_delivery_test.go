@@ -80,7 +80,12 @@ func TestCopyKeepsOrderAndFiltersReportDepartures(t *testing.T) {
 		require.Equal(t, idsOf(filtered[:2]), p.reach("changes?start=oldest&where=n%3D2&departures=true&documents=true", 2))
 		require.Contains(t, string(p.body), `"old_document":{"n":2},"departed":true`)
 		require.Equal(t, "invalid", p.post("changes?departures=true"))
-		time.AfterFunc(time.Second, func() { fill(t, c.Connect().Table("inbox"), 1, "gone") })
+		written := make(chan struct{})
+		defer func() { <-written }() // the feed may show the write before its writer has the answer
+		time.AfterFunc(time.Second, func() {
+			defer close(written)
+			fill(t, c.Connect().Table("inbox"), 1, "gone")
+		})
 		require.Contains(t, shell(t, c, "changes inbox --where n=5 --departures -n 1"), `"departed":true`)
 	})
 }
