@@ -7,8 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-version=5.4.9
-sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb8e6
+source scripts/versions.sh
+version=$lua_release
 failed=.build/lua-download-failed
 
 [[ ! -f .build/lua/version || $(<.build/lua/version) != "$version" ]] || exit 0
@@ -30,7 +30,7 @@ download() {
   else
     curl --fail --silent --show-error --location --connect-timeout 15 --output "$work/lua.tar.gz" "$1" || return
   fi
-  sha256sum --check --quiet <<<"$sha256  $work/lua.tar.gz"
+  sha256sum --check --quiet <<<"$lua_release_sha256  $work/lua.tar.gz"
 }
 
 from_debian() {

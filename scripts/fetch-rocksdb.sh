@@ -12,7 +12,11 @@ x86_64) platform=linux-64 ;;
 *) platform=linux-$(uname -m) ;;
 esac
 if [[ ! -f $prefix/lib/librocksdb.a ]]; then
-  command -v micromamba >/dev/null || { echo "error: RocksDB $1 comes from conda-forge: install micromamba" >&2 && exit 1; }
+  if ! command -v micromamba >/dev/null; then
+    echo "error: RocksDB $1 comes from conda-forge: install micromamba, or make packages with ROCKSDB=system" >&2
+    exit 1
+  fi
   micromamba create -y -q -p "$prefix" -c conda-forge "$wanted" "libstdcxx-devel_$platform" >&2
 fi
-echo "$prefix"
+# The path is part of the keys of Go's build cache. Checkouts that link to one .build/rocksdb get the same path.
+realpath "$prefix"

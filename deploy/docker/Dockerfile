@@ -1,21 +1,26 @@
-# An image with nothing but the program and the authorities by which it knows an S3 server.
+# An image with nothing but the program, its licences, and the authorities by which it knows an S3 server.
 #
 #   docker build -f deploy/docker/Dockerfile -t arion .
+#
+# It has the Go, RocksDB and Lua of scripts/versions.sh. With --build-arg ROCKSDB=system it has Debian's RocksDB.
 FROM golang:1.26.8-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
     libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev libsnappy-dev libzstd-dev zlib1g-dev
+COPY --from=mambaorg/micromamba:2.3.2 /bin/micromamba /usr/local/bin/
 WORKDIR /src
 # The modules first: they change less often than the code.
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN scripts/build-static.sh && mkdir /data /skeleton && mkdir -m 1777 /skeleton/tmp
+ARG ROCKSDB
+RUN scripts/build-static.sh && scripts/notices.sh bin/static/arion /skeleton/usr/share/doc/arion
+# The shell needs /tmp for workbooks and for standard input.
+RUN mkdir /data && mkdir -m 1777 /skeleton/tmp
 
 FROM scratch
 COPY --from=build /src/bin/static/arion /usr/bin/arion
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /data /data
-# The shell needs /tmp for workbooks and for standard input.
 COPY --from=build /skeleton /
 USER 65532
 ENV PATH=/usr/bin

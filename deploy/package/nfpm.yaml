@@ -43,8 +43,8 @@ contents:
     dst: /usr/share/man/man1/
   - src: LICENSE
     dst: /usr/share/doc/arion/copyright
-  - src: .build/lua/copyright
-    dst: /usr/share/doc/arion/copyright.lua
+  - src: bin/packages/THIRD-PARTY-NOTICES.txt
+    dst: /usr/share/doc/arion/THIRD-PARTY-NOTICES.txt
   - src: deploy/prometheus/alerts.yml
     dst: /usr/share/arion/prometheus/alerts.yml
   - src: deploy/grafana/arion.json

@@ -1,0 +1,72 @@
+// Command notices writes the licences and notices of all that a build of Arion contains. It fails if a library has a
+// licence that is not known to allow this use. scripts/notices.sh runs it.
+package main
+
+import (
+	"debug/buildinfo"
+	"flag"
+	"log"
+	"os"
+	"slices"
+)
+
+// A component is a library, or data, that others have made.
+type component struct {
+	name     string
+	version  string
+	kind     string   // the type and namespace of its package URL, such as deb/debian
+	licences []string // SPDX expressions
+	source   string   // where its source code is
+	note     string
+	files    []string // the paths of its licences and notices
+}
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("notices: ")
+	conda := flag.String("conda", "", "directory of conda-forge's RocksDB, if the program does not have the system's")
+	sbom := flag.String("sbom", "", "CycloneDX file to which the components other than Go modules are added")
+	flag.Parse()
+	if flag.NArg() != 3 {
+		log.Fatal("usage: notices [--conda DIRECTORY] [--sbom FILE] CHECKOUT PROGRAM OUTPUT")
+	}
+	if err := os.Chdir(flag.Arg(0)); err != nil {
+		log.Fatal(err)
+	}
+	if err := run(flag.Arg(1), flag.Arg(2), *conda, *sbom); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(program, output, conda, sbom string) error {
+	build, err := buildinfo.ReadFile(program)
+	if err != nil {
+		return err
+	}
+	packages, err := listPackages(build)
+	if err != nil {
+		return err
+	}
+	standard, err := goComponent(build.GoVersion)
+	if err != nil {
+		return err
+	}
+	modules, err := moduleComponents(build.Deps, packages)
+	if err != nil {
+		return err
+	}
+	others, err := otherComponents(packages, conda)
+	if err != nil {
+		return err
+	}
+	text, err := render(slices.Concat(others, []component{standard}, modules))
+	if err != nil {
+		return err
+	}
+	if sbom != "" {
+		if err := addToSBOM(sbom, others); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(output, []byte(text), 0o644)
+}

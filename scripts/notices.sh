@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Writes LICENSE and THIRD-PARTY-NOTICES.txt for a program that was built from this checkout, either by
+# build-static.sh or without cgo. It fails if a library has an unknown licence.
+#
+#   notices.sh PROGRAM DIRECTORY [SBOM]    a CycloneDX file gains the components other than Go modules
+#   ROCKSDB=VERSION|system                 as it was for build-static.sh
+set -euo pipefail
+root=$(cd "$(dirname "$0")/.." && pwd)
+source "$root/scripts/versions.sh"
+
+(($# == 2 || $# == 3)) || { echo 'usage: notices.sh PROGRAM DIRECTORY [SBOM]' >&2 && exit 2; }
+conda=.build/rocksdb/${ROCKSDB:-$rocksdb_release}
+[[ ${ROCKSDB:-} != system ]] || conda=
+mkdir -p "$2"
+GOTOOLCHAIN=go$go_release GOWORK=off go run -C "$root/deploy/notices" -trimpath . \
+  --conda "$conda" --sbom "${3:+$(realpath "$3")}" "$root" "$(realpath "$1")" "$(realpath "$2")/THIRD-PARTY-NOTICES.txt"
+cp "$root/LICENSE" "$2"

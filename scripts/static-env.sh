@@ -1,0 +1,21 @@
+# shellcheck shell=bash disable=SC2034
+# Installs and selects the Go, RocksDB and Lua of the packages. Scripts read this file with `source`, from the top of
+# the repository, and then pass static_tags and static_ldflags to Go.
+source scripts/versions.sh
+
+# RocksDB's archive needs those of the compression libraries.
+scripts/bootstrap.sh ca-certificates libbz2-dev liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev
+# What is handed to others never has a Lua with known faults.
+scripts/fetch-lua.sh
+if [[ ${ROCKSDB:-} != system ]]; then
+  rocksdb_prefix=$(scripts/fetch-rocksdb.sh "${ROCKSDB:-$rocksdb_release}")
+  # Only these two archives are taken from there. Without --no-relax, GNU ld 2.40 misdirects calls within them.
+  mkdir -p "$rocksdb_prefix/archives"
+  ln -sf "$rocksdb_prefix/lib/librocksdb.a" "$rocksdb_prefix"/lib/gcc/*/*/libstdc++.a "$rocksdb_prefix/archives"
+  export CGO_CPPFLAGS="-isystem $rocksdb_prefix/include" CGO_LDFLAGS="-L$rocksdb_prefix/archives -Wl,--no-relax"
+fi
+export GOTOOLCHAIN=go$go_release CGO_ENABLED=1
+
+# netgo and osusergo have Go look up hosts and users itself: glibc would load libraries for that.
+static_tags=static,netgo,osusergo
+static_ldflags='-linkmode external -extldflags -static'
