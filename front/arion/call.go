@@ -6,6 +6,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -117,4 +118,4 @@ func versioned(exists bool, r *kv.Record) *arion.VersionedRecord {
 }
 
 // Refuse implements gate.Caller.
-func (c *nativeRequest) Refuse(err error) { kvcode.Refuse(c.Request, err) }
+func (c *nativeRequest) Refuse(err error) { kvrpc.Refuse(c.Request, err) }

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/inbound"
@@ -64,7 +64,7 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 			req.Fail(code.ObjectNotFound) // the client asks a meta server, then repeats it
 			return
 		}
-		terms, ok := kvcode.TermsOf(req)
+		terms, ok := kvrpc.TermsOf(req)
 		if !ok {
 			return
 		}

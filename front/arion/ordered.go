@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -51,7 +51,7 @@ func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 		req.Fail(code.InvalidParameters)
 		return
 	}
-	terms, ok := kvcode.TermsOf(req)
+	terms, ok := kvrpc.TermsOf(req)
 	if !ok {
 		return
 	}
@@ -138,7 +138,7 @@ func (c *orderedRequest) add(k []byte, r *kv.Record) {
 func (c *orderedRequest) Write() (kv.Write, error)          { return c.update, nil }
 func (c *orderedRequest) Key() ([]byte, error)              { return c.key, nil }
 func (c *orderedRequest) Query(key.Slots) (kv.Query, error) { return c.query, nil }
-func (c *orderedRequest) Refuse(err error)                  { kvcode.Refuse(c.Request, err) }
+func (c *orderedRequest) Refuse(err error)                  { kvrpc.Refuse(c.Request, err) }
 func (c *orderedRequest) Peer() string                      { return c.Remote }
 func (c *orderedRequest) End()                              {}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -30,7 +31,7 @@ func RegisterTransactions(m *rpc.Mux, router *route.Router) {
 			reject(req, err)
 			return
 		}
-		terms, ok := kvcode.TermsOf(req)
+		terms, ok := kvrpc.TermsOf(req)
 		if !ok {
 			return
 		}

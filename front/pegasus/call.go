@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -164,6 +164,6 @@ func (c *recordRequest) Refuse(err error) {
 	case errors.Is(err, kv.ErrDenied):
 		c.Ignore()
 	case !c.reroute(err):
-		kvcode.Refuse(c.Request, err)
+		kvrpc.Refuse(c.Request, err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -103,7 +103,7 @@ func (s *Records) Register(m *rpc.Mux) {
 }
 
 func (s *Records) serve(req *rpc.Request, k *kind) {
-	if terms, ok := kvcode.TermsOf(req); ok && (k.wide || !s.outdated(req)) {
+	if terms, ok := kvrpc.TermsOf(req); ok && (k.wide || !s.outdated(req)) {
 		c, now := s.newCall(req, k), time.Now()
 		c.terms = terms
 		s.departure.note(req, now)
@@ -139,7 +139,7 @@ func (s *Records) gets(reqs []*rpc.Request) {
 	b := gate.NewBurst(now)
 	defer b.Answer()
 	for _, req := range reqs {
-		if terms, ok := kvcode.TermsOf(req); ok && !s.outdated(req) {
+		if terms, ok := kvrpc.TermsOf(req); ok && !s.outdated(req) {
 			c := s.newCall(req, &get)
 			c.terms = terms
 			b.Enter(&c.pass, c.request())

@@ -3,11 +3,7 @@
 package kvcode
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -43,19 +39,4 @@ func CodeOf(err error) code.Code {
 		return c
 	}
 	return code.Of(err)
-}
-
-// ErrorOfCall classifies the error of a call through an rpc.Pool: the other server's refusal,
-// kv.ErrNotLeader if it was never sent, and else kv.ErrTimeout, since the outcome is unknown.
-func ErrorOfCall(err error) error {
-	refused, answered := errors.AsType[*code.Error](err)
-	switch {
-	case err == nil || answered && ErrorOf(refused.Code) == nil:
-		return err
-	case answered:
-		return ErrorOf(refused.Code)
-	case errors.Is(err, rpc.ErrUnreachable):
-		return fmt.Errorf("%w: %w", kv.ErrNotLeader, err)
-	}
-	return fmt.Errorf("%w: %w", kv.ErrTimeout, err)
 }

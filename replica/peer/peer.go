@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/route"
@@ -79,7 +79,7 @@ func (l *link) Receive(payload []byte, err error) {
 // classify gives the error of a call a class of kv. One that does not prove that the server has left the
 // request alone becomes kv.ErrTimeout.
 func classify(address string, err error) error {
-	if err = kvcode.ErrorOfCall(err); kv.Class(err) == nil {
+	if err = kvrpc.ErrorOfCall(err); kv.Class(err) == nil {
 		return fmt.Errorf("%w: %s: %w", kv.ErrTimeout, address, err)
 	}
 	return err

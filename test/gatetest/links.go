@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/peer"
@@ -77,7 +77,7 @@ func (l link) Send(address string, request []byte, timeout time.Duration) {
 			return <-held.err
 		})
 		if kv.Class(err) == nil {
-			err = kvcode.ErrorOfCall(err)
+			err = kvrpc.ErrorOfCall(err)
 		}
 		l.to.Receive(held.release(), err)
 	}()

@@ -1,9 +1,6 @@
 package lint
 
 import (
-	"path"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -57,20 +54,11 @@ var reviewedImports = []string{
 }
 
 func TestApplyDoesNotFollowTheCompiler(t *testing.T) {
-	files := sources(t)
-	linked := []string{"replica/apply", "meta/catalog"}
 	var found []string
-	for i := 0; i < len(linked); i++ {
-		for _, f := range files {
-			if path.Dir(f.path) != linked[i] || strings.HasSuffix(f.path, "_test.go") {
-				continue
-			}
-			for _, imported := range f.imports {
-				if dir, own := strings.CutPrefix(imported, module); own && !slices.Contains(linked, dir) {
-					linked = append(linked, dir)
-				} else if followsTheCompiler(imported) {
-					found = append(found, f.path+" "+imported)
-				}
+	for _, f := range linkedSources(t, "replica/apply", "meta/catalog") {
+		for _, imported := range f.imports {
+			if followsTheCompiler(imported) {
+				found = append(found, f.path+" "+imported)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,7 +51,8 @@ var rules = []rule{
 		allows:  []string{"auth/cert", "auth/secrets", "internal/durable", "kv/release", "kv/unicode15"},
 		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
 	}, {
-		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
+		in: []string{"backup"}, forbids: []string{ours},
+		allows:  []string{"backup", "kv", "internal/durable", "internal/panics"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours},
@@ -111,6 +113,9 @@ var rules = []rule{
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
 		instead: "internal packages serve both roles; hand in what is needed as an interface",
+	}, {
+		in: []string{"internal/kvcode"}, forbids: []string{ours}, allows: []string{"idl", "kv"},
+		instead: "users' tests compile kvcode through test/fakekv; what needs the transport belongs in internal/kvrpc",
 	}, {
 		in: []string{"meta"}, forbids: []string{"replica", "front", "client", "console", "shell", "cmd"},
 		instead: "meta reaches replica servers by RPC (internal/rpc, idl/arion)",
@@ -206,6 +211,23 @@ func TestImports(t *testing.T) {
 	}
 }
 
+// Users' tests import these two packages, and so download and compile every library that they link.
+func TestPackagesForUsersTestsAreLight(t *testing.T) {
+	allowed := []string{
+		"github.com/arionkv/arion", "github.com/apache/thrift", "github.com/google/btree", "github.com/twmb/murmur3",
+		"github.com/cespare/xxhash", "github.com/zeebo/xxh3", "golang.org/x",
+	}
+	files := linkedSources(t, "test/fakekv", "test/onebox")
+	require.NotEmpty(t, files)
+	for _, f := range files {
+		for _, imported := range f.imports {
+			if strings.Contains(imported, ".") && !within(imported, allowed) {
+				t.Errorf("test/fakekv or test/onebox links %s, which imports %s", f.path, imported)
+			}
+		}
+	}
+}
+
 // A rule that never fires looks like one that holds, so each is shown a
 // violation here.
 func TestRulesFire(t *testing.T) {
@@ -278,6 +300,7 @@ func TestRulesFire(t *testing.T) {
 		{"client/login.go", module + "auth/secrets", false},
 		{"auth/acl/rules.go", module + "auth/quota", true},
 		{"cmd/arion/main.go", module + "replica/engine/rocks", false},
+		{"internal/kvcode/code.go", module + "internal/rpc", true},
 		{"internal/rpc/server.go", module + "meta", true},
 		{"internal/rpc/server.go", "github.com/hashicorp/memberlist", true},
 		{"replica/host/host.go", module + "test/fakekv", true},
@@ -359,6 +382,26 @@ func sources(t *testing.T) []source {
 	})
 	require.NoError(t, err)
 	return all
+}
+
+// linkedSources returns the files of some packages, and of all our packages that they import, directly or not.
+func linkedSources(t *testing.T, packages ...string) []source {
+	files := sources(t)
+	var linked []source
+	for i := 0; i < len(packages); i++ {
+		for _, f := range files {
+			if path.Dir(f.path) != packages[i] || strings.HasSuffix(f.path, "_test.go") {
+				continue
+			}
+			linked = append(linked, f)
+			for _, imported := range f.imports {
+				if dir, own := strings.CutPrefix(imported, module); own && !slices.Contains(packages, dir) {
+					packages = append(packages, dir)
+				}
+			}
+		}
+	}
+	return linked
 }
 
 func skipped(dir string) bool {

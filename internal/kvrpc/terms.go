@@ -1,10 +1,11 @@
-package kvcode
+package kvrpc
 
 import (
 	"errors"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 )
@@ -23,8 +24,8 @@ func TermsOf(req *rpc.Request) (kv.Terms, bool) {
 // Refuse answers a request with the code of an error. The refusal of an id tells the shard's time.
 func Refuse(req *rpc.Request, err error) {
 	if untimely, ok := errors.AsType[*kv.UntimelyError](err); ok {
-		req.FailWith(CodeOf(err), &base.Int64{V: int64(untimely.RetryMS())})
+		req.FailWith(kvcode.CodeOf(err), &base.Int64{V: int64(untimely.RetryMS())})
 		return
 	}
-	req.Fail(CodeOf(err))
+	req.Fail(kvcode.CodeOf(err))
 }
