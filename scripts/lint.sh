@@ -18,8 +18,12 @@ since() {
   git ls-files --others --exclude-standard -- "$2"
 }
 
-# The rules against packed statements hold from this release on.
-git diff --unified=0 --no-ext-diff --dst-prefix=b/ --find-renames 292bae56 -- '*.go' | go run -trimpath ./test/lint/density
+# density COMMIT [FLAG] checks the lines that were added after a commit. Each rule holds from the release before it.
+density() {
+  git diff --unified=0 --no-ext-diff --dst-prefix=b/ --find-renames "$1" -- '*.go' | go run -trimpath ./test/lint/density "${@:2}"
+}
+density 292bae56 --parentheses=false
+density e1ef9cf4
 
 # Only packages with new lines are analysed. Those of go.work are linted in one run, which loads their
 # dependencies once, and those of other modules from their own root.

@@ -19,10 +19,11 @@ const (
 	tooLong    = "the line is longer than 120 columns"
 	sideEffect = "the head of this statement has a side effect; give it a line of its own"
 	tooMany    = "three or more expressions are assigned at once"
+	mixed      = "&& and || are mixed without parentheses"
 )
 
-// check returns the faults of a Go file by line.
-func check(name, source string) (map[int]string, error) {
+// check returns the faults of a Go file by line. Missing parentheses count only if they are asked for.
+func check(name, source string, parentheses bool) (map[int]string, error) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, name, source, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil || ast.IsGenerated(file) {
@@ -34,6 +35,11 @@ func check(name, source string) (map[int]string, error) {
 		first := positions.Position(node.Pos()).Line
 		if fault := faultOf(node); fault != "" {
 			faults[first] = fault
+		}
+		for _, operand := range bareConjunctions(node) {
+			if parentheses {
+				faults[positions.Position(operand.OpPos).Line] = mixed
+			}
 		}
 		if literal, ok := node.(*ast.BasicLit); ok && len(literal.Value) >= longLiteral {
 			for line := first; line <= positions.Position(node.End()).Line; line++ {
@@ -61,6 +67,21 @@ func faultOf(node ast.Node) string {
 		}
 	}
 	return ""
+}
+
+// bareConjunctions returns the operands of || that have && outside of parentheses.
+func bareConjunctions(node ast.Node) []*ast.BinaryExpr {
+	or, ok := node.(*ast.BinaryExpr)
+	if !ok || or.Op != token.LOR {
+		return nil
+	}
+	var bare []*ast.BinaryExpr
+	for _, operand := range []ast.Expr{or.X, or.Y} {
+		if and, ok := operand.(*ast.BinaryExpr); ok && and.Op == token.LAND {
+			bare = append(bare, and)
+		}
+	}
+	return bare
 }
 
 // faultOfHead allows a head to declare variables, or to assign err or ok.

@@ -13,16 +13,27 @@ func TestPackedStatementsAreFound(t *testing.T) {
 		"if n++; n > 1 {}":               sideEffect,
 		"switch n = f(); n {}":           sideEffect,
 		"a, b, c = 1, 2, 3":              tooMany,
+		"f(a && b || c)":                 mixed,
+		"if a || b || c && d {}":         mixed,
+		"x = a && (b || c && d)":         mixed,
+		"x = (a && b) || !(c && d)":      "",
+		"x = a && (b || c)":              "",
 		long + "()":                      tooLong,
 		`f("` + long + `")`:              "",
 		"a, b, c = f()":                  "",
 		"if n := f(); n > 1 {}":          "",
 		"if n, err = f(); err != nil {}": "",
 	} {
-		faults, err := check("a.go", "package p; func _() {\n"+statement+"\n}")
+		faults, err := check("a.go", "package p; func _() {\n"+statement+"\n}", true)
 		require.NoError(t, err)
 		require.Equal(t, want, faults[2], statement)
 	}
+}
+
+func TestParenthesesCanBeLeftUnchecked(t *testing.T) {
+	faults, err := check("a.go", "package p; var x = a && b || c", false)
+	require.NoError(t, err)
+	require.Empty(t, faults)
 }
 
 func TestOnlyAddedLinesCount(t *testing.T) {

@@ -1,11 +1,12 @@
 // Command density reports packed code on the lines of Go that a diff adds: long lines, side effects in the head of an
-// if or a switch, and assignments of three or more expressions.
+// if or a switch, assignments of three or more expressions, and && mixed with || without parentheses.
 //
 //	git diff --unified=0 COMMIT -- '*.go' | go run ./test/lint/density
 package main
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"io"
 	"log"
@@ -19,6 +20,8 @@ import (
 
 func main() {
 	log.SetFlags(0)
+	parentheses := flag.Bool("parentheses", true, "require parentheses where && and || are mixed")
+	flag.Parse()
 	diff, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		log.Fatal(err)
@@ -30,7 +33,7 @@ func main() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		faults, err := check(name, string(source))
+		faults, err := check(name, string(source), *parentheses)
 		if err != nil {
 			log.Fatal(err)
 		}
