@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: "No meta server leads"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#no-meta-server-leads
+      - alert: ArionWritesMayBeLost
+        expr: >-
+          arion_replica_disputed_copy > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Acknowledged writes may be lost; {{ $labels.instance }} has a copy of them in {{ $labels.directory }}"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#acknowledged-writes-may-be-lost
       - alert: ArionShardWithoutLeader
         expr: >-
           arion_meta_shards{health="no_leader"} * on (instance) group_left () arion_meta_leader > 0

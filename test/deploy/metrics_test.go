@@ -93,6 +93,7 @@ func measured(t *testing.T) map[string]map[string]bool {
 		"arion_meta_zone_link_cut":              {"zone": true, "other": true},
 		"arion_meta_zone_majority_shards":       {"zone": true},
 		"arion_meta_replica_lag_entries":        {"table": true, "shard": true, "node": true, "state": true},
+		"arion_replica_disputed_copy":           {"directory": true},
 	}
 	for _, name := range c.Names() {
 		reply, err := http.Get("http://" + c.Addr(name) + "/metrics")
