@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -45,6 +46,7 @@ func TestImage(t *testing.T) {
 	readJSON(t, filepath.Join(dir, "index.json"), &index)
 	blob := func(digest string) string { return filepath.Join(dir, "blobs", strings.Replace(digest, ":", "/", 1)) }
 	readJSON(t, blob(index.Manifests[0].Digest), &manifest)
+	requireDockerFindsImage(t, dir, blob(manifest.Layers[0].Digest))
 	inside := filepath.Join(dir, "root")
 	require.NoError(t, os.Mkdir(inside, 0o755))
 	out, err = exec.Command("tar", "-xzf", blob(manifest.Layers[0].Digest), "-C", inside).CombinedOutput()
@@ -56,6 +58,26 @@ func TestImage(t *testing.T) {
 	out, err = cmd.CombinedOutput()
 	require.NoError(t, err, string(out))
 	require.Contains(t, string(out), "arion")
+}
+
+// requireDockerFindsImage checks what each of Docker's two image stores reads in an unpacked archive.
+func requireDockerFindsImage(t *testing.T, dir, layer string) {
+	const fullName = "docker.io/library/arion:latest"
+	var index struct {
+		Manifests []struct{ Annotations map[string]string }
+	}
+	readJSON(t, filepath.Join(dir, "index.json"), &index)
+	require.Equal(t, fullName, index.Manifests[0].Annotations["io.containerd.image.name"])
+
+	var classic []struct {
+		Config           string
+		RepoTags, Layers []string
+	}
+	readJSON(t, filepath.Join(dir, "manifest.json"), &classic)
+	require.Len(t, classic, 1)
+	require.Equal(t, []string{fullName}, classic[0].RepoTags)
+	require.Equal(t, []string{strings.TrimPrefix(layer, dir+"/")}, classic[0].Layers)
+	require.FileExists(t, filepath.Join(dir, classic[0].Config))
 }
 
 func unpack(t *testing.T, archive, dir string) {
@@ -83,4 +105,19 @@ func readJSON(t *testing.T, path string, v any) {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, v))
+}
+
+// Compose runs its builds at once, and several builds of one tag fail.
+func TestComposeBuildsTheImageOnce(t *testing.T) {
+	var compose struct {
+		Services map[string]struct{ Build any }
+	}
+	require.NoError(t, yaml.Unmarshal([]byte(read(t, "../../deploy/docker/compose.yml")), &compose))
+	var builders []string
+	for name, service := range compose.Services {
+		if service.Build != nil {
+			builders = append(builders, name)
+		}
+	}
+	require.Len(t, builders, 1)
 }
