@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -24,7 +25,7 @@ func (c *contest) newArion(name, dataSet string, replicas, shards int) *server {
 	return s
 }
 
-// arion launches a cluster with one table, and the Go client that all callers share.
+// arion launches a cluster with one table.
 func (c *contest) arion(binary string, replicas, shards int) launcher {
 	return func(ctx context.Context, s *server) (err error) {
 		o := rig.Options{Arion: binary, Replicas: replicas, Memory: fmt.Sprint(c.memoryMB, "MB")}
@@ -37,17 +38,23 @@ func (c *contest) arion(binary string, replicas, shards int) launcher {
 		if _, _, err := s.Shell(ctx, "cluster", "settings", "shard_writes", 0, "--yes"); err != nil { // the load must not split the shards
 			return err
 		}
-		shared, err := client.Open(ctx, []string{s.Meta})
-		if err != nil {
-			return err
-		}
-		s.onClose(shared.Close)
-		s.table = shared.Table(tableName)
-		return eventually(ctx, func() error {
-			_, err := s.table.Exist(ctx, largeKey, nil)
-			return err
-		})
+		s.table, err = s.openTable(ctx)
+		return err
 	}
+}
+
+// openTable opens the table with a new Go client, which has connections of its own.
+func (s *server) openTable(ctx context.Context) (*client.Table, error) {
+	c, err := client.Open(ctx, []string{s.Meta})
+	if err != nil {
+		return nil, err
+	}
+	s.onClose(c.Close)
+	table := c.Table(tableName)
+	return table, eventually(ctx, func() error {
+		_, err := table.Exist(ctx, largeKey, nil)
+		return err
+	})
 }
 
 // setRows loads a batch. A load at full speed may find the server busy.
@@ -61,7 +68,12 @@ func setRows(ctx context.Context, table *client.Table, rows []client.Row) error 
 // arionFeeds calls through the Go client.
 type arionFeeds struct{ table *client.Table }
 
-func connectArionFeeds(_ context.Context, s *server) (feedClient, error) {
+func connectArionFeeds(ctx context.Context, s *server) (feedClient, error) {
+	table, err := s.openTable(ctx)
+	return arionFeeds{table}, err
+}
+
+func connectSharedFeeds(_ context.Context, s *server) (feedClient, error) {
 	return arionFeeds{s.table}, nil
 }
 
@@ -133,7 +145,12 @@ type arionOrders struct {
 	admin *admin.Admin
 }
 
-func connectArionOrders(_ context.Context, s *server) (ordersClient, error) {
+func connectArionOrders(ctx context.Context, s *server) (ordersClient, error) {
+	table, err := s.openTable(ctx)
+	return arionOrders{arionFeeds{table}, s.Admin}, err
+}
+
+func connectSharedOrders(_ context.Context, s *server) (ordersClient, error) {
 	return arionOrders{arionFeeds{s.table}, s.Admin}, nil
 }
 
@@ -179,6 +196,26 @@ func (a arionOrders) withTotal(ctx context.Context, total int, visit visitor) er
 		visit(match.SortKey, match.Value)
 	}
 	return nil
+}
+
+func (a arionOrders) placedAt(ctx context.Context, when int, visit visitor) error {
+	page, err := a.table.Query(ctx, client.Query{Where: "placed_at = ?", Args: []any{when}, Scan: true})
+	for _, match := range page.Records {
+		visit(match.SortKey, match.Value)
+	}
+	return err
+}
+
+func (a arionOrders) countWithTotal(ctx context.Context, total int) (int64, error) {
+	return a.table.QueryCount(ctx, client.Query{Where: "total = ?", Args: []any{total}, Scan: true})
+}
+
+func (a arionOrders) sumOfTotals(ctx context.Context) (int64, error) {
+	result, err := a.table.Aggregate(ctx, client.Query{Aggregates: []string{"sum(total)"}, Scan: true})
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(result.Rows[0].Values[0]), 10, 64)
 }
 
 func (a arionOrders) setIndex(ctx context.Context, wanted bool) error {

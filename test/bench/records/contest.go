@@ -41,10 +41,10 @@ func newContest(l *rig.Lab) *contest {
 	c := &contest{Lab: l, rates: report.NewTable("per second (µs of server CPU each)"), ratios: report.NewTable("ratio of speeds")}
 	l.StringVar(&c.keep, "keep", "", "directory that keeps the loaded data for later runs; rows that write leave it less compact")
 	l.StringVar(&c.before, "before", "", "another build of arion to measure")
-	l.IntVar(&c.callers, "callers", 32, "callers, each of which waits for its answer")
+	l.IntVar(&c.callers, "callers", 32, "callers, each of which has its own connection and waits for its answer")
 	l.IntVar(&c.rounds, "rounds", 3, "runs for each cell, of which the median counts")
 	l.IntVar(&c.memoryMB, "memory", 1024, "node.memory in MB; the peers' caches get the two fifths of it that Arion's gets")
-	l.DurationVar(&c.duration, "duration", time.Second, "length of a run")
+	l.DurationVar(&c.duration, "duration", 3*time.Second, "length of a run")
 	l.DurationVar(&c.warmUp, "warm-up", 0, "calls before the runs of a cell, which fill caches; 0 = a quarter of a run")
 	return c
 }
@@ -151,14 +151,20 @@ func (c *contest) runEntry(ctx context.Context, h heat, e entry, warmUp bool) (*
 	return r, err
 }
 
-// perRecord times one call, and returns the rate of the records that it has covered.
-func perRecord(ctx context.Context, call func() (records int, err error)) (*load.Result, error) {
-	var records int
-	r, err := load.Plan{Callers: 1, Calls: 1}.Repeat(ctx, func(int) (err error) {
-		records, err = call()
-		return err
+// perRecord repeats a call until a time has passed, and returns the rate of the records that the calls have covered.
+// It makes at least one call, and interrupts none.
+func perRecord(ctx context.Context, length time.Duration, call func() (records int, err error)) (*load.Result, error) {
+	total := 0
+	r, err := load.Plan{Callers: 1, Calls: 1}.Repeat(ctx, func(int) error {
+		for began := time.Now(); ; {
+			records, err := call()
+			total += records
+			if err != nil || time.Since(began) >= length {
+				return err
+			}
+		}
 	})
-	r.PerSecond *= float64(records)
+	r.PerSecond *= float64(total)
 	return r, err
 }
 

@@ -41,8 +41,11 @@ type ordersClient interface {
 	countOpen(ctx context.Context, from, before int) (int64, error)
 	// oldestQueued reads the first order with the status "queued", by the index.
 	oldestQueued(ctx context.Context, visit visitor) error
-	// withTotal scans the table.
+	// These four scan the table.
 	withTotal(ctx context.Context, total int, visit visitor) error
+	placedAt(ctx context.Context, when int, visit visitor) error
+	countWithTotal(ctx context.Context, total int) (int64, error)
+	sumOfTotals(ctx context.Context) (int64, error)
 	// setIndex builds or drops the index on status and placed_at, unless that is done.
 	setIndex(ctx context.Context, wanted bool) error
 }
@@ -144,6 +147,29 @@ func updateOf(field string) func(orders, context.Context, ordersClient, int) err
 		hashKey, sortKey := o.keys(notOpen(n))
 		return c.update(ctx, hashKey, sortKey, field, anyStep())
 	}
+}
+
+func (o orders) find(ctx context.Context, c ordersClient) error {
+	n := rand.IntN(int(o))
+	return expectOrders(n, 1, func(visit visitor) error { return c.placedAt(ctx, n, visit) })
+}
+
+func (o orders) countByFilter(ctx context.Context, c ordersClient) error {
+	got, err := c.countWithTotal(ctx, totals-1)
+	if want := int64(o) / totals; err == nil && got != want {
+		err = fmt.Errorf("counted %d orders instead of %d", got, want)
+	}
+	return err
+}
+
+func (o orders) sum(ctx context.Context, c ordersClient) error {
+	sumBelow := func(n int64) int64 { return n * (n - 1) / 2 }
+	want := int64(o)/totals*sumBelow(totals) + sumBelow(int64(o)%totals)
+	got, err := c.sumOfTotals(ctx)
+	if err == nil && got != want {
+		err = fmt.Errorf("the sum is %d instead of %d", got, want)
+	}
+	return err
 }
 
 func (o orders) scan(ctx context.Context, c ordersClient) error {

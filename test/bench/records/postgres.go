@@ -202,6 +202,8 @@ func (c postgresOrders) update(ctx context.Context, hashKey, sortKey []byte, fie
 
 const statusSQL, placedAtSQL = "(value->>'status')", "((value->'placed_at')::bigint)"
 
+const totalSQL = "(value->'total')::bigint"
+
 var newestOpenSQL = fmt.Sprintf("%s = 'open' and %s <= $1 order by %[2]s desc limit %d", statusSQL, placedAtSQL, queryOrders)
 
 func (c postgresOrders) newestOpen(ctx context.Context, until int, visit visitor) error {
@@ -218,7 +220,19 @@ func (c postgresOrders) oldestQueued(ctx context.Context, visit visitor) error {
 }
 
 func (c postgresOrders) withTotal(ctx context.Context, total int, visit visitor) error {
-	return c.where(ctx, "(value->'total')::bigint = $1", visit, bigint(total))
+	return c.where(ctx, totalSQL+" = $1", visit, bigint(total))
+}
+
+func (c postgresOrders) placedAt(ctx context.Context, when int, visit visitor) error {
+	return c.where(ctx, placedAtSQL+" = $1", visit, bigint(when))
+}
+
+func (c postgresOrders) countWithTotal(ctx context.Context, total int) (int64, error) {
+	return c.number(ctx, "select count(*) from bench where "+totalSQL+" = $1", bigint(total))
+}
+
+func (c postgresOrders) sumOfTotals(ctx context.Context) (int64, error) {
+	return c.number(ctx, "select sum("+totalSQL+")::bigint from bench")
 }
 
 // setIndex builds without blocking writes, as Arion does.

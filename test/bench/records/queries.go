@@ -17,8 +17,9 @@ import (
 // ordersRow is a row of the case Queries.
 type ordersRow struct {
 	name, title string
-	// call is nil for the scan and the build, which cover the whole table.
+	// call is nil for the scans and the build, which cover the whole table.
 	call            func(orders, context.Context, ordersClient, int) error
+	scan            func(orders, context.Context, ordersClient) error
 	indexed, writes bool
 	callers         int // at most; 0 is any number
 }
@@ -28,7 +29,10 @@ func (r ordersRow) String() string { return r.name }
 const buildRow, usedQueueRow = "build", "used-queue"
 
 var ordersRows = []ordersRow{
-	{name: "scan", title: "records of a scan whose filter 1 % pass"},
+	{name: "scan", title: "records of a scan whose filter 1 % pass", scan: orders.scan},
+	{name: "scan-query", title: "records of a query whose filter one passes", scan: orders.find},
+	{name: "scan-count", title: "records of a count whose filter 1 % pass", scan: orders.countByFilter},
+	{name: "scan-sum", title: "records of a sum", scan: orders.sum},
 	{name: "get", title: "get, without an index", call: orders.get},
 	{name: "plain-put", title: "put, without an index", call: orders.put, writes: true},
 	{name: buildRow, title: "records of an index build", writes: true},
@@ -67,16 +71,24 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	l.IntVar(&o.jobs, "jobs", 200_000, "documents that pass the queue before the row used-queue; at most half of all")
 	rig.List(l, &rows, "rows", "*", fmt.Sprint("patterns among ", ordersRows, "; empty only loads"), rig.Among(ordersRows...))
 	rig.List(l, &chosen, "stores", "*", fmt.Sprint("columns, among ", names, "; the numbers are Arion's shards"), rig.Among(names...))
+	shared := l.Bool("shared", false, "Arion's callers share one client")
 	postgres := postgresFlag(l)
 	return func(ctx context.Context) error {
 		if o.orders < leastOrders {
 			return fmt.Errorf("-documents must be at least %d", leastOrders)
 		}
+		connect := connectArionOrders
+		if *shared {
+			connect = connectSharedOrders
+		}
 		data := fmt.Sprint("queries-", o.orders)
 		return o.run(ctx, rows, slices.DeleteFunc([]*ordersStore{
-			{name: "eight", title: "Arion, 8 shards", server: o.newArion("Arion-8", data, 1, 8), connect: connectArionOrders},
-			{name: "one", title: "Arion, 1 shard", server: o.newArion("Arion-1", data, 1, 1), connect: connectArionOrders},
-			{name: "before", title: "before, 8 shards", server: o.newServer("before", data, o.arion(o.before, 1, 8)), connect: connectArionOrders, plain: true},
+			{name: "eight", title: "Arion, 8 shards", server: o.newArion("Arion-8", data, 1, 8), connect: connect},
+			{name: "one", title: "Arion, 1 shard", server: o.newArion("Arion-1", data, 1, 1), connect: connect},
+			{
+				name: "before", title: "before, 8 shards", server: o.newServer("before", data, o.arion(o.before, 1, 8)),
+				connect: connect, plain: true,
+			},
 			{name: "postgres", title: "PostgreSQL", server: o.newPostgres(*postgres, data, ordersSchema), connect: connectPostgresOrders},
 		}, func(s *ordersStore) bool { return !o.takesPart(s.name, chosen) }))
 	}
@@ -139,9 +151,9 @@ func (s *ordersStore) setIndex(ctx context.Context, wanted bool) error {
 func (o ordersContest) runRow(ctx context.Context, r ordersRow, s *ordersStore, length time.Duration) (*load.Result, error) {
 	switch {
 	case r.name == buildRow:
-		return perRecord(ctx, func() (int, error) { return int(o.orders), s.clients[0].setIndex(ctx, true) })
+		return perRecord(ctx, 0, func() (int, error) { return int(o.orders), s.clients[0].setIndex(ctx, true) })
 	case r.call == nil:
-		return perRecord(ctx, func() (int, error) { return int(o.orders), o.orders.scan(ctx, s.clients[0]) })
+		return perRecord(ctx, length, func() (int, error) { return int(o.orders), r.scan(o.orders, ctx, s.clients[0]) })
 	}
 	calling := context.WithoutCancel(ctx) // the plan watches ctx
 	callers := min(o.callers, cmp.Or(r.callers, o.callers))

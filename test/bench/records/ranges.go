@@ -43,14 +43,15 @@ func newFeedsContest(l *rig.Lab, feeds int, rows string, stores ...string) *feed
 
 // Ranges declares the comparison of one replica server with Kvrocks and PostgreSQL.
 func Ranges(l *rig.Lab) func(context.Context) error {
-	f := newFeedsContest(l, 200_000, "*", "go", "redis", "http", "before", "kvrocks", "postgres")
+	f := newFeedsContest(l, 200_000, "*", "go", "shared", "redis", "http", "before", "kvrocks", "postgres")
 	kvrocks := l.String("kvrocks", "kvrocks", "the kvrocks binary")
 	postgres := postgresFlag(l)
 	return func(ctx context.Context) error {
 		data := fmt.Sprint("ranges-", f.feeds)
-		arion, before := f.arionStores(data, 1)
+		arion, shared, before := f.arionStores(data, 1, 1)
 		return f.run(ctx, []*feedStore{
 			arion,
+			shared,
 			{name: "redis", title: "Arion, Redis's protocol", server: arion.server, main: arion, connect: connectRedis, lacks: []operation{opFirst, opNewest, opFilter, opScan}},
 			{name: "http", title: "Arion, HTTP", server: arion.server, main: arion, connect: connectHTTP, lacks: []operation{opScan}},
 			before,
@@ -62,26 +63,32 @@ func Ranges(l *rig.Lab) func(context.Context) error {
 
 // Replicated declares the comparison of three replica servers with a replica set of MongoDB.
 func Replicated(l *rig.Lab) func(context.Context) error {
-	f := newFeedsContest(l, 20_000, "get,newest,put,increment", "go", "before", "majority", "linearizable")
+	f := newFeedsContest(l, 20_000, "get,newest,put,increment", "go", "shared", "before", "majority", "linearizable")
+	shards := l.Int("shards", 8, "shards of Arion's table")
 	mongod := l.String("mongod", "mongod", "the mongod binary")
 	return func(ctx context.Context) error {
 		const replicas = 3
 		data := fmt.Sprint("replicated-", f.feeds)
-		arion, before := f.arionStores(data, replicas)
+		arion, shared, before := f.arionStores(fmt.Sprint(data, "-", *shards), replicas, *shards)
 		mongo := &feedStore{
 			name: "majority", title: "MongoDB", server: f.newServer("MongoDB", data, f.mongoDB(*mongod, replicas)),
 			connect: connectMongo("majority"), lacks: []operation{opNamed, opFilter, opScan},
 		}
-		return f.run(ctx, []*feedStore{arion, before, mongo, {
+		return f.run(ctx, []*feedStore{arion, shared, before, mongo, {
 			name: "linearizable", title: "MongoDB, linearizable reads", server: mongo.server, main: mongo,
 			connect: connectMongo("linearizable"), lacks: append([]operation{opPut, opIncrement}, mongo.lacks...),
 		}})
 	}
 }
 
-func (f *feedsContest) arionStores(data string, replicas int) (now, before *feedStore) {
-	return &feedStore{name: "go", title: "Arion", server: f.newArion("Arion", data, replicas, 1), connect: connectArionFeeds},
-		&feedStore{name: "before", title: "Arion before", server: f.newServer("before", data, f.arion(f.before, replicas, 1)), connect: connectArionFeeds}
+// arionStores returns the columns of the Go client. Only in shared do the callers use the same client.
+func (f *feedsContest) arionStores(data string, replicas, shards int) (now, shared, before *feedStore) {
+	current := f.newArion("Arion", data, replicas, shards)
+	earlier := f.newServer("before", data, f.arion(f.before, replicas, shards))
+	now = &feedStore{name: "go", title: "Arion", server: current, connect: connectArionFeeds}
+	return now,
+		&feedStore{name: "shared", title: "Arion, one client", server: current, main: now, connect: connectSharedFeeds},
+		&feedStore{name: "before", title: "Arion before", server: earlier, connect: connectArionFeeds}
 }
 
 func (f *feedsContest) run(ctx context.Context, stores []*feedStore) error {
@@ -137,8 +144,8 @@ func (f *feedsContest) prepare(ctx context.Context, s *feedStore) (err error) {
 		return err
 	}
 	s.server.CacheTables()
-	if _, err = f.runRow(ctx, feedsRow{op: opWhole}, s, 3*f.duration); err == nil {
-		_, err = f.runRow(ctx, feedsRow{op: opGet}, s, f.duration)
+	if _, err = f.runRow(ctx, feedsRow{op: opWhole}, s, f.duration); err == nil {
+		_, err = f.runRow(ctx, feedsRow{op: opGet}, s, f.duration/3)
 	}
 	return err
 }

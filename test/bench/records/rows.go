@@ -75,7 +75,7 @@ func (f *feedsContest) runRow(ctx context.Context, r feedsRow, s *feedStore, len
 	var writing errgroup.Group
 	switch {
 	case r.op == opScan:
-		return perRecord(ctx, func() (int, error) { return scanFeeds(ctx, s.clients[0].(feedScanner), f.feeds) })
+		return perRecord(ctx, length, func() (int, error) { return scanFeeds(ctx, s.clients[0].(feedScanner), f.feeds) })
 	case r.when == largeKeyGrowing:
 		return s.countLargeKey(ctx, length)
 	case r.when == hotKeys:

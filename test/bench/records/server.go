@@ -31,7 +31,7 @@ type server struct {
 	underTest    bool                                 // the ratios compare it with the others
 	fresh        bool                                 // it has no data yet
 	leastCached  float64
-	table        *client.Table // of Arion
+	table        *client.Table // of Arion, for callers that share a client
 
 	mu      sync.Mutex
 	clients []func() error // each closes one
