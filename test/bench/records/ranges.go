@@ -147,5 +147,8 @@ func (f *feedsContest) prepare(ctx context.Context, s *feedStore) (err error) {
 	if _, err = f.runRow(ctx, feedsRow{op: opWhole}, s, f.duration); err == nil {
 		_, err = f.runRow(ctx, feedsRow{op: opGet}, s, f.duration/3)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.server.rest(ctx, time.Second) // reads can start merges, which must not run beside any store's turn
 }
