@@ -38,6 +38,9 @@ type benchmark struct {
 var benchmarks = []benchmark{
 	{"guard", compare.Guard, "this tree against an older commit"},
 	{"compare", compare.Peers, "Arion against Redis, etcd and Kvrocks"},
+	{"shards", compare.Shards, "puts of many clients on three replicas of 1, 8 and 64 shards"},
+	{"connections", compare.Connections, "gets on thousands of connections, on Arion and on Redis"},
+	{"connection-memory", compare.ConnectionMemory, "the memory that a server needs for a connection"},
 	{"redis", compare.Redis, "redis-benchmark on Arion and on Redis"},
 	{"redis-pipeline", compare.Pipeline, "pipelined SETs of one connection, on Arion and on Redis"},
 	{"import", compare.Import, "the rate and memory of imports, against puts"},

@@ -51,7 +51,7 @@ func Guard(l *rig.Lab) func(context.Context) error {
 func (c *contest) guard(ctx context.Context, only *regexp.Regexp) error {
 	var boxes []*rig.Cluster
 	byReplicas := map[int][]contestant{}
-	for _, build := range []struct{ name, binary string }{{"old", c.former}, {"new", c.Arion}} {
+	for _, build := range []build{{"old", c.former}, {"new", c.Arion}} {
 		box, err := c.Onebox(build.binary, "--table", "bench1:8:1", "--table", "bench3:8:3")
 		if err != nil {
 			return err

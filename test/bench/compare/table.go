@@ -54,6 +54,12 @@ func (c cell) text(first cell) string {
 	if cpu := c.median((*load.Result).PerCall); cpu > 0 {
 		text += fmt.Sprintf(", CPU %.1f us", cpu)
 	}
+	if n := c.median(func(r *load.Result) float64 { return r.Allocations }); n > 0 {
+		text += fmt.Sprintf(", %.1f allocations", n)
+	}
+	if n := c.median(func(r *load.Result) float64 { return r.ReadsAndWrites }); n > 0 {
+		text += fmt.Sprintf(", %.1f reads and writes", n)
+	}
 	worst := slices.MaxFunc(c, func(a, b *load.Result) int { return cmp.Compare(a.Failed, b.Failed) })
 	if worst.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", worst.Failed)

@@ -24,6 +24,9 @@ type Result struct {
 	Failed  int64   `json:"failed"`
 	Failure Failure `json:"failure,omitempty"` // one of them
 	Cores   float64 `json:"-"`                 // that the servers have used; 0 = not known
+	// The servers' allocations and system calls for each call; 0 = not known.
+	Allocations    float64 `json:"allocations,omitempty"`
+	ReadsAndWrites float64 `json:"reads_and_writes,omitempty"`
 
 	latency *hdrhistogram.Histogram
 }
