@@ -208,7 +208,7 @@ func (g *Group) Unfit() bool { return g.unfit.Load() || g.host.unfit.Load() }
 // them again. The replica should be replaced.
 func (g *Group) LogShort() bool { return inspect(g, (*core.Core).LogShort) }
 
-// Announce makes the followers hear at once of all that is committed now, and not within commitDelay.
+// Announce makes the followers hear at once of all that is committed now, and not within maxCommitDelay.
 func (g *Group) Announce() { g.do((*core.Core).Announce) }
 
 // Truncate syncs the machine in the background, and then drops all applied entries from the log.

@@ -53,6 +53,28 @@ func TestNewsOfACommitWaitsUnlessItIsAnnounced(t *testing.T) {
 	})
 }
 
+func TestFollowersOfManyBusyGroupsLagByABoundedTime(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		const groups, writes, pause = 24, 30, 10 * time.Millisecond
+		var leaders, followers []*member
+		for shard := range uint64(groups) {
+			leader, follower, _ := c.trio(1 + shard)
+			leaders, followers = append(leaders, leader), append(followers, follower)
+		}
+		var longest time.Duration
+		for range writes {
+			for i, leader := range leaders {
+				longest = max(longest, time.Duration(leader.total()-followers[i].total())*pause)
+				leader.add(1)
+			}
+			time.Sleep(pause)
+		}
+		require.Greater(t, longest, commitDelay)
+		require.LessOrEqual(t, longest, maxCommitDelay)
+		c.awaitTotal(writes, followers...)
+	})
+}
+
 func TestStalledMachineDelaysNoOtherGroup(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		var writes []pending

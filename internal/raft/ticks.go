@@ -56,21 +56,28 @@ func (h *Host) tickGroups() {
 	}
 }
 
-// commitDelay is how long a follower may wait for news of a commit.
-const commitDelay = 20 * time.Millisecond
+// A follower waits commitDelay for news of a commit. Each release costs a group two messages and a write to the engine
+// for each follower, so a host with many busy groups waits longer: commitDelayPerGroup for each, up to maxCommitDelay.
+const (
+	commitDelay         = 20 * time.Millisecond
+	commitDelayPerGroup = 5 * time.Millisecond
+	maxCommitDelay      = 100 * time.Millisecond
+)
 
 // heldCommits are the groups whose cores keep back news of a commit. One timer releases them all.
 type heldCommits struct {
 	host   *Host
 	mu     sync.Mutex
 	groups []*Group
+	// next is the earliest time of the next release.
+	next time.Time
 }
 
 func (c *heldCommits) add(g *Group) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.groups = append(c.groups, g); len(c.groups) == 1 {
-		time.AfterFunc(commitDelay, c.release)
+		time.AfterFunc(max(commitDelay, time.Until(c.next)), c.release)
 	}
 }
 
@@ -78,6 +85,7 @@ func (c *heldCommits) release() {
 	c.mu.Lock()
 	groups := c.groups
 	c.groups = nil
+	c.next = time.Now().Add(min(time.Duration(len(groups))*commitDelayPerGroup, maxCommitDelay))
 	c.mu.Unlock()
 	var b batch
 	for _, g := range groups {

@@ -104,5 +104,7 @@ func confirmedIndex(r *host.Replica) (index uint64, ok bool) {
 	confirmed := make(chan error, 1)
 	r.ReadBarrier(func(err error) { confirmed <- err })
 	ok = <-confirmed == nil
-	return r.AppliedIndex(), ok
+	index = r.AppliedIndex()
+	r.Announce()
+	return index, ok
 }

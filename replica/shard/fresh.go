@@ -51,6 +51,9 @@ func (p *Shard) Refresh(leadersIndex func(context.Context) (uint64, bool)) {
 	}()
 }
 
+// Announce makes the followers hear at once of all that is committed. Otherwise the news may wait.
+func (p *Shard) Announce() { p.group.Announce() }
+
 // reaches waits until the replica has applied an index.
 func (p *Shard) reaches(ctx context.Context, index uint64) bool {
 	for applied := p.Applied(); p.AppliedIndex() < index; applied = p.Applied() {

@@ -106,7 +106,7 @@ type peer struct {
 	// told is the last commit index that it was sent with an append, and held an append that would
 	// tell it a later one; see holdCommit.
 	told uint64
-	held *proto.Message
+	held proto.Message
 
 	confirmation confirmation
 	lease        time.Duration // that it has stated last, in any term

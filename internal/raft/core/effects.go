@@ -37,7 +37,7 @@ type Effects struct {
 	Snapshots []Envelope
 	// Sync asks for the state machine to be made durable, followed by a call of Synced.
 	Sync bool
-	// HoldsCommit asks for a call of ReleaseCommits within a few milliseconds.
+	// HoldsCommit asks for a call of ReleaseCommits within a fraction of a second.
 	HoldsCommit bool
 
 	// Answers end requests.

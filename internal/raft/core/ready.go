@@ -143,7 +143,11 @@ func (c *Core) afterSaves(messages ...*raftpb.Message) {
 		return
 	}
 	last := &c.saves[len(c.saves)-1]
-	last.messages = append(last.messages, messages...)
+	if last.messages == nil {
+		last.messages = messages // the library has given the slice up
+	} else {
+		last.messages = append(last.messages, messages...)
+	}
 }
 
 // Saved tells that the oldest outstanding Save is in the log.
@@ -199,37 +203,4 @@ func (c *Core) deliver(m *raftpb.Message) {
 	default:
 		c.send(out)
 	}
-}
-
-// holdCommit reports whether it has kept back an append that only tells of a commit. While there are
-// writes, the next entry tells of it too, and a lone put takes half as many messages. Raft loses
-// nothing, since heartbeats repeat the commit index.
-func (c *Core) holdCommit(m *proto.Message) bool {
-	p := c.peer(m.To)
-	if p == nil {
-		return false
-	}
-	awaited := p.told < c.announced && m.Commit >= c.announced
-	if len(m.Entries) > 0 || !c.acknowledged || awaited {
-		p.told, p.held = m.Commit, nil
-		return false
-	}
-	p.held, c.out.HoldsCommit = new(*m), true
-	return true
-}
-
-// ReleaseCommits sends the appends that holdCommit has kept back.
-func (c *Core) ReleaseCommits() {
-	for i := range c.peers {
-		if p := &c.peers[i]; p.held != nil {
-			c.send(*p.held)
-			p.told, p.held = p.held.Commit, nil
-		}
-	}
-}
-
-// Announce makes followers hear without delay of all that is committed now.
-func (c *Core) Announce() {
-	c.announced = max(c.announced, c.state.Commit)
-	c.ReleaseCommits()
 }

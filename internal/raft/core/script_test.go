@@ -30,6 +30,7 @@ var rewrite = flag.Bool("rewrite", false, "replace the expected output in testda
 //	lose-entries ID            drop the entries that ID sends, until heal
 //	delivering ID              ID's links report that its entries are arriving
 //	hold-apply ID, release-apply ID
+//	hold-commits ID, release-commits ID   stop and resume the calls of ReleaseCommits
 //	settings ID ELECTION HEARTBEAT   restart with these numbers of ticks
 //	former ID                  state no more than an earlier release does
 //	status
@@ -66,6 +67,7 @@ type script struct {
 	quiet                   bool
 	cuts                    map[[2]uint64]bool
 	held, unapplied, losing map[uint64]bool
+	holdingCommits          *node
 }
 
 func (s *script) print(format string, args ...any) {
@@ -152,6 +154,10 @@ func (s *script) runOn(n *node, words []string, other uint64) {
 		s.held[n.id] = words[0] == "hold-log"
 	case "hold-apply", "release-apply":
 		s.unapplied[n.id] = words[0] == "hold-apply"
+	case "hold-commits":
+		s.holdingCommits = n
+	case "release-commits":
+		s.holdingCommits = nil
 	case "lose-entries":
 		s.losing[n.id] = true
 	case "delivering":
@@ -213,7 +219,7 @@ func (s *script) carryOnce() bool {
 
 func (s *script) releaseOnce() bool {
 	for _, n := range s.running() {
-		if n.holdsCommit {
+		if n.holdsCommit && n != s.holdingCommits {
 			s.releaseCommits(n)
 			return true
 		}

@@ -162,7 +162,7 @@ func (s *storage) evict(applied, unsaved, maxBytes uint64) {
 			return
 		}
 		s.forget(s.recent[:1])
-		s.recent = s.recent[1:]
+		s.recent = popped(s.recent)
 	}
 }
 
