@@ -22,7 +22,7 @@ const (
 	// maxJoined bounds the operations of commands that share a log entry, in bytes. It is below the
 	// size of a request that every table takes.
 	maxJoined = 64 << 10
-	// maxIdle is the number of requests and units that a connection keeps for reuse.
+	// maxIdle is the number of requests and units that a batch keeps for reuse.
 	maxIdle = 32
 	// fewUnits are searched one by one, which is faster than making a map.
 	fewUnits = 16
@@ -41,12 +41,11 @@ type batch struct {
 	reads    []*request       // the commands behind the requests; see reads.go
 	pipeline pipeline         // the commands behind those
 
-	spareRequests []*request
-	spareUnits    []*unit
-	calls         []*route.Call
-	running       atomic.Int32 // calls at the router, and one more until await
-	finished      chan struct{}
-	replyBytes    atomic.Int64 // taken from the session's memory until the batch is answered
+	borrowed   *spares
+	calls      []*route.Call
+	running    atomic.Int32 // calls at the router, and one more until await
+	finished   chan struct{}
+	replyBytes atomic.Int64 // taken from the session's memory until the batch is answered
 
 	// Bound once, since a method value would allocate for each call.
 	onDone   func(*route.Call)
@@ -94,7 +93,7 @@ var errPlanMemory = "OOM " + errNoMemory.Error()
 
 // plan translates a command.
 func (b *batch) plan(c *command, args [][]byte) *request {
-	q := reuse(&b.spareRequests)
+	q := reuse(&b.spare().requests)
 	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, session: b.s}
 	q.err = c.plan(q, args)
 	switch {
@@ -108,16 +107,6 @@ func (b *batch) plan(c *command, args [][]byte) *request {
 		q.steps = q.steps[:0]
 	}
 	return q
-}
-
-func reuse[T any](spare *[]*T) *T {
-	n := len(*spare)
-	if n == 0 {
-		return new(T)
-	}
-	v := (*spare)[n-1]
-	*spare = (*spare)[:n-1]
-	return v
 }
 
 // place adds a request behind those of the batch, and first finishes these if it has to.
@@ -248,7 +237,7 @@ func (u *unit) attach(q *request, s *step) {
 }
 
 func (b *batch) newUnit(key []byte, q *request) *unit {
-	u := reuse(&b.spareUnits)
+	u := reuse(&b.spare().units)
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
 	u.call.Op, u.call.Needs, u.started, u.large = q.op, 0, false, false
 	u.call.Stage, u.call.MaxAge, u.limit = q.stage, q.maxAge, nil
@@ -382,17 +371,18 @@ func (b *batch) conclude(u *unit) {
 
 // clear empties the batch. It keeps a few small requests and units for the next one.
 func (b *batch) clear() {
+	spare := b.spare()
 	for _, q := range b.requests {
-		if len(b.spareRequests) < maxIdle && cap(q.ops) <= idleBuffer && cap(q.steps) <= maxIdle {
+		if len(spare.requests) < maxIdle && cap(q.ops) <= idleBuffer && cap(q.steps) <= maxIdle {
 			clear(q.steps)
 			q.pattern = nil
-			b.spareRequests = append(b.spareRequests, q)
+			spare.requests = append(spare.requests, q)
 		}
 	}
 	for _, u := range b.units {
-		if len(b.spareUnits) < maxIdle && cap(u.ops) <= idleBuffer && u.small() {
+		if len(spare.units) < maxIdle && cap(u.ops) <= idleBuffer && u.small() {
 			u.key, u.results, u.edit, u.inspect = nil, nil, kv.Edit{}, kv.Inspect{}
-			b.spareUnits = append(b.spareUnits, u)
+			spare.units = append(spare.units, u)
 		}
 	}
 	clear(b.calls)

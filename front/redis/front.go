@@ -17,6 +17,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,6 +55,7 @@ type Front struct {
 	budget    *admission.Budget
 	throttle  *obs.Throttle
 	spinners  socket.Spinners
+	spares    sync.Pool // of *spares
 	cursors   cursors
 	scripts   scriptCache
 	queues    jobQueues

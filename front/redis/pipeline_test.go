@@ -50,6 +50,18 @@ func runSlowly(s *server, pipeline string, onWrite func(*session) error) (reads 
 	return reads
 }
 
+func TestFirstCommandsFitAroundEachSizeOfTheBuffer(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	for _, size := range []int{firstBuffer, idleBuffer, pipelineBuffer} {
+		framing := len(encode("ECHO", strings.Repeat("x", size))) - size
+		for length := size - framing - 1; length <= size-framing+1; length++ {
+			c, text := s.dial(), strings.Repeat("x", length)
+			c.script("ECHO " + text + " -> $" + text + "\nECHO next -> $next")
+		}
+	}
+}
+
 func TestOnlyWritesOutliveTheirConnection(t *testing.T) {
 	t.Parallel()
 	s := start(t, gatetest.Options{})

@@ -22,6 +22,8 @@ import (
 )
 
 const (
+	// firstBuffer is the size of the buffer for commands until a read fills it.
+	firstBuffer = 1 << 10
 	// idleBuffer is the size of the buffers of a connection between large commands.
 	idleBuffer = 16 << 10
 	// pipelineBuffer is the size of the buffer for commands that arrive faster than they run.
@@ -84,12 +86,23 @@ type session struct {
 func newSession(f *Front, nc net.Conn, first []byte) *session {
 	s := &session{
 		front: f, guard: f.o.Gate.Guard(), nc: nc, id: f.lastID.Add(1), peer: nc.RemoteAddr().String(), opened: time.Now(),
-		in: append(make([]byte, 0, idleBuffer), first...), who: f.o.Gate.Who(nc), database: "0",
+		who: f.o.Gate.Who(nc), database: "0",
 	}
-	s.small, s.memory.budget = s.in[:idleBuffer], f.budget
+	s.in, s.memory.budget = first, f.budget
 	s.link = newLink(nc, &f.spinners, &s.memory)
+	if s.link.polls() {
+		s.resizeSmall(firstBuffer)
+	} else { // a small buffer would cut the first pipeline in two
+		s.resizeSmall(idleBuffer)
+	}
 	s.batch.init(s)
 	return s
+}
+
+// resizeSmall moves what has been received to a new small buffer.
+func (s *session) resizeSmall(size int) {
+	s.small = make([]byte, size)
+	s.in = s.small[:copy(s.small, s.in)]
 }
 
 // Run implements listen.Session.
@@ -165,6 +178,7 @@ func (s *session) executeAll() (err error) {
 		}
 	}
 	s.batch.finish()
+	s.batch.returnSpares()
 	s.keep(rest)
 	if failed := s.flush(); err == nil {
 		err = failed
@@ -254,8 +268,19 @@ func (s *session) receive() error {
 // receiveMore follows a read. If that has filled the small buffer, it adds what else has arrived, so that more commands
 // can share a transaction.
 func (s *session) receiveMore() {
+	if len(s.in) == firstBuffer && cap(s.in) == firstBuffer {
+		s.resizeSmall(idleBuffer)
+		s.poll()
+	}
 	if len(s.in) == idleBuffer && cap(s.in) == idleBuffer && s.link.polls() && s.memory.take(pipelineBuffer-idleBuffer) {
 		s.in = append(pipelineBuffers.Get().(*[pipelineBuffer]byte)[:0], s.in...)
+		s.poll()
+	}
+}
+
+// poll adds what has arrived, if the link can tell without waiting.
+func (s *session) poll() {
+	if s.link.polls() {
 		s.in = s.in[:len(s.in)+s.link.poll(s.in[len(s.in):cap(s.in)])]
 	}
 }

@@ -124,7 +124,7 @@ func (w *watches) endedBy(err error) bool { return len(w.keys) > 0 && errors.Is(
 
 // guard adds the steps that compare watched keys, and returns their request.
 func (b *batch) guard(watched []watch) *request {
-	q := reuse(&b.spareRequests)
+	q := reuse(&b.spare().requests)
 	*q = request{cmd: &fingerprintCommand, op: fingerprintCommand.op}
 	for _, w := range watched {
 		q.do(w.key, object.Guard, 0, w.fingerprint)
