@@ -28,13 +28,13 @@ func Connections(l *rig.Lab) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		all := []contestant{counted(redis, byPeer("redis", "resp", 0, redis.Addrs...))}
+		all := []contestant{byPeer("redis", "resp", 0, redis.Addrs...)}
 		for _, b := range c.builds() {
 			server, err := c.Start(ctx, sharing(b.binary, 1, cacheTable))
 			if err != nil {
 				return err
 			}
-			all = append(all, counted(server, byPeer(b.name, "resp", 0, server.Addrs...)))
+			all = append(all, byPeer(b.name, "resp", 0, server.Addrs...))
 		}
 		if err := c.fill(ctx, 4, 512, all); err != nil {
 			return err
@@ -106,7 +106,7 @@ func openRedis(_ context.Context, server *rig.Cluster) (io.Closer, error) {
 }
 
 func openHTTP(_ context.Context, server *rig.Cluster) (io.Closer, error) {
-	const request = "PUT /v1/tables/cache/records/a/b HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\n1"
+	const request = "PUT /api/v1/tables/cache/records/a/b HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\n1"
 	return exchange(server.Addrs[0], []byte(request), func(in *bufio.Reader) error {
 		resp, err := http.ReadResponse(in, nil)
 		if err != nil {

@@ -61,7 +61,6 @@ func counted(servers *rig.Cluster, one contestant) contestant {
 			return nil, err
 		}
 		after, err := servers.Work()
-		r.Cores = cmp.Or(r.Cores, (after.CPU-before.CPU).Seconds()/r.Seconds)
 		r.Allocations = (after.Allocations - before.Allocations) / float64(r.Operations)
 		r.ReadsAndWrites = (after.ReadsAndWrites - before.ReadsAndWrites) / float64(r.Operations)
 		return r, err

@@ -19,23 +19,29 @@ type Protocol struct {
 	Reply    func(in *bufio.Reader) error   // takes one reply off
 }
 
-// Pipeline splits the calls in flight among the callers, and those among the servers.
+// Pipeline splits the calls in flight among the callers, and those among the servers. The clock starts when all
+// have connected.
 func (p Plan) Pipeline(ctx context.Context, addrs []string, talk Protocol) (*Result, error) {
-	return p.Run(ctx, func(c *Caller) error {
-		nc, err := net.Dial("tcp", addrs[c.Number%len(addrs)])
+	conns, readers := make([]net.Conn, p.Callers), make([]*bufio.Reader, p.Callers)
+	for i := range conns {
+		nc, err := net.Dial("tcp", addrs[i%len(addrs)])
 		if err != nil {
-			return err
+			return &Result{}, err
 		}
 		defer nc.Close()
-		defer context.AfterFunc(c.ctx, func() { nc.Close() })()
-		in := bufio.NewReaderSize(nc, SocketBuffer)
+		defer context.AfterFunc(ctx, func() { nc.Close() })()
+		conns[i], readers[i] = nc, bufio.NewReaderSize(nc, SocketBuffer)
 		if talk.Greeting != nil {
 			_, err := nc.Write(talk.Greeting)
-			if err := cmp.Or(err, talk.Reply(in)); err != nil {
-				return fmt.Errorf("%q: %w", talk.Greeting, err)
+			if err := cmp.Or(err, talk.Reply(readers[i])); err != nil {
+				return &Result{}, fmt.Errorf("%q: %w", talk.Greeting, err)
 			}
 		}
-		return c.pipeline(nc, in, max(1, (p.InFlight+c.Number)/p.Callers), talk)
+	}
+	return p.Run(ctx, func(c *Caller) error {
+		nc := conns[c.Number]
+		defer context.AfterFunc(c.ctx, func() { nc.Close() })()
+		return c.pipeline(nc, readers[c.Number], max(1, (p.InFlight+c.Number)/p.Callers), talk)
 	})
 }
 

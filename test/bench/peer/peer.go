@@ -97,8 +97,6 @@ func (o *Options) plan(callers int) load.Plan {
 
 func runRESP(ctx context.Context, o Options) (*load.Result, error) {
 	talk := load.Redis(o.Workload != "get", load.HashKey, o.ValueSize)
-	if o.Database != 0 {
-		talk.Greeting = load.AppendCommand(nil, "SELECT", strconv.Itoa(o.Database))
-	}
+	talk.Greeting = load.AppendCommand(nil, "SELECT", strconv.Itoa(o.Database))
 	return o.plan(o.Connections).Pipeline(ctx, o.Addrs, talk)
 }

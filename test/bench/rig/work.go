@@ -9,21 +9,16 @@ import (
 	"time"
 )
 
-// Work counts what the servers that keep records have done since they started. These counts are steadier than rates.
+// Work counts what the replica servers have done since they started. These counts are steadier than rates.
 type Work struct {
-	CPU time.Duration
 	// ReadsAndWrites are system calls, on sockets and files.
 	ReadsAndWrites float64
-	// Allocations is 0 for a peer.
-	Allocations float64
+	Allocations    float64
 }
 
 // Work returns the present counts.
 func (c *Cluster) Work() (w Work, err error) {
-	w.CPU = c.CPU()
-	if c.Meta != "" {
-		w.Allocations, err = c.Metric("go_memstats_mallocs_total")
-	}
+	w.Allocations, err = c.metric("go_memstats_mallocs_total")
 	for _, s := range c.replicas {
 		reads, errReads := procNumber(s.PID(), "io", "syscr")
 		writes, errWrites := procNumber(s.PID(), "io", "syscw")
@@ -33,8 +28,8 @@ func (c *Cluster) Work() (w Work, err error) {
 	return w, err
 }
 
-// Metric adds up a metric without labels over the replica servers.
-func (c *Cluster) Metric(name string) (sum float64, err error) {
+// metric adds up a metric without labels over the replica servers.
+func (c *Cluster) metric(name string) (sum float64, err error) {
 	for _, addr := range c.Addrs {
 		text, err := fetch(addr + "/metrics")
 		if err != nil {
@@ -59,8 +54,8 @@ func (c *Cluster) LiveMemory() (float64, error) {
 			}
 		}
 	}
-	heap, errHeap := c.Metric("go_memstats_heap_alloc_bytes")
-	stacks, errStacks := c.Metric("go_memstats_stack_inuse_bytes")
+	heap, errHeap := c.metric("go_memstats_heap_alloc_bytes")
+	stacks, errStacks := c.metric("go_memstats_stack_inuse_bytes")
 	return heap + stacks, cmp.Or(errHeap, errStacks)
 }
 
