@@ -133,10 +133,32 @@ func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
 				"--column_names a,b,c names the columns, and --header says that the line is one", h.line, h.names())
 		}
 		if !isLabel(c.name) {
-			m.warnings.add(0, fmt.Sprintf("line %d is taken for the header, although it looks like data; %s, and --header confirms it", h.line, adviceOnNoHeader))
+			m.warnOfDataAsHeader(h.line)
 		}
 	}
 	return nil
+}
+
+func (m *mapper) warnOfDataAsHeader(line int64) {
+	m.warnings.add(0, fmt.Sprintf("line %d is taken for the header, although it looks like data; %s, "+
+		"and --header confirms it", line, adviceOnNoHeader))
+}
+
+// looksLikeData reports whether row i has numbers or dates, and no name above a column of those. Beside a name,
+// years and dates count only if their column has more of them.
+func (o outline) looksLikeData(i int) bool {
+	r := o[i]
+	if r.cell(0) == "" || o.headsValues(i) { // R and pandas leave the first name empty
+		return false
+	}
+	hasName := slices.ContainsFunc(r.cells, func(text string) bool { return text != "" && !isValue(text) })
+	for at, text := range r.cells {
+		isHeading := hasName && isPeriod(text) && !o[i+1:].columnHasOnly(at, isPeriod)
+		if isValue(text) && shapeOf(text) != "" && !isHeading {
+			return true
+		}
+	}
+	return false
 }
 
 // longestShaped bounds the cells whose shapes are compared.
@@ -166,3 +188,6 @@ func shapeOf(text string) string {
 }
 
 func isLabel(name string) bool { return labels.MatchString(name) }
+
+// isPeriod reports whether a text is a year, or a date that begins with one.
+func isPeriod(text string) bool { return len(text) >= len("2031") && isLabel(text) }

@@ -222,7 +222,7 @@ func (o outline) widest() (most int) {
 	return most
 }
 
-// settle returns the line of the header, and warns of a later row that could be the header too.
+// settle returns the line of the header, and warns if it looks like data, or if a later row could be the header too.
 func (o outline) settle(m *mapper) int64 {
 	chosen := o.header(m)
 	if o[chosen].keyPlace(m) >= 0 && m.KeyPrefix == "" {
@@ -231,9 +231,13 @@ func (o outline) settle(m *mapper) int64 {
 	if !o[:chosen].allSingle() || (len(o[chosen].cells) == 1 && !m.Header) {
 		m.countedSince(countsSettledHeaders)
 	}
+	if !m.Header && o[chosen].keyPlace(m) < 0 && o.looksLikeData(chosen) {
+		m.warnOfDataAsHeader(o[chosen].line)
+	}
 	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
 		at := o[i].keyPlace(m)
-		if at >= 0 && o[chosen].keyPlace(m) < 0 && !o[i].hasValues() && !o.isAmongCodes(i, at) {
+		beginsData := i == chosen+1 && at == 0 // where a code is no likelier than a header
+		if at >= 0 && o[chosen].keyPlace(m) < 0 && !o[i].hasValues() && (beginsData || !o.isAmongCodes(i, at)) {
 			m.warnings.add(o[i].line, fmt.Sprintf("the row is stored as data; if it is the header, give %s %s",
 				m.key.flag, o[i].cells[at]))
 		}
@@ -275,7 +279,7 @@ func (r outlineRow) keyPlace(m *mapper) int {
 // hasValues reports whether a cell is unlikely as a name. Years often are names.
 func (r outlineRow) hasValues() bool {
 	return slices.ContainsFunc(r.cells, func(text string) bool {
-		return isValue(text) && (len(text) < len("2031") || !isLabel(text))
+		return isValue(text) && !isPeriod(text)
 	})
 }
 

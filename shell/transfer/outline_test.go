@@ -91,3 +91,20 @@ func TestWordsTellAPreambleFromAHeader(t *testing.T) {
 		require.Equal(t, "delimiter ',', header in line "+line, Layout(r), file)
 	}
 }
+
+func TestDoubtfulHeaderGetsAWarning(t *testing.T) {
+	const data = "although it looks like data"
+	generated := Options{KeyPrefix: "p", Document: true}
+	runFileCases(t, []fileCase{
+		{"small numbers", "5,1\n5,4\n", generated, "p-…", data},
+		{"consecutive numbers", "1,2,3\n4,5,6\n", generated, "p-…", data},
+		{"other signs and decimals", "1.5,-20\n-3,4.5\n", generated, "p-…", data},
+		{"above a gap", "17,25\n\nNA,NA\n", generated, "p-…", data},
+		{"a name and a number", "Ann,5\nBob,7\n", generated, "p-…", data},
+		{"a name and a date", "Ann,2024-01-01\nBob,2024-01-02\n", generated, "p-…", data},
+		{"years", "land,2019,2020\nx,1,2\n", generated, "p-…", ""},
+		{"months", "year,1,2\n2019,5,6\n", generated, "p-…", ""},
+		{"confirmed", "5,1\n5,4\n", with(generated, func(o *Options) { o.Header = true }), "p-…", ""},
+		{"a preamble of texts", "Shop,York\nid,colour\nab,red\n", generated, "p-…", "give --hash_key_column id"},
+	})
+}

@@ -126,8 +126,9 @@ func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []
 
 var (
 	// writtenNumber matches the sign, the whole part, the fraction and the exponent of a number as people write it.
-	writtenNumber = regexp.MustCompile(
-		`^([-+\x{2212}]?)(\d*|[1-9]\d{0,2}(?:[, '\x{a0}\x{202f}\x{2019}]\d{3})+)(?:\.(\d*))?([eE][-+]?\d{1,3})?$`)
+	// Commas separate thousands only if nothing else does, because 1 234,567 has a decimal comma.
+	writtenNumber = regexp.MustCompile(`^([-+\x{2212}]?)` +
+		`(\d*|[1-9]\d{0,2}(?:(?:,\d{3})+|(?:[ '\x{a0}\x{202f}\x{2019}]\d{3})+))(?:\.(\d*))?([eE][-+]?\d{1,3})?$`)
 	nonDigits = regexp.MustCompile(`\D`)
 	// commaThousands is also a number with a decimal comma.
 	commaThousands = regexp.MustCompile(`^\D?[1-9]\d{0,2},\d{3}$`)
@@ -219,6 +220,9 @@ func appendList(out, content []byte) (_ []byte, err error) {
 // sortableTime has a fixed width, so that the order of the texts is the order of the times.
 const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
 
+// lastSortableTime is the last time that fits that width. The year 10000 would sort before 2000.
+var lastSortableTime = time.Date(9999, time.December, 31, 23, 59, 59, 999_999_999, time.UTC)
+
 // secondsFraction finds the fraction behind a time of day.
 var secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
 
@@ -238,6 +242,15 @@ func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, e
 	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped it
 		nanoseconds := atoi((found[1] + "00000000")[:9])
 		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
+	}
+	if hour, err := time.Parse("2006010215", text); err == nil && 1900 <= hour.Year() && hour.Year() < 2100 {
+		m.warnings.add(r.line, fmt.Sprintf("the number in the column %.60q is read as Unix seconds, "+
+			"although it could be a date with an hour; write such a time as 2031-03-25 14:00", c.name))
+	}
+	if t.After(lastSortableTime) {
+		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q is after the year 9999 in UTC, "+
+			"and is stored as the end of that year", c.name))
+		t = lastSortableTime
 	}
 	return t.UTC().AppendFormat(out, sortableTime), nil
 }

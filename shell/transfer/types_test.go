@@ -95,3 +95,21 @@ func TestAdviceThatCouldMislead(t *testing.T) {
 		require.Regexp(t, want, strings.Join(survey.Warnings(), "\n"))
 	}
 }
+
+func TestCellsThatAreEasilyMisread(t *testing.T) {
+	as := func(kind string) Options {
+		types, err := ParseTypes([]string{"v=" + kind})
+		require.NoError(t, err)
+		return Options{HashKey: "id", Document: true, Types: types}
+	}
+	const french = "id;v\na;1 234,567\n"
+	runFileCases(t, []fileCase{
+		{"two separators", french, as("number"), "line 2: …", ""},
+		{"a decimal comma", french, with(as("number"), func(o *Options) { o.DecimalComma = true }),
+			`a/={"id":"a","v":1234.567}`, ""},
+		{"the last day in the west", "id,v\na,9999-12-31T23:00:00-05:00\n", as("time"),
+			`a/={"id":"a","v":"9999-12-31T23:59:59.999999999Z"}`, "after the year 9999"},
+		{"a date with an hour", "id,v\na,2024030110\n", as("time"),
+			`a/={"id":"a","v":"2034-02-20T06:35:10.000000000Z"}`, "read as Unix seconds"},
+	})
+}
