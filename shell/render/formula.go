@@ -26,6 +26,12 @@ var scriptMarksRestorer = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
+// safeProse is SafeText for the fields of documents, which keep their scriptMarks.
+func safeProse(text []byte) string {
+	quoted := AppendQuoted(nil, text)
+	return unquoter.Replace(scriptMarksRestorer.Replace(string(quoted[1 : len(quoted)-1])))
+}
+
 // MayBeFormula reports whether a spreadsheet could run a cell of CSV that has no escapes.
 func MayBeFormula(cell string) bool {
 	cell = strings.TrimSpace(cell)

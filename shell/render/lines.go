@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/csv"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -162,11 +163,24 @@ func (p *Printer) cell(value any) string {
 func appendYAMLRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) []byte {
 	lead := "- "
 	for i, value := range row {
-		buf = append(buf, lead+columns[i].Name+": "...)
+		buf = append(appendYAMLName(append(buf, lead...), columns[i].Name), ": "...)
 		buf = append(appendYAML(buf, value), '\n')
 		lead = "  "
 	}
 	return buf
+}
+
+var (
+	plainYAMLName = regexp.MustCompile(`^[\pL_$]( ?[-\pL\pN_$.*/%()\[\]"])*$`)
+	yamlKeyword   = regexp.MustCompile(`(?i)^(null|true|false|yes|no|on|off)$`)
+)
+
+// appendYAMLName quotes a name that YAML could read as anything but that text.
+func appendYAMLName(buf []byte, name string) []byte {
+	if plainYAMLName.MatchString(name) && !yamlKeyword.MatchString(name) {
+		return append(buf, name...)
+	}
+	return appendYAML(buf, name)
 }
 
 // appendYAML writes JSON, which is YAML once the characters are escaped that only JSON allows.

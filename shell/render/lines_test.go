@@ -45,3 +45,21 @@ func TestRowOfOneEmptyCellIsStillARow(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, [][]string{{"v"}, {""}, {"a"}, {""}}, rows)
 }
+
+func TestYAMLQuotesNamesThatItWouldMisread(t *testing.T) {
+	for name, want := range map[string]string{
+		"# sold": `"# sold"`, "Order #": `"Order #"`, "a: b": `"a: b"`, "No": `"No"`, "2019": `"2019"`, "@id": `"@id"`,
+		"sum(items[*].n)": "sum(items[*].n)", "$hash_key": "$hash_key", "Unit price": "Unit price",
+	} {
+		require.Equal(t, "- "+want+": 1\n", string(appendYAMLRow(nil, nil, []Column{{Name: name}}, []any{1}, true)))
+	}
+}
+
+func TestFieldsKeepTheSpacesOfOtherScripts(t *testing.T) {
+	for field, want := range map[string]string{
+		`"a\u3000b"`: "a\u3000b", "[\"a\u00a0b\"]": "[\"a\u00a0b\"]",
+		`"\\xE3\\x80\\x80"`: `\xE3\x80\x80`, `"\u001b\u202e"`: `\x1B\xE2\x80\xAE`,
+	} {
+		require.Equal(t, want, new(Printer).Text(JSONCell([]byte(field))))
+	}
+}

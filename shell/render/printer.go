@@ -219,9 +219,9 @@ func (p *Printer) Text(value any) string {
 	case string:
 		return SafeText(v)
 	case storedText:
-		return SafeText(string(v))
+		return safeProse([]byte(v))
 	case json.RawMessage:
-		return SafeText(string(v))
+		return safeProse(v)
 	case []string:
 		return SafeText(strings.Join(v, ","))
 	case time.Time:
