@@ -50,6 +50,7 @@ var remedies = []struct {
 	{client.ErrBusy, ExitBusy, "repeat the command in a moment"},
 	{client.ErrOverloaded, ExitBusy, "repeat the command in a moment"},
 	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
+	{client.ErrStorage, ExitFailed, "doctor shows whether a disk has failed or a replica is damaged"},
 	{client.ErrDenied, ExitRefused, askForRight},
 	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
 	{client.ErrTimeout, ExitUnreachable, "doctor shows whether a node is down or overloaded; timeout <ms> gives more time"},

@@ -68,3 +68,9 @@ func TestEveryLackOfRightsExitsWith5(t *testing.T) {
 		require.Contains(t, f.Try, tc.try)
 	}
 }
+
+func TestStorageErrorPointsToDoctor(t *testing.T) {
+	f := failureOf(&client.Error{Kind: client.ErrStorage}, "get")
+	require.Contains(t, f.Try, "doctor")
+	require.Equal(t, ExitFailed, f.Exit)
+}
