@@ -54,6 +54,9 @@ echo '--- install'
 dpkg -i old.deb
 [[ -f /usr/share/man/man1/arion.1.gz && $(pid replica) == 0 ]]
 systemctl enable --now arion-meta arion-replica
+[[ $(systemctl show -p Wants multi-user.target) == *arion-replica* ]]
+[[ $(systemctl show -p After multi-user.target) != *arion* ]] # the boot does not wait for a quorum
+cmp /usr/share/doc/arion/THIRD-PARTY-NOTICES.txt unpacked/*/THIRD-PARTY-NOTICES.txt
 arion table create t
 arion table create t # a script that sets up can run again
 [[ -f /usr/share/doc/arion/docs/operating/routine-work.md ]]
