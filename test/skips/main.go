@@ -1,0 +1,60 @@
+// Command skips names the tests that have skipped in a run. With -check, it fails unless allowed.txt lists them all.
+//
+//	go run ./test/skips [-check ci|release] FILE
+//
+// FILE has the output of go test -json.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"strings"
+)
+
+func main() {
+	log.SetFlags(0)
+	kind := flag.String("check", "", "the kind of run whose list applies: ci or release")
+	flag.Parse()
+	events, err := os.ReadFile(flag.Arg(0))
+	if err != nil {
+		log.Fatal("error: ", err)
+	}
+	skips, err := parseEvents(events)
+	if err != nil {
+		log.Fatalf("error: %s: %v", flag.Arg(0), err)
+	}
+	for _, s := range skips {
+		fmt.Println("skipped:", s)
+	}
+	if *kind == "" {
+		return
+	}
+	if err := check(skips, allowedText, *kind); err != nil {
+		log.Fatal("error: ", err)
+	}
+}
+
+// check returns an error that names the skips which a list does not allow in a kind of run.
+func check(skips []skip, list, kind string) error {
+	rules, err := parseRules(list)
+	if err != nil {
+		return err
+	}
+	if err := checkKinds(kind); err != nil {
+		return err
+	}
+	var unlisted []string
+	for _, s := range skips {
+		if !slices.ContainsFunc(rules, func(r rule) bool { return r.allows(s, kind) }) {
+			unlisted = append(unlisted, s.String())
+		}
+	}
+	if len(unlisted) == 0 {
+		return nil
+	}
+	return fmt.Errorf("provide what these tests need, or list them for %s in test/skips/allowed.txt:\n  %s",
+		kind, strings.Join(unlisted, "\n  "))
+}
