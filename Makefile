@@ -12,6 +12,8 @@ export LIBRARY_PATH := $(CURDIR)/.build/lib$(if $(LIBRARY_PATH),:$(LIBRARY_PATH)
 # Only a debugger reads DWARF, which takes a tenth of a build; stack traces and profiles do without. DEBUG=1 keeps it.
 NO_DWARF := -gcflags=all=-dwarf=false
 export GOFLAGS := $(filter-out $(NO_DWARF),$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null))) $(if $(DEBUG),,$(NO_DWARF))
+# Compilers and linters spend less on garbage collection when their heaps may grow further.
+lint purego test-other-go cross released: export GOGC ?= 300
 # Tells the program its commit, also where Go is set not to.
 STAMP = -ldflags "$(if $(DEBUG),,-w) $$(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
 
@@ -22,16 +24,18 @@ TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
 TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)))
-# Under the race detector, more than one package per processor can delay a request by seconds.
+# Under the race detector, or beside a browser, more than one package per processor can delay a request by seconds.
 RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 2 ? $(TEST_JOBS) - 2 : 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox
 PORT ?=
 
+##@ Build and run
+
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: setup
 setup: ## install what this machine lacks for building
@@ -41,73 +45,61 @@ setup: ## install what this machine lacks for building
 build: setup ## build bin/arion
 	@scripts/build.sh $(STAMP)
 
+.PHONY: run
+run: build ## start a onebox with table `temp` and open the shell on it
+	@PORT=$(PORT) scripts/run.sh $(DIR)
+
 .PHONY: cross
 cross: ## build the shell and the client tools, without the servers, for macOS and Windows into bin/cross
 	for target in darwin/arm64 darwin/amd64 windows/amd64; do \
-	  CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -trimpath $(STAMP) -o bin/cross/$$target/ ./cmd/arion; \
+	  GOWORK=off CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -trimpath $(STAMP) -o bin/cross/$$target/ ./cmd/arion; \
 	done
 
-.PHONY: package
-package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages
-	@scripts/package.sh
+.PHONY: clean
+clean: ## remove what was built or fetched; data stays
+	rm -rf bin .build
 
-.PHONY: test-package
-test-package: package ## try the tar file, the .deb and docs/start/three-machines.md in fresh Debian trees under systemd (as root)
-	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps systemd-container
-	@scripts/unpack-servers.sh prometheus
-	test/deploy/package.sh
-	test/deploy/machines.sh
+##@ Change the code
 
-.PHONY: test-install
-test-install: setup ## try make run, make test and go install of the last commit in a fresh Debian 13 tree (as root)
-	@scripts/bootstrap.sh mmdebstrap
-	test/deploy/install.sh
+.PHONY: hooks
+hooks: ## have git check the formatting at each commit
+	git config core.hooksPath scripts/hooks
 
-.PHONY: test-helm
-test-helm: setup ## install, upgrade and roll back the Helm chart on a real API server, and start its pods as processes in network namespaces (as root)
-	@scripts/bootstrap.sh iproute2
-	@scripts/tool.sh helm version --short
-	@scripts/tool.sh --path etcd >/dev/null
-	@scripts/tool.sh kube-apiserver --version
-	go test -trimpath $(INVARIANTS) -count=1 -exec 'unshare --net' ./test/helm -helm.pods
+# The branch or commit with which `make check` compares.
+BASE ?= $(shell git rev-parse --verify --quiet origin/main || echo main)
 
-.PHONY: test-rocksdb
-test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
-	scripts/test-rocksdb.sh $(ROCKSDB)
+.PHONY: check
+check: setup ## format, lint and test the packages that have changed since BASE (origin/main)
+	@scripts/check.sh $(BASE) $(TEST_FLAGS)
 
-.PHONY: test-asan
-test-asan: setup ## run the C++ of the engine under the address sanitizer
-	go test -asan -tags invariants -count=1 ./replica/engine/rocks
+.PHONY: lint
+lint: setup ## formatting, vet, tidy modules, the version, the workflows, and the linters on code added after the first release
+	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
+	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
+	scripts/version.sh
+	scripts/tool.sh actionlint -shellcheck= -pyflakes=
+	scripts/vet.sh work
+	scripts/tidy.sh -diff
+	scripts/lint.sh
 
-.PHONY: test-clients
-test-clients: build ## test a secured cluster with the real clients of Aerospike, Redis and Thrift, which it downloads
-	@command -v npm >/dev/null || scripts/bootstrap.sh npm
-	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-flask-session python3-requests \
-	  php-cli php-redis ruby-redis ruby-activesupport thrift-compiler python3-thrift libthrift-java libslf4j-java default-jdk-headless
-	scripts/test-clients.sh
-
-.PHONY: setup-console
-setup-console:
-	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
-	@scripts/unpack-servers.sh prometheus
-	@scripts/fetch-axe.sh
-
-.PHONY: test-console
-test-console: setup-console ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
-	@mkdir -p bin/screenshots
-	go test -trimpath $(INVARIANTS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
+.PHONY: purego
+purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
+	go run -trimpath ./test/portable
 
 .PHONY: reference
 reference: setup ## generate docs/reference from the code
 	go test -trimpath $(INVARIANTS) ./test/docs -run TestReference -rewrite
 
-.PHONY: wheel
-wheel: setup ## make the Python package for IKV's programs in bin/packages
-	@scripts/wheel.sh
+.PHONY: released
+released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
+	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
 
-.PHONY: run
-run: build ## start a onebox with table `temp` and open the shell on it
-	@PORT=$(PORT) scripts/run.sh $(DIR)
+.PHONY: gen
+gen: ## generate the Go code of the Thrift files and of Oxia's protocol (needs thrift-compiler 0.17, protobuf-compiler 3.21)
+	scripts/gen.sh
+	scripts/gen-oxia.sh
+
+##@ Test
 
 TEST_FLAGS = -p $(TEST_JOBS) -timeout $(TEST_TIMEOUT)
 
@@ -121,8 +113,13 @@ setup-test: setup
 test: build setup-test ## run the tests of every package once, with clusters, a failover and every stored format
 	@scripts/test.sh first $(TEST_FLAGS)
 
+.PHONY: test-quick
+test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
+	scripts/test.sh quick $(TEST_FLAGS)
+
 .PHONY: test-deep
-test-deep: lint purego test-other-go test-drivers test-race ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
+test-deep: setup-test ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
+	@scripts/beside.sh '$(MAKE) lint purego test-other-go' $(MAKE) test-drivers test-race
 
 .PHONY: test-other-go
 test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
@@ -131,65 +128,40 @@ test-other-go: setup ## with the other tested Go, compile the program, and check
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
 
 .PHONY: test-drivers
-test-drivers: setup-test
-	@scripts/unpack-servers.sh postgresql
+test-drivers: setup-test setup-console
+	@scripts/bootstrap.sh nftables
+	@scripts/unpack-servers.sh postgresql nginx haproxy
 	@scripts/tool.sh helm version --short
-	@scripts/test.sh drivers $(TEST_FLAGS)
+	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
+	@scripts/test.sh drivers $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-race
-test-race: setup-test setup-console
-	@scripts/bootstrap.sh nftables
-	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server nginx haproxy
-	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
+test-race: setup-test
+	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-all
 test-all: test test-drivers test-race
 
-.PHONY: test-quick
-test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
-	scripts/test.sh quick $(TEST_FLAGS)
+.PHONY: setup-console
+setup-console:
+	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
+	@scripts/unpack-servers.sh prometheus
+	@scripts/fetch-axe.sh
 
-# The branch or commit with which `make check` compares.
-BASE ?= $(shell git rev-parse --verify --quiet origin/main || echo main)
+.PHONY: test-console
+test-console: setup-console ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
+	@mkdir -p bin/screenshots
+	go test -trimpath $(INVARIANTS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
-.PHONY: check
-check: setup ## format, lint and test the packages that have changed since BASE (origin/main)
-	@scripts/check.sh $(BASE) $(TEST_FLAGS)
+.PHONY: test-rocksdb
+test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
+	scripts/test-rocksdb.sh $(ROCKSDB)
 
-.PHONY: hooks
-hooks: ## have git check the formatting at each commit
-	git config core.hooksPath scripts/hooks
-
-.PHONY: lint
-lint: setup ## formatting, vet, tidy modules, and the linters on code added after the first release
-	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
-	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
-	scripts/vet.sh work
-	scripts/tidy.sh -diff
-	scripts/lint.sh
-
-.PHONY: released
-released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
-	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
-
-.PHONY: test-migration
-test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
-	go test -trimpath $(INVARIANTS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
-
-# The release from which `make test-upgrade` starts.
-LAST_RELEASE ?= e1ef9cf4
-
-.PHONY: test-upgrade
-test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
-	go test -trimpath $(INVARIANTS) -count=1 -v ./test/released -run TestRollingUpgrade -released.last="$$(scripts/build-commit.sh $(LAST_RELEASE))"
-
-.PHONY: purego
-purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
-	go run -trimpath ./test/portable
+##@ Search for failures
 
 # These search for new failures; all other tests have fixed seeds (test/seed).
-fuzz chaos soak mutants: export ARION_SEED ?= random
+fuzz chaos-faults chaos-splits soak mutants: export ARION_SEED ?= random
 
 .PHONY: fuzz
 fuzz: setup ## run the random tests with new seeds, and each fuzz target for FUZZ_TIME (20s)
@@ -200,13 +172,23 @@ SOAK_TIME ?= 10m
 # Length of the long run of `make chaos`, and which of its tests to run.
 CHAOS_TIME ?= 10m
 CHAOS_RUN ?= .
+# Its increments through faults, the size of the shard that a follower copies, and how often it splits all shards.
+CHAOS_INCREMENTS ?= 1000000
+CHAOS_SHARD_MB ?= 2048
+CHAOS_SPLITS ?= 6
 
 .PHONY: chaos
-chaos: build ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
+chaos: chaos-faults chaos-splits ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
+
+.PHONY: chaos-faults
+chaos-faults: setup
 	@scripts/bootstrap.sh btrfs-progs e2fsprogs iproute2 nftables xfsprogs
-	go test -trimpath $(INVARIANTS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
-	  -chaos.kills=10 -chaos.increments=1000000 -chaos.time=$(CHAOS_TIME)
-	go test -trimpath $(INVARIANTS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
+	scripts/test.sh program faults ./test/chaos -timeout 600m -run '$(CHAOS_RUN)' -skip TestFailover \
+	  -chaos.kills=10 -chaos.increments=$(CHAOS_INCREMENTS) -chaos.shard-mb=$(CHAOS_SHARD_MB) -chaos.time=$(CHAOS_TIME)
+
+.PHONY: chaos-splits
+chaos-splits: setup
+	scripts/test.sh program splits ./test/split -timeout 60m -run '$(CHAOS_RUN)' -split.rounds=$(CHAOS_SPLITS)
 
 .PHONY: soak
 soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)
@@ -233,6 +215,98 @@ sim: setup ## run clusters in virtual time under generated faults and operator a
 .PHONY: sim-mutants
 sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
 	cd test/sim && go test -trimpath $(INVARIANTS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=300
+
+##@ Release (docs/internals/releasing.md)
+
+.PHONY: release
+release: setup ## build all packages once, and test that program (as root); STAGES="…" runs only those stages
+	@scripts/release.sh $(STAGES)
+
+.PHONY: release-files
+release-files: package
+	@scripts/release-files.sh
+
+.PHONY: package
+package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages
+	@scripts/package.sh
+
+.PHONY: wheel
+wheel: setup ## make the Python package for IKV's programs in bin/packages
+	@scripts/wheel.sh
+
+.PHONY: vulnerabilities
+vulnerabilities: setup ## look up the Go code that the packages contain in Go's database of vulnerabilities (needs the internet)
+	source scripts/versions.sh; GOTOOLCHAIN=go$$go_release GOWORK=off scripts/tool.sh govulncheck ./cmd/... ./client/...
+
+.PHONY: test-stored
+test-stored: setup ## open and restore the stored data of every release, and run the scripts of their manuals
+	scripts/test.sh program stored ./test/released -timeout $(TEST_TIMEOUT) \
+	  -run 'TestEveryFixtureRestores|TestSeparateServersConvert|TestScriptsOfReleases'
+
+.PHONY: test-migration
+test-migration: setup ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
+	former=$$(scripts/build-commit.sh 849759f); \
+	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
+
+# The release from which `make test-upgrade` starts.
+LAST_RELEASE ?= e1ef9cf4
+
+.PHONY: test-upgrade
+test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
+	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
+	  scripts/test.sh program upgrade ./test/released -run TestRollingUpgrade -released.last="$$last"
+
+.PHONY: test-failover
+test-failover: setup ## check that no call with the default timeouts fails in a failover (needs a quiet machine)
+	scripts/test.sh program failover ./test/chaos -run TestFailoverWithDefaults -chaos.quiet
+
+.PHONY: test-clients
+test-clients: $(if $(ARION_BIN),setup,build) ## test a secured cluster with the real clients of Aerospike, Redis and Thrift, which it downloads
+	@command -v npm >/dev/null || scripts/bootstrap.sh npm
+	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-flask-session python3-requests \
+	  php-cli php-redis ruby-redis ruby-activesupport thrift-compiler python3-thrift libthrift-java libslf4j-java default-jdk-headless
+	scripts/test-clients.sh
+
+.PHONY: test-package
+test-package: package ## try the tar file, the .deb and docs/start/three-machines.md in fresh Debian trees under systemd (as root)
+	@$(MAKE) test-deb test-machines
+
+.PHONY: setup-containers
+setup-containers:
+	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps skopeo systemd-container
+
+# These two take the packages that are in bin/packages.
+.PHONY: test-deb
+test-deb: setup-containers
+	test/deploy/package.sh
+
+.PHONY: test-machines
+test-machines: setup-containers
+	@scripts/unpack-servers.sh prometheus
+	test/deploy/machines.sh
+
+.PHONY: test-helm
+test-helm: setup ## install, upgrade and roll back the Helm chart on a real API server, and start its pods as processes in network namespaces (as root)
+	@scripts/bootstrap.sh iproute2
+	@scripts/tool.sh helm version --short
+	@scripts/tool.sh --path etcd >/dev/null
+	@scripts/tool.sh kube-apiserver --version
+	scripts/test.sh program helm ./test/helm -timeout $(TEST_TIMEOUT) -exec 'unshare --net' -helm.pods
+
+.PHONY: test-install
+test-install: setup ## try make run and go install of the last commit in a fresh Debian 13 tree (as root); INSTALL_TESTS=1 adds make test
+	@scripts/bootstrap.sh mmdebstrap
+	test/deploy/install.sh
+
+.PHONY: test-engine
+test-engine: setup ## test the engine as it is linked in the packages
+	LINK=static scripts/test.sh uncached engine ./replica/engine/rocks -timeout $(TEST_TIMEOUT)
+
+.PHONY: test-asan
+test-asan: setup ## run the C++ of the engine under the address sanitizer
+	scripts/test.sh uncached asan ./replica/engine/rocks -timeout $(TEST_TIMEOUT) -asan -tags invariants -ldflags=
+
+##@ Measure
 
 # Faults measured of each kind.
 FAILOVERS ?= 20
@@ -324,12 +398,3 @@ bench-transfer: $(BENCH_NEEDS) ## compare transactions between two shards with p
 .PHONY: bench-guard
 bench-guard: $(BENCH_NEEDS) ## compare throughput with the last release
 	$(BENCH) guard
-
-.PHONY: gen
-gen: ## generate the Go code of the Thrift files and of Oxia's protocol (needs thrift-compiler 0.17, protobuf-compiler 3.21)
-	scripts/gen.sh
-	scripts/gen-oxia.sh
-
-.PHONY: clean
-clean: ## remove what was built or fetched; data stays
-	rm -rf bin .build

@@ -203,7 +203,7 @@ if ! go_is_tested; then
 fi
 
 # An older Lua builds too, and the server then warns of it.
-lua_release=$(macro lua.h LUA_VERSION_RELEASE | tr -d '"')
-if ! at_least "$lua_mended" "$lua_release" && ! "$BASH" scripts/fetch-lua.sh --daily; then
-  echo "warning: Lua 5.4.$lua_release has known faults; docs/reference/platforms.md tells how to use a later one" >&2
+lua_found=$(macro lua.h LUA_VERSION_RELEASE | tr -d '"')
+if ! at_least "$lua_mended" "$lua_found" && ! "$BASH" scripts/fetch-lua.sh --daily; then
+  echo "warning: Lua 5.4.$lua_found has known faults; docs/reference/platforms.md tells how to use a later one" >&2
 fi

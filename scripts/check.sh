@@ -16,7 +16,7 @@ touched=$(changed | sed 's|/testdata/.*|/testdata|' | xargs -r dirname | sort -u
   until [[ $dir == . ]] || compgen -G "$dir/*.go" >/dev/null; do dir=$(dirname "$dir"); done
   echo "./$dir"
 done)
-tested=$({ go run -trimpath ./test/plan race && go run -trimpath ./test/plan first; } | sort -u | grep -xF -e ./test/lint -e "$touched")
+tested=$(for tier in first race drivers; do go run -trimpath ./test/plan $tier; done | sort -u | grep -xF -e ./test/lint -e "$touched")
 clusters=$(go run -trimpath ./test/plan program)
 # shellcheck disable=SC2046 # one word for each package
 scripts/test.sh short "${@:2}" $(grep -vxF "$clusters" <<<"$tested")

@@ -1,26 +1,144 @@
 #!/usr/bin/env bash
-# Prepares the release of this commit in bin/packages. It neither tags nor publishes.
+# Builds the release of this commit into bin/packages, and tests that program. It neither tags nor publishes.
+# See docs/internals/releasing.md.
 #
-#   release.sh [--check]    --check only says whether the tree is ready
+#   release.sh             run the stages that have not passed yet
+#   release.sh STAGE...    the same for these stages and the build
+#   release.sh --check     only say whether the tree is ready
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+stages=(build failover upgrade stored migration engine clients package machines helm faults splits asan source ci)
+# The arguments of make for each stage that tests the program.
+declare -A targets=(
+  [failover]='test-failover LINK=static'
+  [upgrade]=test-upgrade
+  [stored]=test-stored
+  [migration]=test-migration
+  [engine]=test-engine
+  [clients]=test-clients
+  [package]=test-deb
+  [machines]=test-machines
+  [helm]=test-helm
+  [faults]='chaos-faults LINK=static'
+  [splits]='chaos-splits LINK=static'
+  [asan]=test-asan
+  [source]=test-install
+)
+# The variables that change what a stage tests. The summary shows those that were set.
+declare -A variables=(
+  [upgrade]=LAST_RELEASE
+  [faults]='ARION_SEED CHAOS_INCREMENTS CHAOS_RUN CHAOS_SHARD_MB CHAOS_TIME'
+  [splits]='ARION_SEED CHAOS_RUN CHAOS_SPLITS'
+  [source]=INSTALL_TESTS
+)
+# No other stage runs beside these.
+alone=(build failover)
+
+program=bin/static/arion
+# Each stage has a log here, and a stamp once it has passed. A stamp has the line of `subject`, and one for the summary.
+state=.build/release
 
 fail() {
   printf 'error: %s\n' "$1" >&2
   exit 1
 }
 
-[[ $* == '' || $* == --check ]] || fail 'usage: release.sh [--check]'
-version=$(sed -n 's/^const Release = "\(.*\)"/\1/p' internal/version/version.go)
+is_clean() { [[ -z $(git status --porcelain) ]]; }
+
+# subject prints what is being tested: the commit, and the checksums of the program and of the list of packages.
+subject() { { git rev-parse HEAD && sha256sum "$program" bin/packages/SHA256SUMS 2>&1 || true; } | paste -sd ' '; }
+
+# has_passed STAGE SUBJECT
+has_passed() { [[ -f $state/$1.passed && $(head -n 1 "$state/$1.passed") == "$2" ]]; }
+
+ci_has_passed() { [[ -f .build/tested && $(<.build/tested) == "$(git rev-parse 'HEAD^{tree}')" ]]; }
+
+# perform STAGE does the work of a stage.
+perform() {
+  case $1 in
+    build)
+      make released || return
+      is_clean || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
+      make release-files
+      ;;
+    ci) ci_has_passed || { .ci/run && ci_has_passed; } ;;
+    *)
+      # shellcheck disable=SC2086 # a list of words
+      make ${targets[$1]} SKIPS=release ARION_BIN="$PWD/$program" ARION="$PWD/$program"
+      ;;
+  esac
+}
+
+# wait_for_turn STAGE takes the locks that let several terminals work on one release. They end with the subshell.
+wait_for_turn() {
+  local kind=--shared
+  [[ " ${alone[*]} " != *" $1 "* ]] || kind=--exclusive
+  exec 8>"$state/$1.lock" 9>"$state/lock"
+  flock --nonblock 8 || { echo "== $1: waiting for another run of it" && flock 8; }
+  has_passed "$1" "$(subject)" && return
+  flock --nonblock $kind 9 || { echo "== $1: waiting for other stages" && flock $kind 9; }
+}
+
+# run_stage STAGE runs a stage and stamps it, unless it has passed.
+run_stage() (
+  stage=$1
+  log=$state/$stage.log
+  wait_for_turn "$stage"
+  tested=$(subject)
+  has_passed "$stage" "$tested" && return
+  echo "== $stage: running; the log is $log"
+  SECONDS=0
+  # A process that the stage leaves behind must not inherit the locks.
+  if ! (perform "$stage") </dev/null >"$log" 2>&1 8>&- 9>&-; then
+    tail -n 40 "$log"
+    fail "the stage $stage has failed; see $log. The same command continues there."
+  fi
+  [[ $stage != build ]] || tested=$(subject)
+  if ! is_clean || [[ $tested != "$commit "* || $tested != "$(subject)" ]]; then
+    fail "the tree or the program has changed during the stage $stage, so its result does not count"
+  fi
+  result=$(printf 'passed %6d s' $SECONDS)
+  for name in ${variables[$stage]:-}; do result+=${!name:+ $name=${!name}}; done
+  printf '%s\n%s\n' "$tested" "$result" >"$state/$stage.passed"
+)
+
+summary() {
+  local tested stage result
+  tested=$(subject)
+  printf '\nArion %s, commit %s\n' "$version" "${commit:0:12}"
+  if has_passed build "$tested"; then sha256sum "$program"; fi
+  for stage in "${stages[@]}"; do
+    result='to do'
+    if has_passed "$stage" "$tested"; then result=$(tail -n 1 "$state/$stage.passed"); fi
+    printf '  %-10s %s\n' "$stage" "$result"
+  done
+}
+
+if [[ $* != --check ]]; then
+  for stage; do
+    [[ " ${stages[*]} " == *" $stage "* ]] || fail "'$stage' is neither --check nor one of the stages: ${stages[*]}"
+  done
+fi
+version=$(scripts/version.sh)
+commit=$(git rev-parse HEAD)
 notes=$(awk -v version="$version" '/^## / { inside = $2 == version; next } inside' CHANGELOG.md)
-[[ -z $(git status --porcelain) ]] || fail 'the tree has changes: commit them'
+is_clean || fail 'the tree has changes: commit them'
 [[ -z $(git tag --list "v$version") ]] || fail "v$version exists: raise Release in internal/version/version.go"
 [[ -n $notes ]] || fail "CHANGELOG.md has no section '## $version': write it"
+[[ -z ${ROCKSDB:-} ]] || fail 'a release has the RocksDB of scripts/versions.sh: unset ROCKSDB'
 echo "$version can be released from $(git rev-parse --short HEAD)"
-[[ $* == '' ]] || exit 0
+[[ $* != --check ]] || exit 0
 
-make released
-[[ -z $(git status --porcelain) ]] || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
-make test test-deep test-migration test-console test-package test-helm test-install cross
+mkdir -p "$state"
+(($#)) || set -- "${stages[@]}"
+trap summary EXIT
+for stage in build "$@"; do run_stage "$stage"; done
+trap - EXIT
+
+report=$(summary)
+echo "$report" | tee "$state/summary.txt"
+[[ $report != *' to do'* ]] || exit 0
+(cd bin/packages && sha256sum --check --quiet SHA256SUMS) || fail "bin/packages has changed: remove $state, and start again"
 printf 'Arion %s\n%s\n' "$version" "$notes" >bin/packages/NOTES.md
 echo "To release: git tag --cleanup=verbatim -s v$version -F bin/packages/NOTES.md, push the tag, and publish bin/packages."

@@ -9,7 +9,7 @@
 # Flask-Session, Django and, before Django 4, django-redis. thrift generates clients for Python, Node and Java. It needs the
 # Thrift compiler, a JDK, and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
 #
-# It needs bin/arion (or $ARION), Go, and Node 20 or later with npm. PORT is the first of the ports
+# It needs bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. PORT is the first of the ports
 # that it takes; the default is 35601. After a failure the logs of the servers are kept.
 set -euo pipefail
 
@@ -19,7 +19,7 @@ work=$(mktemp -d)
 (($#)) || set -- go node redis thrift
 
 # The tests find the cluster by these.
-export ARION=${ARION:-$root/bin/arion} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
+export ARION=${ARION:-${ARION_BIN:-$root/bin/arion}} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
 export CLUSTER_META=127.0.0.1:$port
 
 finish() {
@@ -29,7 +29,7 @@ finish() {
 }
 trap finish EXIT
 
-test_go() { (cd "$root/test/clients" && GOWORK=off go test -count=1 .); }
+test_go() { (cd "$root/test/clients" && GOWORK=off go test -trimpath -vet=off -count=1 .); }
 
 # The packages are installed outside the checkout. The client comes with its library built.
 test_node() {
@@ -52,7 +52,7 @@ test_redis() {
   mkdir "$REDIS_NODE_DIR"
   cp "$tests"/{package.json,package-lock.json,*.js} "$REDIS_NODE_DIR"
   (cd "$REDIS_NODE_DIR" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline && npm test)
-  (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -count=1 -v .)
+  (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -trimpath -vet=off -count=1 -v .)
 }
 
 test_thrift() (

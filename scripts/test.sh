@@ -1,8 +1,13 @@
 #!/usr/bin/env bash
-# Runs the tests for `make test` (first), `make test-deep` (deep, drivers), `make test-quick` (quick) and `make check` (short,
-# which takes packages too).
+# Runs Go tests for the Makefile. The flags and packages go to go test.
 #
-#   test.sh first|deep|drivers|quick|short [FLAG]...      the flags go to go test
+#   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
+#   test.sh short [FLAG]... PACKAGE...            make check
+#   test.sh uncached NAME PACKAGE [FLAG]...       one package, with its output and without cached results
+#   test.sh program NAME PACKAGE [FLAG]...        the same for tests that start $ARION_BIN, by default a new build
+#
+#   SKIPS=ci|release    fail if a test skips that test/skips/allowed.txt does not list for this kind of run
+#   LINK=static         link the tests as the program in the packages is linked, with its RocksDB and Lua
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -31,11 +36,28 @@ export ARION_INVARIANTS=expected
 # The events of the last runs, and the times of their steps, for scripts/test-times.py.
 events=.build/test/events
 
+format=pkgname
+
 # run NAME FLAG... With -trimpath all checkouts share their builds and results, also with make build.
 run() {
+  local status=0
   mkdir -p "$events"
-  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- \
-    -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$linker" "${@:2}"
+  scripts/tool.sh gotestsum --format "$format" --format-hide-empty-pkg --format-icons text --hide-summary skipped \
+    --jsonfile "$events/$1" -- -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$linker" "${@:2}" || status=$?
+  go run -trimpath ./test/skips -check "${SKIPS:-}" "$events/$1" || status=$?
+  return $status
+}
+
+# run_uncached NAME PACKAGE FLAG...
+run_uncached() {
+  local flags=(-count=1)
+  format=standard-verbose
+  if [[ ${LINK:-} == static ]]; then
+    source scripts/static-env.sh
+    linker="-ldflags=$static_ldflags $(scripts/link-flags.sh --invariants)"
+    flags+=(-tags "$static_tags")
+  fi
+  run "$1" "${flags[@]}" "${@:2}"
 }
 
 # What the tests' child processes read: scripts, charts, and the clients and small programs that they compile.
@@ -87,8 +109,16 @@ case $mode in
     run quick "$@" -short $(go list work | grep -vE "$slow")
     ;;
   short) run short -short "$@" ;;
+  uncached) run_uncached "$@" ;;
+  program)
+    ARION_BIN=${ARION_BIN:-$(build_program)}
+    ARION_BIN=$(realpath "$ARION_BIN")
+    export ARION_BIN
+    echo "Testing $ARION_BIN: $("$ARION_BIN" version)"
+    run_uncached "$@"
+    ;;
   *)
-    echo "usage: test.sh first|deep|drivers|quick|short [FLAG]..." >&2
+    echo "usage: test.sh first|deep|drivers|quick|short|uncached|program [ARGUMENT]..." >&2
     exit 2
     ;;
 esac

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
 # Runs a development tool in its pinned version, installing it into .build/tools first if need be.
 #
-#   tool.sh etcd|golangci-lint|gotestsum|helm|kube-apiserver|minio|ruff|mypy [ARGUMENT...]
+#   tool.sh actionlint|etcd|golangci-lint|gotestsum|govulncheck|helm|kube-apiserver|minio|ruff|mypy [ARGUMENT...]
 #   tool.sh --path TOOL   installs it, and prints its path instead of running it
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
 declare -A versions=([golangci-lint]=2.12.2 [gotestsum]=1.13.0 [helm]=4.2.0 [minio]=2025.01.20.14.49.07 [ruff]=0.16.9 [mypy]=2.3.0
-  [etcd]=3.4.16 [kube-apiserver]=1.34.3)
+  [etcd]=3.4.16 [kube-apiserver]=1.34.3 [actionlint]=1.7.12 [govulncheck]=1.11.0)
 declare -A go_packages=(
+  [actionlint]=github.com/rhysd/actionlint/cmd/actionlint
   [golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint
   [gotestsum]=gotest.tools/gotestsum
+  [govulncheck]=golang.org/x/vuln/cmd/govulncheck
   [helm]=helm.sh/helm/v4/cmd/helm
 )
 declare -A conda_packages=([helm]=kubernetes-helm [minio]=minio-server [etcd]=etcd [kube-apiserver]=kubernetes-server)
@@ -26,10 +28,10 @@ version=${versions[$name]:-}
 shift
 dir=$root/.build/tools/$name-$version
 
-# conda-forge has the tools ready. Building one takes minutes, except for gotestsum.
+# conda-forge has the tools ready. Building one takes minutes, except for gotestsum and govulncheck.
 # -trimpath: as in make build, with which the tools share the standard library.
 install() {
-  if [[ $name != gotestsum ]] && command -v micromamba >/dev/null; then
+  if [[ $name != gotestsum && $name != govulncheck ]] && command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${conda_packages[$name]:-$name}=$version"
   elif [[ -n ${go_packages[$name]:-} ]]; then
     GOBIN=$dir/bin go install -trimpath "${go_packages[$name]}@v$version"

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
-# Runs a command with the oldest tested Go, or with the tested Go that is not on the PATH. Go fetches it if need be.
+# Runs a command with the oldest or the newest tested Go, or with the tested Go that is not on the PATH.
+# Go fetches it if need be.
 #
-#   with-go.sh oldest|other COMMAND [ARGUMENT]...
+#   with-go.sh oldest|newest|other COMMAND [ARGUMENT]...
 set -euo pipefail
 source "$(dirname "$0")/versions.sh"
 
 case ${1:-}:$(go_series) in
   "oldest:${go_oldest%.*}") ;;
-  "other:${go_oldest%.*}") export GOTOOLCHAIN=go$go_newest ;;
+  newest:* | "other:${go_oldest%.*}") export GOTOOLCHAIN=go$go_newest ;;
   oldest:* | other:*) export GOTOOLCHAIN=go$go_oldest ;;
   *)
-    echo 'usage: with-go.sh oldest|other COMMAND [ARGUMENT]...' >&2
+    echo 'usage: with-go.sh oldest|newest|other COMMAND [ARGUMENT]...' >&2
     exit 2
     ;;
 esac

@@ -39,10 +39,12 @@ echo "make run took $SECONDS s, with its set-up"
 dpkg-query -W g++ librocksdb-dev liblua5.4-dev
 PATH=$PWD/.build/go/bin:$PATH
 
-echo '--- make test'
-SECONDS=0
-env -u ARION_META make test
-echo "make test took $SECONDS s, with its set-up"
+if [[ -n $INSTALL_TESTS ]]; then
+  echo '--- make test'
+  SECONDS=0
+  env -u ARION_META make test
+  echo "make test took $SECONDS s, with its set-up"
+fi
 
 echo '--- go install'
 cd /root

@@ -3,6 +3,8 @@
 # Needs root and the network; `make test-install` installs the tools.
 #
 #   install.sh [SUITE]    trixie, which is Debian 13, unless told
+#
+#   INSTALL_TESTS=1       also run make test there
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -23,5 +25,5 @@ unshare --mount --pid --fork --kill-child sh -ec '
   mount --rbind /dev "$0/dev"
   mount -t proc proc "$0/proc"
   exec chroot "$0" env -i HOME=/root PATH=/usr/sbin:/usr/bin SSL_CERT_FILE=/root/ca-certificates.crt \
-    GOPROXY="file:///root/modules,$3" bash /root/install-inside.sh
-' "$tree" "$(go env GOMODCACHE)" "$(go env GOCACHE)" "$(go env GOPROXY)"
+    GOPROXY="file:///root/modules,$3" INSTALL_TESTS="$4" bash /root/install-inside.sh
+' "$tree" "$(go env GOMODCACHE)" "$(go env GOCACHE)" "$(go env GOPROXY)" "${INSTALL_TESTS:-}"

@@ -4,9 +4,9 @@
 //	go run ./test/plan first         the packages of make test
 //	go run ./test/plan first-skip    a pattern of the tests that it leaves to make test-deep
 //	go run ./test/plan race          the packages that make test-deep tests with the race detector
-//	go run ./test/plan race-skip     a pattern of the tests that it does not repeat
+//	go run ./test/plan race-skip     a pattern of their tests that are spared the detector
 //	go run ./test/plan drivers       the packages that make test-deep tests without the detector
-//	go run ./test/plan drivers-skip  a pattern of their tests that make test has run
+//	go run ./test/plan drivers-skip  a pattern of their tests that run elsewhere
 //	go run ./test/plan program       the packages that start the program's servers, as processes or within the test
 package main
 
@@ -24,6 +24,7 @@ func main() {
 		log.Fatal(err)
 	}
 	first, skip := tree.firstTier()
+	race, raceSkip := tree.raceTier()
 	driving, driversSkip := tree.driverTier()
 	switch strings.Join(os.Args[1:], " ") {
 	case "first":
@@ -31,9 +32,9 @@ func main() {
 	case "first-skip":
 		fmt.Println(skip)
 	case "race":
-		printPackages(tree.withDetector())
+		printPackages(race)
 	case "race-skip":
-		fmt.Println(patternOf(notRepeated))
+		fmt.Println(raceSkip)
 	case "drivers":
 		printPackages(driving)
 	case "drivers-skip":

@@ -30,37 +30,6 @@ var deepTests = map[string]selection{
 	"test/sim":             only("TestTwins", "TestRegressions"),
 }
 
-// notRepeated are long tests of `make test` that `make test-deep` does not run again.
-var notRepeated = []string{
-	// These work in child processes, which the race detector does not watch.
-	"TestPythonPackage", "TestGoExamplesRun", "TestDamagedFiles", "TestOneboxKilled",
-	// These are about sizes, and the detector takes minutes over their bytes. Smaller writes take the same paths.
-	"TestWriteThatExceedsAFrameIsConsumed", "TestWriteThatExceedsAFrameIsDuplicatedAndArchived",
-	// These apply long logs in order. Only index builds are concurrent in apply, and other tests have those.
-	"TestCorpusReplays", "TestCorpusReplaysInLongerRuns", "TestDuplicatesEndEqual",
-	"TestLazyStepsDoWhatEagerOnesDo", "TestLazyWritesDoWhatEagerOnesDo",
-}
-
-// drivers are the directories, with all below them, whose tests drive other processes. The race detector would watch
-// only their harnesses, so `make test-deep` runs just their deep tests, and without the detector.
-var drivers = []string{"test/bench", "test/compat", "test/helm", "test/released", "test/thrifttest"}
-
-func isDriver(dir string) bool {
-	return slices.ContainsFunc(drivers, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
-}
-
-// driverTier returns the drivers that have deep tests, and a pattern of their other tests for go test -skip.
-func (t tree) driverTier() (dirs []string, skip string) {
-	var skipped []string
-	for _, dir := range slices.Sorted(maps.Keys(deepTests)) {
-		if isDriver(dir) {
-			dirs = append(dirs, dir)
-			skipped = append(skipped, slices.DeleteFunc(slices.Clone(t[dir].testNames), deepTests[dir].has)...)
-		}
-	}
-	return dirs, patternOf(skipped)
-}
-
 // patternOf returns a pattern for go test -skip.
 func patternOf(tests []string) string { return "^(" + strings.Join(tests, "|") + ")$" }
 
@@ -78,18 +47,30 @@ func (s selection) has(test string) bool { return slices.Contains(s.names, test)
 
 // firstTier returns the directories that `make test` tests, and its pattern for go test -skip.
 func (t tree) firstTier() (dirs []string, skip string) {
+	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool { return !deepTests[dir].has(test) })
+}
+
+// raceTier returns the same for `make test-race`.
+func (t tree) raceTier() (dirs []string, skip string) {
+	return t.tier(t.withDetector(), func(dir, test string) bool { return !isSpared(dir, test) })
+}
+
+// driverTier returns the same for `make test-drivers`, which runs the deep tests that are spared the detector.
+func (t tree) driverTier() (dirs []string, skip string) {
+	return t.tier(slices.Sorted(maps.Keys(deepTests)), func(dir, test string) bool {
+		return deepTests[dir].has(test) && isSpared(dir, test)
+	})
+}
+
+// tier returns the candidates that have something to run, and a pattern of their other tests.
+func (t tree) tier(candidates []string, runs func(dir, test string) bool) (dirs []string, skip string) {
 	var skipped []string
-	for _, dir := range slices.Sorted(maps.Keys(t)) {
-		var deep []string
-		for _, test := range t[dir].testNames {
-			if deepTests[dir].has(test) {
-				deep = append(deep, test)
-			}
-		}
-		allDeep := len(deep) > 0 && len(deep) == len(t[dir].testNames)
-		if t[dir].hasTests && !allDeep {
+	for _, dir := range candidates {
+		others := slices.DeleteFunc(slices.Clone(t[dir].testNames), func(test string) bool { return runs(dir, test) })
+		allSkipped := len(others) > 0 && len(others) == len(t[dir].testNames)
+		if t[dir].hasTests && !allSkipped {
 			dirs = append(dirs, dir)
-			skipped = append(skipped, deep...)
+			skipped = append(skipped, others...)
 		}
 	}
 	return dirs, patternOf(skipped)

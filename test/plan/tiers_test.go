@@ -5,36 +5,48 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
+
+// selects returns whether go test runs a test, given a tier's packages and its pattern for -skip.
+func selects(dirs []string, skip string) func(dir, test string) bool {
+	skipped := regexp.MustCompile(skip)
+	return func(dir, test string) bool { return slices.Contains(dirs, dir) && !skipped.MatchString(test) }
+}
 
 func TestEveryTestRunsInItsTier(t *testing.T) {
 	all, err := readTree("../..")
 	require.NoError(t, err)
-	first, pattern := all.firstTier()
-	skip := regexp.MustCompile(pattern)
-	race := all.withDetector()
-	driving, driversSkip := all.driverTier()
+	inFirst := selects(all.firstTier())
+	inRace := selects(all.raceTier())
+	inDrivers := selects(all.driverTier())
+	concurrent := all.withDetector()
+	const sameName = "%s of %s has the name of a test that %s leaves out in another package"
 	for dir, p := range all {
 		for _, test := range p.testNames {
-			runsFirst := slices.Contains(first, dir) && !skip.MatchString(test)
-			if !deepTests[dir].has(test) {
-				require.True(t, runsFirst, "%s of %s has the name of a deep test, so make test skips it", test, dir)
-				continue
+			deep := deepTests[dir].has(test)
+			watched := slices.Contains(concurrent, dir) && !isSpared(dir, test)
+			assert.Equal(t, !deep, inFirst(dir, test), sameName, test, dir, "make test")
+			assert.Equal(t, watched, inRace(dir, test), sameName, test, dir, "make test-race")
+			assert.Equal(t, deep && !watched, inDrivers(dir, test), "%s of %s in make test-drivers", test, dir)
+			if deep {
+				assert.NotContains(t, p.raceTaggedTests, test, "the build of its tier may lack it")
 			}
-			require.False(t, runsFirst, test)
-			if isDriver(dir) {
-				require.Contains(t, driving, dir)
-				require.NotRegexp(t, driversSkip, test, "both targets would skip it")
-				continue
-			}
-			require.NotContains(t, notRepeated, test, "both targets would skip it")
-			require.Contains(t, race, dir, "make test-deep would not run %s", test)
-			require.NotContains(t, p.raceTaggedTests, test, "the detector's build may lack it")
 		}
 	}
-	for dir, deep := range deepTests {
-		require.Contains(t, all, dir)
-		require.Subset(t, all[dir].testNames, deep.names, "deepTests names a test that %s lacks", dir)
+}
+
+func TestListsNameWhatExists(t *testing.T) {
+	all, err := readTree("../..")
+	require.NoError(t, err)
+	for _, dir := range slices.Concat(drivers, sequential) {
+		assert.DirExists(t, "../../"+dir)
+	}
+	for _, list := range []map[string]selection{deepTests, spared} {
+		for dir, listed := range list {
+			require.Contains(t, all, dir)
+			assert.Subset(t, all[dir].testNames, listed.names, "a list names a test that %s lacks", dir)
+		}
 	}
 }

@@ -15,10 +15,6 @@ import (
 
 const module = "github.com/arionkv/arion/"
 
-// sequential are packages that import concurrent code and run none of it in their tests, which the
-// detector would make several times slower. It still watches their code in the cluster tests.
-var sequential = []string{"internal/raft/core", "kv/bins/txn", "meta/rebuild", "replica/apply", "replica/engine/lsm", "test/linear"}
-
 // starters are the functions and methods that run their argument on another goroutine.
 var starters = []string{"AddCleanup", "AfterFunc", "Eventually", "EventuallyWithT", "Go", "Never", "Parallel", "RunParallel", "SetFinalizer"}
 

@@ -1,0 +1,30 @@
+# What .ci/run does, in parallel jobs. All of make test runs with both compilers, which covers make test-other-go.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.head_ref || github.sha }}
+  cancel-in-progress: true
+
+jobs:
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {targets: test, go: oldest}
+          - {targets: test, go: newest}
+          - {targets: test-drivers, go: oldest}
+          - {targets: test-race, go: oldest}
+          - {targets: lint purego, go: oldest}
+    uses: ./.github/workflows/make.yml
+    with:
+      arguments: ${{ matrix.targets }} SKIPS=ci
+      go: ${{ matrix.go }}

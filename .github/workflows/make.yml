@@ -1,0 +1,43 @@
+# Runs make as root in Debian 12, the supported system. The other workflows only choose the targets.
+name: make
+
+on:
+  workflow_call:
+    inputs:
+      arguments:
+        description: The targets and variables for make
+        type: string
+        required: true
+      go:
+        description: Which Go of scripts/versions.sh to use, oldest or newest
+        type: string
+        default: oldest
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      # If this Go is not of the wanted series, it fetches that one.
+      image: golang:1.26-bookworm
+      # The tests make network namespaces and mount file systems.
+      options: --privileged --init --shm-size 2g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the linters and the upgrade tests need earlier commits
+          persist-credentials: false
+      - run: git config --global safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: scripts/with-go.sh "$GO" make --keep-going $ARGUMENTS
+        env:
+          GO: ${{ inputs.go }}
+          ARGUMENTS: ${{ inputs.arguments }}

@@ -1,0 +1,155 @@
+package deploy
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/version"
+)
+
+var versionFiles = []string{
+	"internal/version/version.go", "clients/c/Makefile", "clients/python/arion/__init__.py",
+	"clients/python-ikv/setup.py", "deploy/helm/arion/Chart.yaml",
+}
+
+// fakeMakefile records its targets. A target also runs the command in the variable on_TARGET.
+const fakeMakefile = `
+release-files:
+	echo $@ >>.build/made
+	mkdir -p bin/static bin/packages
+	mktemp -u | tee bin/static/arion >bin/packages/arion.deb
+	cd bin/packages && sha256sum arion.deb >SHA256SUMS
+.DEFAULT:
+	echo $@ >>.build/made
+	$(on_$(subst -,_,$@))
+`
+
+// checkout is a git repository with the real scripts of a release, and fakeMakefile.
+type checkout struct {
+	t   *testing.T
+	dir string
+}
+
+func newCheckout(t *testing.T) checkout {
+	t.Parallel()
+	c := checkout{t, t.TempDir()}
+	files := map[string]string{"Makefile": fakeMakefile, "CHANGELOG.md": "## " + version.Release + "\nNews.\n"}
+	copied := []string{".ci/run", ".gitignore", "scripts/record-tested.sh", "scripts/release.sh", "scripts/version.sh"}
+	for _, name := range append(copied, versionFiles...) {
+		text, err := os.ReadFile("../../" + name)
+		require.NoError(t, err)
+		files[name] = string(text)
+	}
+	for name, text := range files {
+		require.NoError(t, os.MkdirAll(filepath.Join(c.dir, filepath.Dir(name)), 0o700))
+		// A child writes it: a file that this process has open while another test forks could not be executed.
+		write := exec.Command("sh", "-c", `cat >"$0" && chmod +x "$0"`, filepath.Join(c.dir, name))
+		write.Stdin = strings.NewReader(text)
+		require.NoError(t, write.Run())
+	}
+	c.passes("mkdir .build; git init; git config user.name test; git config user.email test@example.com")
+	c.passes("git add .; git commit -m first")
+	return c
+}
+
+func (c checkout) run(script string) (string, error) {
+	cmd := exec.Command("bash", "-ec", script)
+	cmd.Dir = c.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (c checkout) passes(script string) string {
+	c.t.Helper()
+	out, err := c.run(script)
+	require.NoError(c.t, err, out)
+	return out
+}
+
+func (c checkout) fails(script, message string) {
+	c.t.Helper()
+	out, err := c.run(script)
+	require.Error(c.t, err, out)
+	require.Contains(c.t, out, message)
+	require.NotContains(c.t, out, "To release")
+}
+
+// made returns the targets that were made since the last call.
+func (c checkout) made() []string { return strings.Fields(c.passes("cat .build/made; : >.build/made")) }
+
+func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
+	c := newCheckout(t)
+	c.fails("on_test_upgrade=false scripts/release.sh", "the stage upgrade has failed")
+	before := c.made()
+	require.Equal(t, []string{"released", "release-files", "test-failover", "test-upgrade"}, before)
+
+	require.Contains(t, c.passes("CHAOS_TIME=1m scripts/release.sh"), "To release")
+	after := c.made()
+	require.Equal(t, "test-upgrade", after[0])
+	require.Equal(t, "test-deep", after[len(after)-1])
+	makefile, err := os.ReadFile("../../Makefile")
+	require.NoError(t, err)
+	for _, target := range append(before, after...) {
+		require.Contains(t, string(makefile), "\n"+target+":")
+	}
+
+	require.Regexp(t, `faults +passed +\d+ s CHAOS_TIME=1m\n`, c.passes("scripts/release.sh"))
+	require.Empty(t, c.made())
+	c.fails("echo >bin/packages/arion.deb; scripts/release.sh", "bin/packages has changed")
+}
+
+func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
+	c := newCheckout(t)
+	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
+		require.NotContains(t, c.passes(change+"; scripts/release.sh helm"), "To release")
+		require.Equal(t, []string{"released", "release-files", "test-helm"}, c.made(), change)
+	}
+	for _, change := range []string{"echo >bin/static/arion", "git commit --amend -m newer", "touch stray"} {
+		c.fails("on_test_asan='"+change+"' scripts/release.sh asan", "its result does not count")
+	}
+}
+
+func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
+	c := newCheckout(t)
+	c.passes(`on_test_helm='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh helm`)
+	c.fails("on_test=false scripts/release.sh ci", "the stage ci has failed")
+	c.passes(".ci/run")
+	c.passes("on_test=false scripts/release.sh ci")
+}
+
+func TestReleaseFromTwoTerminals(t *testing.T) {
+	c := newCheckout(t)
+	// Each of these two stages can end only while the other runs.
+	c.passes(`mkfifo .build/meeting
+		on_test_helm='timeout 120 cat .build/meeting' scripts/release.sh helm &
+		on_test_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
+		wait $!`)
+	require.ElementsMatch(t, []string{"released", "release-files", "test-helm", "test-asan"}, c.made())
+	c.passes("on_test_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
+}
+
+func TestChecksBesideTheTestsCount(t *testing.T) {
+	c := checkout{t, "../.."}
+	require.Regexp(t, `(?s)\ntested\n.*\n42\n$`, c.passes("scripts/beside.sh 'expr 40 + 2' echo tested"))
+	c.fails("scripts/beside.sh 'ls absent' true", "No such file")
+	c.fails("scripts/beside.sh 'expr 40 + 2' false", "\n42\n")
+}
+
+func TestReleaseRefusesATreeThatIsNotReady(t *testing.T) {
+	c := newCheckout(t)
+	c.passes("scripts/release.sh --check")
+	c.fails("scripts/release.sh chaos", "one of the stages: build")
+	c.fails("ROCKSDB=system scripts/release.sh", "unset ROCKSDB")
+	for _, name := range versionFiles {
+		c.fails("sed -i 's/"+version.Release+"/&1/' "+name+"; scripts/release.sh --check", name)
+		c.passes("git checkout .")
+	}
+	c.fails("on_released='touch list' scripts/release.sh", "lacked new entries")
+	c.fails("scripts/release.sh --check", "the tree has changes")
+}
