@@ -257,7 +257,7 @@ func (r *proposer) wakeBy(deadline time.Time) {
 
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
-	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && !r.rollsLinger() && !r.batchLingers() && r.gathered() {
+	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && !r.lingers() && r.gathered() {
 		maxBytes, ok := r.tablesTurn()
 		if !ok {
 			return

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"slices"
-	"time"
 
 	"github.com/arionkv/arion/kv"
 )
@@ -39,33 +38,6 @@ func (r *proposer) hurryRolls() {
 	if !r.readWaits.Swap(true) {
 		r.queue.signal()
 	}
-}
-
-// rollsLinger reports whether the queue has only rolls, which are to stay there. If so, it arranges for run to be woken.
-func (r *proposer) rollsLinger() bool {
-	if r.queue.rolls.Load() == 0 || r.readWaits.Load() || r.waiting.count.Load() > 0 {
-		return false
-	}
-	left := r.queue.rollsMayStay()
-	if left > 0 {
-		r.linger.Reset(left)
-	}
-	return left > 0
-}
-
-// rollsMayStay returns for how much longer the queued writes may wait, which is 0 unless they are a few rolls. In that
-// case the next write wakes the proposer.
-func (q *queue) rollsMayStay() time.Duration {
-	now := q.now()
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	n := q.writes.Len()
-	if n == 0 || n >= worthwhile || n > int(q.rolls.Load()) {
-		return 0
-	}
-	_, since := q.writes.Peek()
-	q.wanted = n + 1
-	return maxLinger - now.Sub(since)
 }
 
 // nothingAhead reports whether all writes that were proposed so far have their answers. The order of the tests is that
