@@ -10,6 +10,8 @@ type Term struct {
 	IfMissing bool
 	// Comparisons are the test's comparisons of the plain field with texts.
 	Comparisons []Comparison
+	// Operands have the JSON of the test's values, other than null, if the field must have their type to match.
+	Operands [][]byte
 }
 
 // Comparison is one of the operators =, <, <=, > and >=, with the text on its right.
@@ -33,7 +35,7 @@ func (n *node) appendTerms(terms []Term, negated bool) []Term {
 	}
 	term := Term{
 		Path: string(n.path.appendPlace(nil)), Negated: negated, IfMissing: negated != (n.op == opNull),
-		Comparisons: n.comparisons(),
+		Comparisons: n.comparisons(), Operands: n.typedOperands(),
 	}
 	terms = append(terms, term)
 	if n.other != nil {
@@ -54,6 +56,21 @@ func (n *node) comparisons() (all []Comparison) {
 		}
 		if c.kind == kindText && n.path.function == noFunction && (o == opEqual || o.orders()) {
 			all = append(all, Comparison{opNames[o], string(c.data)})
+		}
+	}
+	return all
+}
+
+func (n *node) typedOperands() (all [][]byte) {
+	if n.op == opContains || n.path.function != noFunction {
+		return nil
+	}
+	for _, c := range n.constants {
+		switch {
+		case c.kind == kindText:
+			all = append(all, Value{v: c.value}.JSON())
+		case c.kind != kindNull:
+			all = append(all, c.source)
 		}
 	}
 	return all

@@ -52,15 +52,17 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	check.warn()
 }
 
-// CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields that no
-// sampled record has. It returns a refusal if the filter evidently selects other records than were meant.
+// CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields and types that
+// no sampled record has. It returns a refusal if the filter evidently selects other records than were meant.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
 	if c.FlagOn("as_written") {
 		return nil
 	}
 	check := filterCheck{c: c, query: q, changes: true}
 	check.negatedFields(ctx, updated)
+	check.negatedTypes(ctx, updated)
 	check.times(ctx)
+	check.timelessBounds(ctx)
 	for _, d := range check.doubts {
 		if d.stops {
 			return &Refusal{
@@ -109,6 +111,20 @@ func (f *filterCheck) search(ctx context.Context, where string, limit int) []cli
 		return err
 	})
 	return page.Records
+}
+
+// valuesAt returns the decoded values at a path, from some records that pass a filter.
+func (f *filterCheck) valuesAt(ctx context.Context, path, where string) (values []any) {
+	parsed, _ := expr.ParsePaths(path) // it comes from a filter
+	var document expr.Document
+	for _, r := range f.search(ctx, where, sampledRecords) {
+		document.Reset(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
+		document.Each(parsed, 0, func(v expr.Value) bool {
+			values = append(values, decoded(v.JSON()))
+			return true
+		})
+	}
+	return values
 }
 
 // negatedFields looks for tests that hold only because no record has their field.

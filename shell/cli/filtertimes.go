@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,6 +20,8 @@ var (
 	// anyDate also matches 3/2/24, 20240302, 2 Mar 2024 and March 2, 2024.
 	anyDate = regexp.MustCompile(`^(\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|(19|20)\d{6}|` +
 		`\d\d?[-. ]+\pL{3,9}[-., ]+\d{2,4}|\pL{3,9}\.? \d\d?,? \d{4})([T ]\d\d?:\d\d|$)`)
+	// roughBound matches bounds that are no dates, but suit times: a year or month, or a text such as ~ beyond them all.
+	roughBound = regexp.MustCompile(`^(\d{4}(-[01]?$|-\d\d|[^-/.\d])|(\d{1,4}|0+|9+|\pL|[zZ]+|[^\pL\pN]*)$)`)
 )
 
 // spelledTime is a time with the way in which it is written. Without a zone, it counts as UTC.
@@ -87,21 +88,47 @@ func (f *filterCheck) times(ctx context.Context) {
 	}
 }
 
+// timelessBounds looks for bounds such as "now" or "30d" on a field of times.
+func (f *filterCheck) timelessBounds(ctx context.Context) {
+	isNoTime := func(text string) bool { return !isoDate.MatchString(text) }
+	for _, term := range f.terms() {
+		for _, bound := range term.Comparisons {
+			if bound.Operator == "=" || anyDate.MatchString(bound.Text) || roughBound.MatchString(bound.Text) {
+				continue
+			}
+			stored := f.textsAt(ctx, term.Path)
+			if len(stored) == 0 || slices.ContainsFunc(stored, isNoTime) {
+				continue
+			}
+			// A bound that selects only other texts, such as keys of another kind, is not meant as a time.
+			selectsTime := fmt.Sprintf(`(%s) and %s and begins_with(%s, %q)`,
+				f.query.Where, testOf(term.Path, bound, term.Negated), term.Path, stored[0][:len("2031-")])
+			f.note(doubt{
+				cause: fmt.Sprintf("times compare as texts, and %q is no time like the stored %q", bound.Text, stored[0]),
+				fix:   "spell it in the same way",
+				stops: len(f.search(ctx, selectsTime, 1)) > 0,
+			})
+		}
+	}
+}
+
+// textsAt returns a sample of the texts at a path.
+func (f *filterCheck) textsAt(ctx context.Context, path string) (texts []string) {
+	for _, value := range f.valuesAt(ctx, path, "exists("+path+") and size("+path+") > 0") {
+		if text, ok := value.(string); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
 // storedSpelling returns one of the times at a path, if all sampled ones are spelled alike.
 func (f *filterCheck) storedSpelling(ctx context.Context, path string) (spelledTime, bool) {
-	parsed, _ := expr.ParsePaths(path) // it comes from a filter
 	var times []spelledTime
-	var document expr.Document
-	for _, r := range f.search(ctx, "exists("+path+") and size("+path+") > 0", sampledRecords) {
-		document.Reset(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
-		document.Each(parsed, 0, func(v expr.Value) bool {
-			var text string
-			_ = json.Unmarshal(v.JSON(), &text) // other values are no times
-			if t, ok := parseSpelledTime(text); ok {
-				times = append(times, t)
-			}
-			return true
-		})
+	for _, text := range f.textsAt(ctx, path) {
+		if t, ok := parseSpelledTime(text); ok {
+			times = append(times, t)
+		}
 	}
 	times = slices.CompactFunc(times, func(a, b spelledTime) bool { return a.layout == b.layout && a.zone == b.zone })
 	if len(times) != 1 {

@@ -33,6 +33,46 @@ func TestSlipUnderANegationStopsAChange(t *testing.T) {
 	})
 }
 
+func TestWrongTypeUnderANegationStopsAChange(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s '{"id":1,"zip":"10115","on":true,"tags":["keep"],"note":null,"mixed":"1"}'`)
+		s.ok(`set u2 s '{"mixed":2}'`)
+		before := s.records("temp")
+		for where, advice := range map[string]string{
+			`'zip != 10115'`: `"10115" in quotes`, `'zip not between 1 and 20000'`: `"1" in quotes`,
+			`'id != ?' --arg 1`: "1 without quotes", `'id not in ("1", "2")'`: "1 without quotes",
+			`'on != "true"'`: "true without quotes", `'tags != "keep"'`: "tags[*]",
+		} {
+			for _, verb := range []string{"delete", "clear_data", "update --set 'n = 1'"} {
+				assert.Contains(t, s.ends(ExitRefused, verb+" --yes --where "+where), "write "+advice)
+			}
+		}
+		require.Equal(t, before, s.records("temp"))
+		require.Contains(t, s.ok(`delete --dry-run --where 'id != "none"'`), "no sampled record has a text in id")
+		for _, where := range []string{
+			`mixed != 1`, `note != 1`, `id not in (1, "1")`, `size(zip) != 5`, `not contains(tags, "a")`,
+			`tags[*] != "a"`, `$value != 1`, `$hash_key != "1"`, `id is not null`, `on != false`,
+		} {
+			assert.NotContains(t, s.ok("delete --dry-run --where '"+where+"'"), "warning", where)
+		}
+		require.Contains(t, s.ok(`update --where 'zip != 10115' --set 'zip = 10115'`), "2 records updated")
+	})
+}
+
+func TestBoundThatIsNoTimeStopsAChange(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`multi_set k a '{"day":"2024-03-02","until":"2024-03-02"}' b '{"until":"never"}'`)
+		for _, test := range []string{`< "now"`, `< "30d"`, `> "$SINCE"`, `> "1900000000"`, `< "2024/01"`, `< "May 2020"`} {
+			assert.Contains(t, s.ends(ExitRefused, "delete --yes --where 'day "+test+"'"), "is no time like")
+		}
+		require.Contains(t, s.ok(`delete --yes --where 'day > "now"'`), "is no time like")
+		for _, where := range []string{`day < "2025"`, `day < "2024-04"`, `day > ""`, `day < "~"`, `until < "never"`} {
+			assert.NotContains(t, s.ok("delete --dry-run --where '"+where+"'"), "warning", where)
+		}
+		require.Equal(t, "count(*) 2", s.csv("select count(*)"))
+	})
+}
+
 func TestTimeInAnotherSpellingGetsTheRightBound(t *testing.T) {
 	const midnight = `"2024-03-02T00:00:00.000000000Z"`
 	simulate(t, func(t *testing.T, s *testShell) {

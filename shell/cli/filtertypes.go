@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// Values of different types are never equal, and have no order. So zip != 10115 holds for every record if the zip
+// codes are texts.
+
+// testsOfTypes have a filter for each type of operand, which finds the records with that type at a path.
+var testsOfTypes = map[string]string{
+	"text": `%s >= ""`, "number": "%[1]s >= 0 or %[1]s < 0", "boolean": "%s in (true, false)",
+}
+
+// negatedTypes looks for tests that hold only because their operands have another type than their field.
+func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
+	for _, term := range f.terms() {
+		if !term.Negated || len(term.Operands) == 0 || term.Path == "$value" { // which takes its operand's type
+			continue
+		}
+		operand := decoded(term.Operands[0])
+		wanted := typeOf(operand)
+		mixed := slices.ContainsFunc(term.Operands, func(other []byte) bool { return typeOf(decoded(other)) != wanted })
+		if mixed || wanted == "" || len(f.search(ctx, fmt.Sprintf(testsOfTypes[wanted], term.Path), 1)) > 0 {
+			continue
+		}
+		stored := f.valuesAt(ctx, term.Path, term.Path+" is not null")
+		if len(stored) == 0 || hasType(stored, wanted) {
+			continue
+		}
+		d := doubt{
+			cause: fmt.Sprintf("no sampled record has a %s in %s, and its test holds for every other type", wanted, term.Path),
+			fix:   "check the type of the value",
+		}
+		if fix := fixOfType(term, operand, stored); fix != "" {
+			d.fix = fix
+			d.stops = !slices.Contains(updated, term.Path) // the update may convert the field
+		}
+		f.note(d)
+	}
+}
+
+// fixOfType returns advice if only quotes or an array set the operand apart from a stored value's type, or else "".
+func fixOfType(term expr.Term, operand any, stored []any) string {
+	if text, ok := operand.(string); ok && hasType(stored, typeOf(decoded([]byte(text)))) {
+		return "write " + text + " without quotes (a parameter needs --args for that)"
+	}
+	for _, value := range stored {
+		if text, ok := value.(string); ok && typeOf(decoded([]byte(text))) == typeOf(operand) {
+			return fmt.Sprintf("write %q in quotes", term.Operands[0])
+		}
+		if elements, ok := value.([]any); ok && hasType(elements, typeOf(operand)) {
+			return "write " + term.Path + "[*]"
+		}
+	}
+	return ""
+}
+
+// decoded returns nil for anything but JSON.
+func decoded(text []byte) (value any) {
+	_ = json.Unmarshal(text, &value)
+	return value
+}
+
+// typeOf returns the key of a decoded value in testsOfTypes, or "".
+func typeOf(value any) string {
+	switch value.(type) {
+	case string:
+		return "text"
+	case float64:
+		return "number"
+	case bool:
+		return "boolean"
+	}
+	return ""
+}
+
+func hasType(values []any, name string) bool {
+	return name != "" && slices.ContainsFunc(values, func(value any) bool { return typeOf(value) == name })
+}
