@@ -34,11 +34,32 @@ func (d *Document) json() []byte {
 
 // Value returns the value of the ith path, which has no [*]. $value is a number if it is spelled as one.
 func (d *Document) Value(p *Paths, i int) Value {
-	var doc []byte
-	if len(p.list[i].steps) > 0 {
-		doc = d.json()
+	one := &p.list[i]
+	if len(one.steps) == 0 {
+		return Value{one.read(&d.row, nil, d.buf[:0]).as(kindNumber)}
 	}
-	return Value{p.list[i].read(&d.row, doc, d.buf[:0]).as(kindNumber)}
+	start := d.find(one.steps[0])
+	for _, s := range one.steps[1:] {
+		_, start = s.find(d.doc, start)
+	}
+	return Value{one.function.applyAt(d.doc, start, d.buf[:0])}
+}
+
+// find returns the start of the value to which the first step of a path leads, or -1. If an object has yet to be
+// checked, one pass does both.
+func (d *Document) find(s step) (start int) {
+	text := d.row.Value
+	if d.checked || d.row.Absent || s.index != byName || at(text, 0) != '{' {
+		_, start = s.find(d.json(), skipSpace(text, 0))
+		return start
+	}
+	d.checked = true
+	end, start := checkObject(text, 0, MaxNesting, s.name)
+	if end < 0 || skipSpace(text, end) != len(text) {
+		return -1
+	}
+	d.doc = text
+	return start
 }
 
 // Each hands the values of the ith path to yield, until that returns false. Missing values are left out.

@@ -13,8 +13,13 @@ const (
 	highBits = 0x8080808080808080
 )
 
-// below marks the bytes of a word that are less than c. Only the lowest mark is reliable.
-func below(word, c uint64) uint64 { return (word - c*lowBits) &^ word & highBits }
+// special marks the quotes, backslashes and control characters among the first eight bytes, by their high bits. Only
+// the lowest mark is reliable, and the other bits mean nothing.
+func special(b []byte) uint64 {
+	word := binary.LittleEndian.Uint64(b)
+	// Flipping bit 1 turns the quote into 0x20, right after the control characters.
+	return (((word ^ 2*lowBits) - 0x21*lowBits) | ((word ^ '\\'*lowBits) - lowBits)) &^ word
+}
 
 // at returns the byte at i, or 0 beyond the end.
 func at(doc []byte, i int) byte {
@@ -33,11 +38,20 @@ func skipSpace(doc []byte, i int) int {
 
 // skipPlain finds the next quote, backslash or control character.
 func skipPlain(doc []byte, i int) int {
-	for ; i+8 <= len(doc); i += 8 {
-		w := binary.LittleEndian.Uint64(doc[i:])
-		// Flipping bit 1 turns the quote into 0x20, right after the control characters.
-		if marks := below(w^(2*lowBits), 0x21) | below(w^('\\'*lowBits), 1); marks != 0 {
+	const stride = 32 // bytes that are tested at once in a text that has turned out to be long
+	for long := i + stride/2; i+8 <= len(doc); {
+		if marks := special(doc[i:i+8:i+8]) & highBits; marks != 0 {
 			return i + bits.TrailingZeros64(marks)>>3
+		}
+		i += 8
+		if i != long {
+			continue
+		}
+		for ; i+stride <= len(doc); i += stride {
+			b := doc[i : i+stride : i+stride]
+			if (special(b)|special(b[8:])|special(b[16:])|special(b[24:]))&highBits != 0 {
+				break
+			}
 		}
 	}
 	for i < len(doc) && doc[i] != '"' && doc[i] != '\\' && doc[i] >= ' ' {

@@ -1,6 +1,9 @@
 package expr
 
-import "math/big"
+import (
+	"math/big"
+	"math/bits"
+)
 
 const (
 	// maxSumPlaces bounds the places of any sum on each side of the point, with room for 2^64 terms.
@@ -11,12 +14,44 @@ const (
 
 // Sum adds numbers exactly, so the result does not depend on their order. The zero Sum is 0. It must not be copied.
 type Sum struct {
-	scaled   big.Int // the sum times 10^decimals
+	// large + small is the sum times 10^decimals. Most terms need only small.
+	large    big.Int
+	small    int64
 	decimals int
 }
 
 // Add adds a value, if it is a number within MaxDigits and MaxExponent, and reports whether it is.
-func (s *Sum) Add(x Value) bool { return x.IsNumber() && x.v.inRange() && s.Merge(x) }
+func (s *Sum) Add(x Value) bool {
+	return x.IsNumber() && (s.addSmall(&x.v) || (x.v.inRange() && s.Merge(x)))
+}
+
+// addSmall adds a number if that takes no further decimals and only machine words, and reports whether it has.
+func (s *Sum) addSmall(v *value) bool {
+	const maxPlaces, maxSmall = 18, 1 << 62 // their sum fits an int64
+	places := int(v.exponent) + 1 + s.decimals
+	if places > maxPlaces || v.exponent < -MaxExponent || max(s.small, -s.small) > maxSmall {
+		return false
+	}
+	var n int64
+	rest := v.data
+	for range places {
+		var digit byte
+		digit, rest = nextDigit(rest)
+		n = n*10 + int64(digit)
+	}
+	if len(rest) > 0 {
+		return false
+	}
+	s.small += n * int64(v.sign)
+	return true
+}
+
+// scaled moves all of the sum into large, and returns that.
+func (s *Sum) scaled() *big.Int {
+	s.large.Add(&s.large, big.NewInt(s.small))
+	s.small = 0
+	return &s.large
+}
 
 // Merge adds the Value of another Sum, and reports whether x can be one.
 func (s *Sum) Merge(x Value) bool {
@@ -24,30 +59,27 @@ func (s *Sum) Merge(x Value) bool {
 	if !x.IsNumber() || x.v.exponent > maxSumPlaces || decimals > maxSumPlaces {
 		return false
 	}
+	sum := s.scaled()
 	if decimals > s.decimals {
-		s.scaled.Mul(&s.scaled, powerOfTen(decimals-s.decimals))
+		sum.Mul(sum, powerOfTen(decimals-s.decimals))
 		s.decimals = decimals
 	}
-	shifted := x.v
-	shifted.exponent += int32(s.decimals)
-	if n, ok := shifted.smallInteger(); ok {
-		s.scaled.Add(&s.scaled, big.NewInt(n))
-	} else {
-		s.scaled.Add(&s.scaled, x.v.scaled(s.decimals))
+	if ok := s.addSmall(&x.v); !ok {
+		sum.Add(sum, x.v.scaled(s.decimals))
 	}
 	return true
 }
 
 // Len returns about how many bytes the encoded sum takes.
-func (s *Sum) Len() int { return s.scaled.BitLen() / 3 }
+func (s *Sum) Len() int { return max(s.large.BitLen(), bits.Len64(uint64(max(s.small, -s.small)))) / 3 }
 
 // Value returns the sum.
-func (s *Sum) Value() Value { return Value{unscaled(&s.scaled, s.decimals)} }
+func (s *Sum) Value() Value { return Value{unscaled(s.scaled(), s.decimals)} }
 
 // Mean returns the sum divided by a positive count. Halves are rounded away from zero.
 func (s *Sum) Mean(count int64) Value {
 	divisor := powerOfTen(s.decimals)
-	mean := new(big.Rat).SetFrac(&s.scaled, divisor.Mul(divisor, big.NewInt(count)))
+	mean := new(big.Rat).SetFrac(s.scaled(), divisor.Mul(divisor, big.NewInt(count)))
 	leadingZeros := max(0, Integer(count).v.exponent-s.Value().v.exponent)
 	return Value{numberOf([]byte(mean.FloatString(meanDecimals + int(leadingZeros))))}
 }

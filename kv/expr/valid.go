@@ -13,9 +13,10 @@ func checkValue(doc []byte, i, levels int) int {
 	case '"':
 		return checkString(doc, i)
 	case '{':
-		return checkContainer(doc, i, '}', levels)
+		end, _ := checkObject(doc, i, levels, "")
+		return end
 	case '[':
-		return checkContainer(doc, i, ']', levels)
+		return checkArray(doc, i, levels)
 	case 't':
 		return checkWord(doc, i, "true")
 	case 'f':
@@ -26,22 +27,56 @@ func checkValue(doc []byte, i, levels int) int {
 	return checkNumber(doc, i)
 }
 
-func checkContainer(doc []byte, i int, closing byte, levels int) int {
+// checkObject also returns where the value of the first member with a name starts, or -1.
+func checkObject(doc []byte, i, levels int, name string) (end, start int) {
+	if levels <= 0 {
+		return -1, -1
+	}
+	start = -1
+	if i = skipSpace(doc, i+1); at(doc, i) == '}' {
+		return i + 1, start
+	}
+	for at(doc, i) == '"' {
+		var wanted bool
+		if quote := skipPlain(doc, i+1); at(doc, quote) == '"' && at(doc, quote+1) == ':' { // the usual spelling
+			wanted = string(doc[i+1:quote]) == name
+			i = skipSpace(doc, quote+2)
+		} else {
+			quote, _ = closingQuote(doc, i)
+			wanted = unescapesTo(doc[i+1:quote], name)
+			i = checkName(doc, i)
+		}
+		if wanted && start < 0 {
+			start = i
+		}
+		if i = checkValue(doc, i, levels-1); i < 0 {
+			break
+		}
+		switch i = skipSpace(doc, i); at(doc, i) {
+		case '}':
+			return i + 1, start
+		case ',':
+			i = skipSpace(doc, i+1)
+		default:
+			return -1, -1
+		}
+	}
+	return -1, -1
+}
+
+func checkArray(doc []byte, i, levels int) int {
 	if levels <= 0 {
 		return -1
 	}
-	if i = skipSpace(doc, i+1); at(doc, i) == closing {
+	if i = skipSpace(doc, i+1); at(doc, i) == ']' {
 		return i + 1
 	}
 	for {
-		if closing == '}' {
-			i = checkName(doc, i)
-		}
 		if i = checkValue(doc, i, levels-1); i < 0 {
 			return -1
 		}
 		switch i = skipSpace(doc, i); at(doc, i) {
-		case closing:
+		case ']':
 			return i + 1
 		case ',':
 			i = skipSpace(doc, i+1)
