@@ -158,6 +158,7 @@ type grouping struct {
 	*fold
 	groups map[string][]accumulator
 	bytes  int
+	only   []accumulator // the group of a fold without groupBy, once it has a record
 
 	spread       int // which path of groupBy has [*], or -1
 	scopes       []scope
@@ -179,13 +180,7 @@ func (g *grouping) newGroup() []accumulator {
 	return group
 }
 
-// change runs a function on a group, which it creates if need be.
-func (g *grouping) change(key []byte, f func(group []accumulator)) {
-	if !g.exceeded() {
-		g.update(g.groupOf(key), f)
-	}
-}
-
+// groupOf returns a group, which it creates if need be.
 func (g *grouping) groupOf(key []byte) []accumulator {
 	group, ok := g.groups[string(key)]
 	if !ok {
@@ -222,27 +217,41 @@ func (g *grouping) appendKey(dst []byte, from, to int) []byte {
 	return dst
 }
 
-// accumulate adds the current record to a group.
+// accumulate adds the current record to a group, and keeps count of the bytes.
 func (g *grouping) accumulate(group []accumulator) {
 	argument := 0
 	for i := range group {
-		if group[i].function == countRecords {
-			group[i].count++
+		a := &group[i]
+		if a.function == countRecords {
+			a.count++
 			continue
 		}
-		g.document.Each(g.arguments, argument, group[i].add)
+		g.bytes -= a.size()
+		if expr.Multivalued(g.arguments) > 0 {
+			g.document.Each(g.arguments, argument, a.add)
+		} else {
+			a.add(g.document.Value(g.arguments, argument))
+		}
+		g.bytes += a.size()
 		argument++
 	}
 }
 
 func (g *grouping) Add(stored []byte, r *kv.Record) {
 	g.document.Reset(rowOf(stored, r.Value))
-	if g.spread >= 0 {
+	switch {
+	case g.spread >= 0:
 		g.addToElements()
-		return
+	case g.exceeded():
+	case g.groupBy != nil:
+		g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
+		g.accumulate(g.groupOf(g.key))
+	default:
+		if g.only == nil {
+			g.only = g.groupOf(nil)
+		}
+		g.accumulate(g.only)
 	}
-	g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
-	g.change(g.key, g.accumulate)
 }
 
 // accumulatorBytes is about the memory of an accumulator without its values.
@@ -272,7 +281,7 @@ func (g *grouping) Rows(emit func(key []byte, r *kv.Record)) error {
 // mergeRow takes one of the Rows of a shard.
 func (g *grouping) mergeRow(row *kv.Row) error {
 	c := cursor.New(row.Value, kv.ErrWire)
-	g.change(row.Key, func(group []accumulator) {
+	g.update(g.groupOf(row.Key), func(group []accumulator) {
 		for i := range group {
 			count, skipped := c.UpTo(math.MaxInt64), c.UpTo(math.MaxInt64)
 			if ok := group[i].merge(int64(count), int64(skipped), readValue(&c)); !ok {

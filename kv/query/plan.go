@@ -248,8 +248,11 @@ func (p *Plan) Cost() int {
 // Concerns reports whether the query is about the hash key and the sort key of a stored key.
 func (p *Plan) Concerns(stored []byte) bool {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
-	_, listed := slices.BinarySearchFunc(p.hashKeys, hashKey, bytes.Compare)
-	return err == nil && p.sortKeys.Has(sortKey) && (listed || p.hashKeys == nil)
+	listed := p.hashKeys == nil
+	if !listed {
+		_, listed = slices.BinarySearchFunc(p.hashKeys, hashKey, bytes.Compare)
+	}
+	return err == nil && listed && p.sortKeys.Has(sortKey)
 }
 
 // Passes reports whether a record passes the filter.
