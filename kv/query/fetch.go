@@ -64,17 +64,11 @@ func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
 // whatever its size. If the query turns to another index, fetch restarts it, and r.planned is false.
 func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	requests := r.requestsFor(streams, due)
-	answers, errs := make([]Answer, len(streams)), make([]error, len(streams))
-	ask := func(i int) {
-		q := requests[i] // Ask may change its copy
-		answers[i], errs[i] = r.table.Ask(ctx, &q)
+	ask := r.table.Ask
+	if due != nil && r.mayReadAhead() { // due is then the only stream
+		ask = r.askAhead
 	}
-	var others panics.WaitGroup
-	for i := 1; i < len(streams); i++ {
-		others.Go(func() { ask(i) })
-	}
-	ask(0)
-	others.Wait()
+	answers, errs := askAll(ctx, ask, requests)
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
@@ -106,6 +100,25 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 		r.separateShards()
 	}
 	return nil
+}
+
+// askFunc is the type of Table.Ask.
+type askFunc func(context.Context, *kv.Select) (Answer, error)
+
+// askAll sends requests at once, and waits for all of them.
+func askAll(ctx context.Context, ask askFunc, requests []kv.Select) ([]Answer, []error) {
+	answers, errs := make([]Answer, len(requests)), make([]error, len(requests))
+	askOne := func(i int) {
+		q := requests[i] // ask may change its copy
+		answers[i], errs[i] = ask(ctx, &q)
+	}
+	var others panics.WaitGroup
+	for i := 1; i < len(requests); i++ {
+		others.Go(func() { askOne(i) })
+	}
+	askOne(0)
+	others.Wait()
+	return answers, errs
 }
 
 func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select {

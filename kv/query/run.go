@@ -91,6 +91,17 @@ type Record struct {
 }
 
 // Run is a query that is ready to run. Call one of its methods, once.
+//
+// Only the caller's goroutine changes a Run, and no request outlives the call of fetch that has sent it. Between those
+// calls, these invariants hold:
+//
+//   - Each slot that may still have a match belongs to exactly one of the streams.
+//   - A stream's rows are in the order of the query, and precede the positions that it has left. Its earlier matches
+//     have been delivered, or added to count, top or grouping.
+//   - While planned is true, all answers that have been taken are by the index request.Chosen. Turning to another index
+//     restarts the query, which forgets them. That needs mayChoose, which ends with the first delivered record.
+//   - A merge delivers a record only when no stream can have an earlier one, so last suffices for a cursor.
+//   - At most one request has kv.TurnFirst, so a throttle counts the query once.
 type Run struct {
 	// Index is the name of the index that was used, and Examined the number of records or index entries that were tested.
 	Index    string
@@ -140,6 +151,7 @@ type Run struct {
 	turn     kv.Turn // of the next request
 	wanted   int     // records that are still to be delivered
 	streams  []*shardStream
+	ahead    readAhead
 	top      topList
 	grouping *grouping
 	count    int64

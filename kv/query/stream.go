@@ -107,7 +107,7 @@ func (r *Run) divideScans() {
 	streams := r.batch(nil, (*shardStream).needsFetch)
 	for i := 0; i < min(len(streams), minScans-len(streams)); i++ {
 		s := streams[i]
-		left := overlap(s.slots[0], kv.Span{Lower: s.left.From, Upper: s.left.And(spanOfSlots(s.slots[0])).To}.Slots())
+		left := slotsWithin(s.slots[0], s.left)
 		if s.requests > 1 && left.From+1 < left.To {
 			middle := (left.From + left.To) / 2
 			s.slots = []key.Slots{{From: left.From, To: middle}}
