@@ -33,7 +33,8 @@ func checkObject(doc []byte, i, levels int, name string) (end, start int) {
 		return -1, -1
 	}
 	start = -1
-	if i = skipSpace(doc, i+1); at(doc, i) == '}' {
+	i = skipSpace(doc, i+1)
+	if at(doc, i) == '}' {
 		return i + 1, start
 	}
 	for at(doc, i) == '"' {
@@ -49,10 +50,12 @@ func checkObject(doc []byte, i, levels int, name string) (end, start int) {
 		if wanted && start < 0 {
 			start = i
 		}
-		if i = checkValue(doc, i, levels-1); i < 0 {
+		i = checkValue(doc, i, levels-1)
+		if i < 0 {
 			break
 		}
-		switch i = skipSpace(doc, i); at(doc, i) {
+		i = skipSpace(doc, i)
+		switch at(doc, i) {
 		case '}':
 			return i + 1, start
 		case ',':
@@ -68,7 +71,8 @@ func checkArray(doc []byte, i, levels int) int {
 	if levels <= 0 {
 		return -1
 	}
-	if i = skipSpace(doc, i+1); at(doc, i) == ']' {
+	i = skipSpace(doc, i+1)
+	if at(doc, i) == ']' {
 		return i + 1
 	}
 	for {
