@@ -26,6 +26,17 @@ const (
 
 // walk is the loop that answers every range, select and find. It goes through the source of its plan until a limit or
 // the end, and fetches one row more than a limit allows to learn where the next page begins.
+//
+// These invariants hold between batches:
+//
+//   - Each candidate up to last has been dealt with exactly once, and walked counts them. No later one is taken.
+//   - taken and hidden count different candidates, which are all among the examined ones, and examined <= walked. The
+//     difference is the ignored entries, and what charge waives for a caller that goes on byLastRecord. (At the end,
+//     run adds the records that the engine has counted without delivering them.)
+//   - spent is kv.StopAtEnd while the budget lasts, and never returns to that value. A page that is full goes on until
+//     endBefore finds a position at which its caller can continue.
+//   - stop is kv.StopAtEnd until the page ends before its source does. No candidate then lies between last and next,
+//     unless it is hidden. A record that has not fitted is left to the next page, and does not count as examined.
 type walk struct {
 	plan
 	timer  timer
