@@ -54,5 +54,7 @@ func TestAdministrationOfGroupsIsAudited(t *testing.T) {
 	require.NoError(t, (<-lines).Err)
 	s.as("bob").fails(errForbidden, "DELETE groups/g", "")
 	require.Len(t, lines, 1)
-	require.True(t, (<-lines).Refused())
+	refusal := <-lines
+	require.True(t, refusal.Refused())
+	require.Equal(t, 1, strings.Count(refusal.Err.Error(), "not allowed"))
 }

@@ -55,7 +55,7 @@ func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Re
 func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error) {
 	administers := c.Do.Administers() || c.Do == group.CreateOwned
 	if errors.Is(err, kv.ErrForbidden) {
-		err = fmt.Errorf("%w: %w", acl.ErrRefused, err)
+		err = fmt.Errorf("%w: %s", acl.ErrRefused, kv.Detail(err))
 	} else if !administers || !r.Leading() {
 		return
 	}
