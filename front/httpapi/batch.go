@@ -58,7 +58,7 @@ func (r *request) batch(ctx context.Context) error {
 			answer.Failed, status = answer.Failed+1, http.StatusMultiStatus
 		}
 	}
-	writeJSON(r.w, status, answer)
+	writeList(r.w, status, &answer, &answer.Results)
 	return nil
 }
 
@@ -93,6 +93,13 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		return errIDReused
 	}
 	got, now := c.Outcome.Got, r.nowSec()
+	size := 0
+	for i := range got {
+		size += len(got[i].Value)
+	}
+	if !r.afford(size) && !txn.Changes() { // a batch that has written must be answered
+		return errNoMemory
+	}
 	for i, o := range ops {
 		switch o.kind {
 		case kv.KindGet:

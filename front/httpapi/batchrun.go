@@ -12,6 +12,9 @@ import (
 // batchConcurrency is how many operations of a batch are in flight, so that they share log entries and lookups.
 const batchConcurrency = 128
 
+// maxReturningBytes bounds the values that a batch's updates in flight may return. They are charged only afterwards.
+const maxReturningBytes = 32 << 20
+
 // runEach runs the operations independently, all on one table. Those on the same record run in their order.
 func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
 	writes := map[string]int{} // by hash key
@@ -21,14 +24,21 @@ func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outc
 			writes[string(o.hashKey)]++
 		}
 	}
-	return r.onOneTable(ctx, func(*route.Description) error {
+	return r.onOneTable(ctx, func(t *route.Description) error {
 		b := batchRun{request: r, ops: ops, outcomes: outcomes, errs: errs}
-		b.runAll(ctx)
+		b.runAll(ctx, concurrencyOf(ops, t))
 		if slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, errTableReplaced) }) {
 			return nil
 		}
 		return errTableReplaced
 	})
+}
+
+func concurrencyOf(ops []*operation, t *route.Description) int {
+	if slices.ContainsFunc(ops, func(o *operation) bool { return o.returns }) {
+		return min(batchConcurrency, maxReturningBytes/max(t.Settings.MaxValueSize, 1))
+	}
+	return batchConcurrency
 }
 
 // batchRun is a batch in progress. It names operations by their indexes.
@@ -42,11 +52,12 @@ type batchRun struct {
 	ready    []int // operations that may start
 	inFlight map[*route.Call]int
 	done     chan *route.Call
+	owed     int // bytes that updates have returned, and for which there was no memory
 }
 
-func (b *batchRun) runAll(ctx context.Context) {
+func (b *batchRun) runAll(ctx context.Context, concurrency int) {
 	b.chainByRecord()
-	b.done = make(chan *route.Call, min(len(b.ops), batchConcurrency))
+	b.done = make(chan *route.Call, min(len(b.ops), concurrency))
 	b.inFlight = make(map[*route.Call]int, cap(b.done))
 	for b.startReady(ctx); len(b.inFlight) > 0; b.startReady(ctx) {
 		b.collect(<-b.done)
@@ -82,6 +93,10 @@ func (b *batchRun) startReady(ctx context.Context) {
 			b.finish(i, errOutOfTime)
 			continue
 		}
+		if b.ops[i].returns && !b.pay(0) {
+			b.finish(i, errNoMemory)
+			continue
+		}
 		c := operationCalls.Get().(*route.Call)
 		b.ops[i].prepare(c, b.gate.ReleaseLevel())
 		b.address(ctx, c)
@@ -100,7 +115,20 @@ func (b *batchRun) collect(c *route.Call) {
 		b.outcomes[i], err = b.outcomeOf(b.ops[i], c)
 	}
 	operationCalls.Put(c)
+	if b.ops[i].returns {
+		b.pay(len(b.outcomes[i].Value))
+	}
 	b.finish(i, err)
+}
+
+// pay takes memory for a returned value and for what is owed, and reports whether there was enough. An update that has
+// been applied keeps its value either way.
+func (b *batchRun) pay(bytes int) bool {
+	b.owed += bytes
+	if b.afford(b.owed) {
+		b.owed = 0
+	}
+	return b.owed == 0
 }
 
 // finish ends an operation, and lets the next one on its record start unless it is held up.

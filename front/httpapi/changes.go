@@ -136,7 +136,7 @@ func (r *feedRequest) follow(ctx context.Context) (err error) {
 	}
 	answer := r.answer()
 	answer.Until = timeOfMS(r.cursor.Ranges.UntilMS())
-	writeJSON(r.w, http.StatusOK, answer)
+	writeList(r.w, http.StatusOK, &answer, &answer.Changes)
 	return nil
 }
 

@@ -70,7 +70,7 @@ func (r *feedRequest) poll(ctx context.Context) error {
 	r.cursor.Pace.note(len(r.changes), r.now())
 	answer := r.answer()
 	answer.Fenced = fenced
-	writeJSON(r.w, http.StatusOK, answer)
+	writeList(r.w, http.StatusOK, &answer, &answer.Changes)
 	return nil
 }
 

@@ -32,23 +32,20 @@ func (r *request) writePage(records []query.Record, keysOnly bool, end pageEnd) 
 	defer pageBuffers.Put(buffer)
 	b := buffer[:0]
 	b = append(b, `{"records":[`...)
-	now, begun := r.nowSec(), false
+	now, s := r.nowSec(), &stream{w: r.w, status: http.StatusOK}
 	for i := range records {
-		if len(b) > len(buffer)/2 {
-			r.w.Header().Set("Content-Type", "application/json")
-			if _, err := r.w.Write(b); err != nil {
-				return // the client is gone
-			}
-			b, begun = b[:0], true
+		b = s.spill(b)
+		if s.broken {
+			return
 		}
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = r.form.appendRecord(b, &records[i], keysOnly, now)
+		b = r.form.appendRecord(s, b, &records[i], keysOnly, now)
 	}
 	b = append(end.appendTo(append(b, ']')), "}\n"...)
-	if begun {
-		_, _ = r.w.Write(b) // the client may be gone, and nobody else is to be told
+	if s.begun {
+		s.send(b)
 	} else {
 		listen.SendWhole(r.w, r.http, func() { writeBody(r.w, http.StatusOK, "application/json", b) })
 	}
@@ -67,13 +64,15 @@ func (e pageEnd) appendTo(b []byte) []byte {
 	return b
 }
 
-func (f form) appendRecord(b []byte, record *query.Record, keysOnly bool, now uint32) []byte {
+func (f form) appendRecord(s *stream, b []byte, record *query.Record, keysOnly bool, now uint32) []byte {
 	b = f.appendMember(b, `{"hash_key`, record.HashKey)
 	b = f.appendMember(b, `,"sort_key`, record.SortKey)
 	switch {
 	case keysOnly:
 	case f.isDocument(record.Value):
 		b = append(append(b, `,"document":`...), record.Value...)
+	case len(record.Value) > answerReserve/2 && !f.base64 && utf8.Valid(record.Value):
+		b = appendLongText(s, append(b, `,"value":`...), record.Value)
 	default:
 		b = f.appendMember(b, `,"value`, record.Value)
 	}

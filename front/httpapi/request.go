@@ -50,8 +50,10 @@ var errBodyTooLarge = errTooLarge.because("the body is larger than %d MiB", maxB
 // body reads the whole body. Headers that would make it something other than the bytes to be used
 // are refused.
 func (r *request) body() ([]byte, error) {
-	if encoding := r.http.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return nil, errEncoding.because("the body is taken as it is, so it cannot have the Content-Encoding %q", encoding)
+	for _, encoding := range r.http.Header.Values("Content-Encoding") {
+		if encoding != "" && encoding != "identity" {
+			return nil, errEncoding.because("the body is taken as it is, so it cannot have the Content-Encoding %q", encoding)
+		}
 	}
 	if r.http.Header.Get("Content-Range") != "" {
 		return nil, errInvalid.because("a value is written whole, so the request cannot have a Content-Range")

@@ -18,7 +18,7 @@ import (
 type committedJSON struct {
 	// Results is absent only if Repeated is set and they were too large to be remembered, or if the server has no
 	// memory for them.
-	Results  []resultJSON `json:"results,omitempty"`
+	Results  []resultJSON `json:"results,omitzero"`
 	Repeated bool         `json:"repeated,omitempty"`
 	// Transaction is the number of its changes in the feed, in hexadecimal.
 	Transaction string `json:"transaction,omitempty"`
@@ -79,7 +79,7 @@ func (r *request) replyCommitted(t *transaction, v *kv.Verdict) error {
 	} else if !t.Writes() {
 		return errUnavailable.because("the server's memory for replies is in use; try again")
 	}
-	writeJSON(r.w, http.StatusOK, reply)
+	writeList(r.w, http.StatusOK, &reply, &reply.Results)
 	return nil
 }
 
