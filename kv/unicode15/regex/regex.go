@@ -31,10 +31,11 @@ func Parse(source string, flags syntax.Flags) (*Parsed, error) {
 	if len(source) > MaxLen {
 		return nil, &syntax.Error{Code: syntax.ErrLarge, Expr: source}
 	}
-	tree, err := syntax.Parse(source, flags)
-	if err == nil && beyondASCII.MatchString(source) {
-		tree, err = parseRewritten(source, flags)
+	parse := syntax.Parse
+	if beyondASCII.MatchString(source) {
+		parse = parseRewritten
 	}
+	tree, err := parse(source, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +45,15 @@ func Parse(source string, flags syntax.Flags) (*Parsed, error) {
 
 func parseRewritten(source string, flags syntax.Flags) (*syntax.Regexp, error) {
 	w := rewriter{rest: source, flags: flags, disguise: disguiseFor(source)}
-	rewritten, err := w.rewrite()
-	if err != nil {
+	rewritten, exactCase := w.rewrite()
+	if w.err != nil {
+		return nil, w.err
+	}
+	if _, err := syntax.Parse(exactCase, flags&^syntax.FoldCase); err != nil {
 		return nil, err
+	}
+	if w.borrowsPerl() {
+		flags |= syntax.PerlX
 	}
 	tree, err := syntax.Parse(rewritten, flags)
 	if err != nil {

@@ -23,7 +23,7 @@ var (
 	bracedEscape = regexp.MustCompile(`\\x\{[[:xdigit:]]+\}`)
 )
 
-// rewriter spells out the named classes of a valid pattern, and disguises its newly cased letters.
+// rewriter spells out the named classes of a pattern, and disguises its newly cased letters.
 type rewriter struct {
 	rest     string
 	flags    syntax.Flags   // at the start of rest; only FoldCase is kept up to date
@@ -32,13 +32,24 @@ type rewriter struct {
 	err      error
 }
 
-func (w *rewriter) rewrite() (string, error) {
-	var out strings.Builder
-	for w.rest != "" {
+// rewrite also returns the pattern with a harmless flag in place of each i. That is valid if the pattern is, and cheap
+// to parse. The rewritten pattern means nothing otherwise.
+func (w *rewriter) rewrite() (rewritten, exactCase string) {
+	var out, exact strings.Builder
+	for w.rest != "" && w.err == nil {
+		before := w.rest
 		out.WriteString(w.next())
+		element := before[:len(before)-len(w.rest)]
+		if element[0] == '(' {
+			element = strings.ReplaceAll(element, "i", "U")
+		}
+		exact.WriteString(element)
 	}
-	return out.String(), w.err
+	return out.String(), exact.String()
 }
+
+// borrowsPerl reports whether a pattern in POSIX's syntax is rewritten in Perl's, which folded needs.
+func (w *rewriter) borrowsPerl() bool { return w.ignoresCase() && w.flags&syntax.PerlX == 0 }
 
 func (w *rewriter) at(token *regexp.Regexp) bool { return token.MatchString(w.rest) }
 
@@ -65,6 +76,9 @@ func (w *rewriter) next() string {
 	token := w.take(character)
 	if token == ")" && len(w.outer) > 0 {
 		w.flags, w.outer = w.outer[len(w.outer)-1], w.outer[:len(w.outer)-1]
+	}
+	if w.borrowsPerl() && strings.Contains("*+?{", token) {
+		return "(?i)" + token // in POSIX's syntax, a repetition of a repetition has no other meaning
 	}
 	if r := escapedRune(token); w.disguise.exchange(r) != r {
 		return string(w.disguise.exchange(r))
@@ -117,7 +131,13 @@ func (w *rewriter) bracket() string {
 		}
 	}
 	w.rest = strings.TrimPrefix(w.rest, "]")
-	items := asciiClasses + spell(w.disguise.exchangeSet(ranges))
+	ranges = w.disguise.exchangeSet(ranges)
+	if len(named) == 0 && start == "[" && w.ignoresCase() {
+		if class := w.folded(asciiClasses, ranges); class != "" {
+			return class
+		}
+	}
+	items := asciiClasses + spell(ranges)
 	if len(named) == 0 {
 		return start + items + "]"
 	}
@@ -138,6 +158,9 @@ func (w *rewriter) characterRange() unicode15.Set {
 	if len(w.rest) > 1 && w.rest[0] == '-' && w.rest[1] != ']' {
 		w.rest = w.rest[1:]
 		last = escapedRune(w.take(character))
+	}
+	if first < 0 || last < first { // the pattern is invalid
+		return nil
 	}
 	return unicode15.Set{first, last + 1}
 }
