@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
@@ -73,6 +74,7 @@ func (p *Pass) heldUp() bool {
 // resolve submits the read again when the locks allow it. That takes it through the read barrier once more: a monitor
 // that is gone says "not committed" too, and a former leader may have missed the roll.
 func (p *Pass) resolve(locks []Lock) {
+	defer panics.Contain("read", p.abort)
 	deadline := p.Deadline
 	if deadline.IsZero() {
 		deadline = p.begin.Add(maxLockWait)

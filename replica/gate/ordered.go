@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -116,6 +117,7 @@ const pollTime = 500 * time.Millisecond
 
 // poll runs a query once more when the replica has applied a write, or after pollTime.
 func (p *Pass) poll(applied <-chan struct{}) {
+	defer panics.Contain("read", p.abort)
 	select {
 	case <-applied:
 	case <-time.After(pollTime):

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 )
@@ -41,6 +42,7 @@ func (p *Pass) awaitsFeed() bool {
 }
 
 func (p *Pass) resumeAfterFeed(hashKey []byte, patience time.Duration) {
+	defer panics.Contain("read", p.abort)
 	timeout, late := time.After(patience), false
 	for applied := p.replica.Applied(); !late && p.replica.RenewsVersionsOf(hashKey); applied = p.replica.Applied() {
 		select {

@@ -455,6 +455,7 @@ func (a *attempt) release(do kv.KeyAction) {
 		return
 	}
 	a.rt.Go(func() {
+		defer panics.Contain("transaction", nil)
 		if to.rollAll(do, attempt, byShard) && do == kv.KeyRollForward {
 			to.rt.coordinator.closeLater(to.table, attempt)
 		}
@@ -464,5 +465,5 @@ func (a *attempt) release(do kv.KeyAction) {
 // abandon goes on in the background with an attempt whose decision is not known.
 func (a *attempt) abandon() {
 	to, attempt, byShard := a.to, a.Attempt, a.lockedKeys()
-	go to.finish(attempt, byShard)
+	go runContained(func() { to.finish(attempt, byShard) })
 }

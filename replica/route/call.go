@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/auth"
@@ -140,6 +141,8 @@ type callState struct {
 	router *Router
 	local  execution
 	link   Link // made when the call is first forwarded
+
+	ends atomic.Uint32 // counts the times that the call was handed back; see goOn
 
 	ctx      context.Context
 	blocking bool
@@ -350,7 +353,7 @@ func (c *Call) attempt(now time.Time, b *gate.Burst) {
 	case t != nil:
 		c.dispatch(t, now, b)
 	default:
-		go c.awaitTable()
+		c.goOn(c.awaitTable)
 	}
 }
 
@@ -442,7 +445,7 @@ func (c *Call) answered(reply []byte) {
 		s.request.ID, s.doubt = kv.WriteID{}, false
 		c.identify(time.Now())
 		c.renewRetry(time.Now())
-		go c.attempt(time.Now(), nil)
+		c.goOn(func() { c.attempt(time.Now(), nil) })
 	default:
 		if d, ok := c.Write.(*kv.Drop); ok {
 			d.Slots.To = end
@@ -466,7 +469,7 @@ func (c *Call) failed(err error, byLeader bool) {
 	}
 	c.noteDoubt(err)
 	s.request.Followed = false // each call is retried on its own
-	go func() {
+	c.goOn(func() {
 		if gate.Elsewhere(err) {
 			s.router.tables.refresh() // the table may have been dropped or renamed
 		}
@@ -481,7 +484,7 @@ func (c *Call) failed(err error, byLeader bool) {
 			err = fmt.Errorf("%w (%v)", ErrNoReply, err) //nolint:errorlint // an error has one class
 		}
 		c.finish(err)
-	}()
+	})
 }
 
 // audit counts and logs a call that has ended without a verdict of its leader.
@@ -519,6 +522,7 @@ func (c *Call) finish(err error) {
 func (c *Call) end(err error) {
 	s := &c.state
 	c.Err, s.ctx = err, nil
+	s.ends.Add(1)
 	if s.blocking {
 		s.done <- struct{}{}
 	} else {

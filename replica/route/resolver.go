@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -99,7 +100,7 @@ func (c *coordinator) run() {
 	for wait.Sleep(c.ctx, resolveInterval) {
 		c.mu.Lock()
 		for table, attempts := range c.closable {
-			go target{rt: c.rt, table: table}.endMonitors(kv.KeyClose, attempts)
+			go runContained(func() { target{rt: c.rt, table: table}.endMonitors(kv.KeyClose, attempts) })
 		}
 		c.closable = nil
 		c.mu.Unlock()
@@ -139,7 +140,7 @@ func (c *coordinator) start(t task, run func()) {
 	}
 	c.running[t] = true
 	go func() {
-		run()
+		runContained(run)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.running, t)
@@ -148,7 +149,7 @@ func (c *coordinator) start(t task, run func()) {
 
 // tidyMonitors rolls the committed attempts forward and retires their monitors, and closes the finished ones.
 func (t target) tidyMonitors(left *gate.Abandoned) {
-	var work sync.WaitGroup
+	var work panics.WaitGroup
 	turns := make(chan struct{}, maxRolling)
 	rolled := make([]gate.Attempt, len(left.Committed))
 	for i, m := range left.Committed {

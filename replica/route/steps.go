@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
@@ -129,7 +129,7 @@ func (t target) rollAll(do kv.KeyAction, a gate.Attempt, byShard [][][]byte) boo
 	if len(byShard) == 1 {
 		return t.roll(t.rt.coordinator.ctx, do, a, byShard[0]) == nil
 	}
-	var work sync.WaitGroup
+	var work panics.WaitGroup
 	var failed atomic.Bool
 	for _, hashKeys := range byShard {
 		work.Go(func() {
@@ -167,7 +167,7 @@ func (t target) endMonitors(do kv.KeyAction, attempts []gate.Attempt) {
 		slots := slotsAround(shards, a.Home)
 		byShard[slots] = append(byShard[slots], a)
 	}
-	var work sync.WaitGroup
+	var work panics.WaitGroup
 	for _, all := range byShard {
 		work.Go(func() {
 			for some := range slices.Chunk(all, maxMonitorsPerStep) {
