@@ -93,6 +93,20 @@ func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination
 	return a.replaceEnvOf(ctx, t, setting.DuplicateTo, text)
 }
 
+// checkRightToSet fails if the caller lacks a right for a change of a setting. It sends the change under a condition
+// that never holds, and servers report a missing right first.
+func (a *Admin) checkRightToSet(ctx context.Context, t *Table, key, value string) error {
+	who, _ := a.WhoAmI(ctx) // without an answer, the change itself will tell
+	if !who.Checked || t.Envs[key] == value {
+		return nil
+	}
+	const impossible = "only checking the rights"
+	if err := a.replaceEnv(ctx, t.Name, &t.ID, key, impossible, value); errors.Is(err, client.ErrDenied) {
+		return err
+	}
+	return nil
+}
+
 // PlanDuplication checks that a table can be sent to a destination, of which Metas must be set. It changes
 // nothing.
 func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destination) (d Duplication, err error) {
@@ -158,6 +172,9 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 		return misuse("the duplication is not one that PlanDuplication has returned", "")
 	}
 	if _, err := a.reread(ctx, &d.Table); err != nil {
+		return err
+	}
+	if err := a.checkRightToSet(ctx, &d.Table, setting.DuplicateTo, setting.DuplicationsText(d.stored(d.To))); err != nil {
 		return err
 	}
 	if err := a.makeThere(ctx, d, there); err != nil {

@@ -180,24 +180,12 @@ func (h *handover) reachOther(ctx context.Context) error {
 	return nil
 }
 
-// checkRightsThere fails if the other cluster would refuse the changes of takeOver. It sends them under a condition
-// that never holds, and servers report a missing right first.
+// checkRightsThere fails if the other cluster would refuse the changes of takeOver.
 func (h *handover) checkRightsThere(ctx context.Context, t *Table, back []Destination) error {
-	who, _ := h.there.WhoAmI(ctx) // without an answer, the changes themselves will tell
-	if !who.Checked {
-		return nil
+	if err := h.there.checkRightToSet(ctx, t, setting.DuplicateTo, setting.DuplicationsText(back)); err != nil {
+		return err
 	}
-	const impossible = "only checking the rights"
-	for _, change := range [][2]string{{setting.DuplicateTo, setting.DuplicationsText(back)}, {setting.DenyClients, ""}} {
-		key, value := change[0], change[1]
-		if t.Envs[key] == value {
-			continue
-		}
-		if err := h.there.replaceEnv(ctx, t.Name, &t.ID, key, impossible, value); errors.Is(err, client.ErrDenied) {
-			return err
-		}
-	}
-	return nil
+	return h.there.checkRightToSet(ctx, t, setting.DenyClients, "")
 }
 
 // sayMissingIndexes warns of the indexes that the table there lacks, since duplication sends only records.
