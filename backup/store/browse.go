@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -78,13 +79,14 @@ func Listing[T any](list func(yield func(T) bool) error) iter.Seq2[T, error] {
 // entriesAtOnce is how much of a directory is read between two looks at the context.
 const entriesAtOnce = 1024
 
-// names returns the sorted names of those entries of a directory that are wanted.
+// names returns the complete names of the wanted entries of a directory, sorted.
+// The names of directories end with a slash.
 func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) bool) (names []string, err error) {
-	path, err := d.path(dir)
+	path, err := d.path(cmp.Or(dir, "."))
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(path)
+	f, err := d.open(ctx, path, os.Open)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
@@ -94,7 +96,7 @@ func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) boo
 	defer func() { err = errors.Join(err, f.Close()) }()
 	for ctx.Err() == nil {
 		entries, err := f.ReadDir(entriesAtOnce)
-		if errors.Is(err, io.EOF) {
+		if errors.Is(err, io.EOF) || errors.Is(err, os.ErrNotExist) { // or the directory has just been removed
 			slices.Sort(names)
 			return names, nil
 		}
@@ -102,8 +104,12 @@ func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) boo
 			return nil, err
 		}
 		for _, e := range entries {
-			if wanted(e) {
-				names = append(names, e.Name())
+			switch {
+			case !wanted(e):
+			case e.IsDir():
+				names = append(names, dir+e.Name()+"/")
+			default:
+				names = append(names, dir+e.Name())
 			}
 		}
 	}
@@ -111,28 +117,37 @@ func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) boo
 }
 
 func (d dir) Dirs(ctx context.Context, dir string) ([]string, error) {
-	names, err := d.names(ctx, dir, os.DirEntry.IsDir)
-	for i, name := range names {
-		names[i] = dir + name + "/"
+	return d.names(ctx, dir, os.DirEntry.IsDir)
+}
+
+func isObject(e os.DirEntry) bool {
+	return e.Type().IsRegular() && !strings.HasSuffix(e.Name(), partSuffix)
+}
+
+// object describes a file for a listing, which ends with ctx.
+func (d dir) object(ctx context.Context, name string) (Object, error) {
+	info, err := d.stat(ctx, filepath.Join(d.root, name))
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return Object{}, err
 	}
-	return names, err
+	return Object{Name: name, Size: info.Size(), Modified: info.ModTime()}, nil
 }
 
 // Objects has to read all names of the directory, but looks only at the files that it yields.
 func (d dir) Objects(ctx context.Context, dir, after string) iter.Seq2[Object, error] {
 	return Listing(func(yield func(Object) bool) error {
 		names, err := d.names(ctx, dir, func(e os.DirEntry) bool {
-			return e.Type().IsRegular() && dir+e.Name() > after && !strings.HasSuffix(e.Name(), partSuffix)
+			return isObject(e) && dir+e.Name() > after
 		})
 		if err != nil {
 			return err
 		}
 		for _, name := range names {
-			switch info, err := os.Stat(filepath.Join(d.root, dir, name)); {
+			switch o, err := d.object(ctx, name); {
 			case errors.Is(err, os.ErrNotExist): // removed a moment ago
 			case err != nil:
 				return err
-			case ctx.Err() != nil || !yield(Object{Name: dir + name, Size: info.Size(), Modified: info.ModTime()}):
+			case !yield(o):
 				return ctx.Err()
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -117,15 +116,16 @@ func location(s Store) any {
 
 // Identities returns names for the place of s. Two stores of one place have a name in common, even if they reach it
 // through different links, mounts or endpoints. Stores of different places rarely do. A directory must have its Mark.
-func Identities(s Store) ([]string, error) {
+func Identities(ctx context.Context, s Store) ([]string, error) {
 	if l, ok := unsealed(s).(Located); ok {
 		return []string{l.Path()}, nil
 	}
-	root, err := filepath.EvalSymlinks(Directory(s))
+	d := dir{Directory(s)}
+	root, err := resultOf(ctx, d.access(d.root), func() (string, error) { return filepath.EvalSymlinks(d.root) })
 	if err != nil {
 		return nil, err
 	}
-	mark, err := os.Stat(filepath.Join(root, Mark))
+	mark, err := d.stat(ctx, filepath.Join(root, Mark))
 	if err != nil {
 		return nil, err
 	}
@@ -180,10 +180,7 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return durable.ExplainReadOnly(err)
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+"-*"+partSuffix)
+	f, err := d.open(ctx, path, createPart)
 	if err != nil {
 		return durable.ExplainReadOnly(err)
 	}
@@ -191,20 +188,36 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	if err == nil && n != size {
 		err = fmt.Errorf("put %s: %d bytes, not %d", name, n, size)
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = d.change(path).run(ctx, func() error { return os.Rename(f.raw.Name(), path) })
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+		return errors.Join(err, d.remove(ctx, f.raw.Name()))
 	}
-	return d.syncParents(name)
+	return d.syncParents(ctx, name)
+}
+
+// createPart creates the temporary file for the object at path.
+func createPart(path string) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, err
+	}
+	return os.CreateTemp(filepath.Dir(path), filepath.Base(path)+"-*"+partSuffix)
+}
+
+func (d dir) remove(ctx context.Context, path string) error {
+	return d.change(path).run(ctx, func() error { return os.Remove(path) })
 }
 
 // syncParents makes the whole path of an object durable: any directory on it may be new.
-func (d dir) syncParents(name string) error {
+func (d dir) syncParents(ctx context.Context, name string) error {
 	for name != "." {
 		name = filepath.Dir(name)
-		if err := durable.SyncDir(filepath.Join(d.root, name)); err != nil {
+		path := filepath.Join(d.root, name)
+		if err := d.access(path).run(ctx, func() error { return durable.SyncDir(path) }); err != nil {
 			return err
 		}
 	}
@@ -252,24 +265,27 @@ func (s *steady) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (d dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (d dir) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(path)
+	f, err := d.open(ctx, path, os.Open)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s", ErrNotExist, path)
 	}
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
 }
 
-func (d dir) Has(_ context.Context, name string) (bool, error) {
+func (d dir) Has(ctx context.Context, name string) (bool, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return false, err
 	}
-	_, err = os.Stat(path)
+	_, err = d.stat(ctx, path)
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
 	}
@@ -280,40 +296,38 @@ func (d dir) List(ctx context.Context, prefix string) (all []Object, err error) 
 	if _, err := d.path(prefix + "x"); err != nil { // any name that begins so
 		return nil, err
 	}
-	// Only the directory of the prefix; with a slash at its end a link is followed.
-	begin := d.root + string(filepath.Separator) + filepath.FromSlash(prefix[:strings.LastIndexByte(prefix, '/')+1])
-	err = filepath.WalkDir(begin, func(path string, e os.DirEntry, err error) error {
-		switch {
-		case errors.Is(err, os.ErrNotExist):
-			return nil // removed a moment ago, or nothing was ever put
-		case err != nil:
-			return err
-		case ctx.Err() != nil:
-			return ctx.Err()
-		}
-		rel, err := filepath.Rel(d.root, path)
-		name := filepath.ToSlash(rel)
-		if err != nil || !e.Type().IsRegular() || !strings.HasPrefix(name, prefix) || strings.HasSuffix(name, partSuffix) {
-			return err
-		}
-		info, err := e.Info()
-		if err == nil {
-			all = append(all, Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
-		} else if !errors.Is(err, os.ErrNotExist) {
-			return err // the files of a manifest that was left out would count as garbage
-		}
-		return nil
+	parent := prefix[:strings.LastIndexByte(prefix, '/')+1]
+	names, err := d.names(ctx, parent, func(e os.DirEntry) bool {
+		return (e.IsDir() || isObject(e)) && strings.HasPrefix(parent+e.Name(), prefix)
 	})
-	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) }) // the walk has a/b before a-b
-	return all, err
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if strings.HasSuffix(name, "/") {
+			below, err := d.List(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, below...)
+			continue
+		}
+		o, err := d.object(ctx, name)
+		if err == nil {
+			all = append(all, o)
+		} else if !errors.Is(err, os.ErrNotExist) {
+			return nil, err // the files of a manifest that was left out would count as garbage
+		}
+	}
+	return all, nil
 }
 
-func (d dir) Remove(_ context.Context, name string) error {
+func (d dir) Remove(ctx context.Context, name string) error {
 	path, err := d.path(name)
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
+	if err := d.remove(ctx, path); !errors.Is(err, os.ErrNotExist) {
 		return durable.ExplainReadOnly(err)
 	}
 	return nil

@@ -27,7 +27,7 @@ const lockPoll = round / 4
 
 // lock waits for the lock of a place that has been claimed, until ctx ends.
 func (l *placeLocks) lock(ctx context.Context, at store.Store, mode lockMode) (unlock func(), err error) {
-	names, err := store.Identities(at)
+	names, err := store.Identities(ctx, at)
 	if err != nil {
 		return nil, err
 	}
