@@ -16,10 +16,27 @@ import (
 // StdStream is the name of standard input or output.
 const StdStream = "-"
 
+// OpenOutput opens a file for reading and writing. A regular file is refused while another command writes it, since
+// cutting it back would leave zeros in the place of that command's lines.
+func OpenOutput(path string, flag int) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Mode().IsRegular() && !tryLock(f) {
+		err = fmt.Errorf("another process is writing %s; wait until it has ended, or name another file", path)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
 // ReopenAt opens a file to write behind its first size bytes, and discards the rest. It refuses a
 // shorter file, which has lost data that a checkpoint counts as written.
 func ReopenAt(path string, flag int, size int64) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
+	f, err := OpenOutput(path, flag)
 	if err != nil {
 		return nil, err
 	}

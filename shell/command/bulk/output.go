@@ -25,7 +25,7 @@ type output struct {
 
 // createOutput fails with os.ErrExist if the file exists and overwrite is false.
 func createOutput(path string, overwrite bool) (*output, error) {
-	flags := os.O_RDWR | os.O_CREATE
+	flags := os.O_CREATE
 	if !overwrite {
 		flags |= os.O_EXCL
 	}
@@ -33,7 +33,7 @@ func createOutput(path string, overwrite bool) (*output, error) {
 	if !replaces {
 		flags |= os.O_TRUNC
 	}
-	file, err := os.OpenFile(path, flags, 0o600)
+	file, err := cli.OpenOutput(path, flags)
 	if err != nil {
 		return nil, err
 	}
