@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/feed"
 )
 
@@ -68,6 +69,7 @@ func (w window) downloads(ctx context.Context, at store.Store, pages iter.Seq2[p
 			d := &download{page: p, done: make(chan struct{})}
 			running.Go(func() {
 				defer close(d.done)
+				defer panics.Contain("archive", func() { d.err = panics.ErrInternal })
 				d.content, d.err = readSummed(ctx, at, d.Name)
 			})
 			queue = append(queue, d)

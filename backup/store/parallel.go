@@ -3,8 +3,9 @@ package store
 import (
 	"cmp"
 	"context"
-	"sync"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // Parallel is how many small requests one operation keeps in flight. At 100 ms each, that stays far
@@ -16,7 +17,7 @@ const Parallel = 64
 func Each[T any](ctx context.Context, limit int, items []T, do func(i int, item T) error) error {
 	errs := make([]error, len(items))
 	var next atomic.Int64
-	var workers sync.WaitGroup
+	var workers panics.WaitGroup
 	for range min(limit, len(items)) {
 		workers.Go(func() {
 			for i := int(next.Add(1) - 1); i < len(items); i = int(next.Add(1) - 1) {

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
@@ -193,6 +194,7 @@ func (c *cut) each(ctx context.Context, step func(context.Context, int32, *cutPa
 	var work sync.WaitGroup
 	for i := range c.parts {
 		work.Go(func() {
+			defer panics.Contain("backup", func() { cancel(panics.ErrInternal) })
 			if err := step(ctx, int32(i), &c.parts[i]); err != nil {
 				cancel(fmt.Errorf("shard %d: %w", i, err))
 			}

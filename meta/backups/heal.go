@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
@@ -51,6 +52,7 @@ func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
 
 // check searches the archives in the place of p, and begins a backup at the first gap.
 func (h *healer) check(ctx context.Context, state *catalog.State, p plan.Plan) (failure error) {
+	defer panics.Contain("archive check", func() { failure = panics.ErrInternal })
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	if time.Since(h.began) > rescanEvery {

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
@@ -36,7 +37,8 @@ const (
 
 // make runs one backup of plan p and writes its manifest. Tables that have disappeared are noted in
 // r.missing, and fail the backup only if none is left.
-func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
+func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (_ *backup.Manifest, err error) {
+	defer panics.Contain("backup", func() { err = panics.ErrInternal })
 	at, err := k.Check(ctx, p.To)
 	if err != nil {
 		return nil, err
@@ -157,7 +159,7 @@ func (k *Scheduler) table(ctx context.Context, p plan.Plan, r *run, t *backup.Ta
 			wait.Sleep(ctx, tryPause)
 			continue
 		}
-		var work sync.WaitGroup
+		var work panics.WaitGroup
 		var mu sync.Mutex
 		var errs []error
 		k.note(r, func(p *plan.Progress) { p.Shards = r.others.Shards + len(now.Shards) })

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/release"
@@ -117,6 +118,7 @@ func (w *watcher) run(ctx context.Context) {
 }
 
 func (w *watcher) look(ctx context.Context) (err error) {
+	defer panics.Contain("backup location", func() { err = panics.ErrInternal })
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()
 	if w.at == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
@@ -88,7 +89,7 @@ func (r *retention) follow(
 		if err != nil || due == done || !r.k.needsRetention(p) {
 			continue
 		}
-		err = work(p)
+		err = panics.AsError("backup retention", func() error { return work(p) })()
 		task.Report(err)
 		if err == nil {
 			done, pause = due, retentionPause

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // Looking for gaps in a long archive takes more time than a command has. So such a scan runs in the
@@ -129,7 +130,10 @@ func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilM
 	s.work.Go(func() {
 		defer close(r.done)
 		defer cancel()
-		r.reach, r.err = t.Scan(ctx, at, backup.Scan{UntilMS: untilMS, Progress: r.progress})
+		r.err = panics.AsError("archive check", func() (err error) {
+			r.reach, err = t.Scan(ctx, at, backup.Scan{UntilMS: untilMS, Progress: r.progress})
+			return err
+		})()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.running--

@@ -18,6 +18,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -113,7 +114,8 @@ func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 }
 
 // archive extends the series of a shard from its head on, until ctx ends or something fails.
-func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) error {
+func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) (err error) {
+	defer panics.Contain("archive", func() { err = panics.ErrInternal })
 	at, err := r.open(t.URL)
 	if err != nil {
 		return err

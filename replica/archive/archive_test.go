@@ -260,6 +260,24 @@ func (u *unreliable) Put(ctx context.Context, name string, size int64, r io.Read
 	return err
 }
 
+func TestArchiveGoesOnAfterAPanic(t *testing.T) {
+	archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+		r.open = func(string) (store.Store, error) {
+			r.open = open
+			panic("a bug")
+		}
+		s := &shardOf{slots: whole, from: 1}
+		s.write(10)
+		r.Tick([]Target{{Table: 5, URL: "file:x", Source: s}})
+		pass(pause + every)
+		at, err := open("file:x")
+		require.NoError(t, err)
+		got, err := versions(t, at, backup.Shard{Slots: whole}, 0, 10)
+		require.NoError(t, err)
+		require.Equal(t, []uint64{10}, got)
+	})
+}
+
 func TestFailedPutLeavesNoGap(t *testing.T) {
 	for n := range 8 { // each of two pages and two heads, in both ways
 		archived(t, func(r *Runner, open func(string) (store.Store, error)) {

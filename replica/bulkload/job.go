@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -73,7 +74,8 @@ func fatal(err error) bool {
 
 // step stages the files if that is still to do. Otherwise it waits briefly for the metas' order to
 // ingest, which it follows only if the order names the plan and checksum that are staged here.
-func (j *job) step(ctx context.Context) error {
+func (j *job) step(ctx context.Context) (err error) {
+	defer panics.Contain("bulk load", func() { err = panics.ErrInternal })
 	if !j.Load.Running() {
 		return j.giveUp(ctx)
 	}

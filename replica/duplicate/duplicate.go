@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -326,7 +327,8 @@ func (s *sending) run(ctx context.Context) {
 
 // step does one unit of work in the current phase. The cursor moves past data only after the other
 // cluster has acknowledged it, so a step that fails can be repeated.
-func (s *sending) step(ctx context.Context) error {
+func (s *sending) step(ctx context.Context) (err error) {
+	defer panics.Contain("duplication", func() { err = panics.ErrInternal })
 	if err := s.loadCursor(ctx); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/record"
@@ -41,7 +42,7 @@ func (s *sending) sendToPegasus(ctx context.Context, page []byte, copied bool) e
 	var calls errgroup.Group
 	calls.SetLimit(pegasusCalls)
 	for _, changes := range partitions {
-		calls.Go(func() error { return s.sendPartition(ctx, changes) })
+		calls.Go(panics.AsError("duplication", func() error { return s.sendPartition(ctx, changes) }))
 	}
 	if err := calls.Wait(); err != nil {
 		return err

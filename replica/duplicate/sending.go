@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -551,7 +552,7 @@ func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
 // shard has split, the cached places are dropped for the next attempt.
 func (s *sending) deliver(ctx context.Context, requests []request) error {
 	errs := make([]error, len(requests))
-	var all sync.WaitGroup
+	var all panics.WaitGroup
 	for i := range requests {
 		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || r.Track.SettledMS > 0 {
 			all.Go(func() { errs[i] = s.request(ctx, r) })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -40,7 +41,8 @@ func (h *Host) restore(s *slot) error {
 	if exists(shard.RestoreDir(dir)) { // only now, since without its source the replica would open with nothing replayed
 		return nil
 	}
-	err := h.aside(s, func(ctx context.Context) error {
+	err := h.aside(s, func(ctx context.Context) (err error) {
+		defer panics.Contain("restore", func() { err = panics.ErrInternal })
 		return h.restorer.Fetch(ctx, restore.Target{
 			Name: s.id.String(), Dir: dir, Slots: slotsOf(a), From: t.Settings.Source, Progress: func(text string) { s.progress.Store(&text) },
 			AwaitSpace: func() error { return h.awaitSpace(ctx, s) },

@@ -17,12 +17,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -103,7 +103,7 @@ func (r *Runner) Tick(targets []Target) {
 			continue
 		}
 		r.jobs.Start(t.Shard, fmt.Sprintf("group %d", t.Group()), t.Want, func(ctx context.Context) {
-			err := t.work(ctx)
+			err := panics.AsError("index", func() error { return t.work(ctx) })()
 			t.Task.Report(err)
 			if err != nil {
 				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
@@ -167,7 +167,7 @@ func (t *Target) build(ctx context.Context, step, planned *kv.Index) (ahead *kv.
 	}
 	next := *step
 	next.From = step.To
-	var planning sync.WaitGroup
+	var planning panics.WaitGroup
 	var planErr error
 	planning.Go(func() { next.To, planErr = t.end(&next) })
 	err = t.do(ctx, step)

@@ -29,6 +29,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
@@ -173,7 +174,8 @@ func (s *Saver) run(ctx context.Context, id ID, t *task) {
 
 // run uploads a checkpoint of the replica. Files that a failed attempt has uploaded stay in the
 // store: the next attempt skips them, or else they are collected as garbage.
-func (t *task) run(ctx context.Context) (*backup.Shard, error) {
+func (t *task) run(ctx context.Context) (_ *backup.Shard, err error) {
+	defer panics.Contain("backup", func() { err = panics.ErrInternal })
 	to, err := t.s.o.Open(t.url)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
@@ -111,6 +112,15 @@ func saving(t *testing.T, wait func(int, <-chan struct{}) bool, test func(d *dat
 }
 
 func unlimited(int, <-chan struct{}) bool { return true }
+
+func TestPanicFailsOnlyItsCopy(t *testing.T) {
+	faulty := func(int, <-chan struct{}) bool { panic("a bug") }
+	saving(t, faulty, func(d *database, save func(ID, string) Status) {
+		for number := range int32(3) { // more than may run at once
+			require.ErrorIs(d, save(ID{Shard: number}, "file:x").Err, panics.ErrInternal)
+		}
+	})
+}
 
 func TestFailedCopyIsBegunAnew(t *testing.T) {
 	saving(t, unlimited, func(d *database, save func(ID, string) Status) {

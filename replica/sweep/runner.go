@@ -20,6 +20,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -138,9 +139,11 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 	for _, t := range targets {
 		p := &pass{Target: t}
 		r.jobs.Start(id{t.Table, t.Shard, t.rulesDigest()}, fmt.Sprintf("%d.%d", t.Table, t.Shard), p, func(ctx context.Context) {
-			var err error
 			p.ctx = ctx
-			p.next, err = p.run()
+			err := panics.AsError("sweep", func() (err error) {
+				p.next, err = p.run()
+				return err
+			})()
 			t.Task.Report(err)
 			if err != nil && ctx.Err() == nil {
 				p.next = time.Now().Add(retryDelay)

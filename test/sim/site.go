@@ -72,6 +72,7 @@ func (r *run) startSite(name string, metas, replicas int, changes ...func(*confi
 		},
 		Deps: func(server string, deps *replica.Deps) { r.equip(deps, s.engine(server)) },
 	})
+	s.Log().AddHook(failOnPanic{r.t})
 	s.servers = s.Names()
 	for i := range s.clients {
 		s.clients[i] = cluster.Connect(r.t, s.Metas(), s.clientOptions(i)...)
