@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -14,6 +15,7 @@ import (
 
 const (
 	table            = "grow"
+	neighbour        = "neighbour"
 	hashKeys         = 2000
 	sortKeys         = 50
 	valueBytes       = 100
@@ -49,6 +51,7 @@ type options struct {
 	whole        bool
 	shards       int
 	passes       int
+	neighbour    bool
 }
 
 // Case prints the course of each workload, and fails unless it reaches its goal in time.
@@ -62,6 +65,7 @@ func Case(l *rig.Lab) func(context.Context) error {
 	l.IntVar(&o.shards, "shards", 0, "that the table begins with; 0 = the default")
 	l.IntVar(&o.passes, "passes", 1, "how often each record is written beforehand; more passes leave longer raft logs")
 	l.BoolVar(&o.whole, "whole", false, "go on after the goal is reached")
+	l.BoolVar(&o.neighbour, "neighbour", false, "also load a second table, which begins with the default shards and grows")
 	return func(ctx context.Context) (err error) {
 		for _, w := range chosen {
 			err = errors.Join(err, o.run(ctx, l, w))
@@ -75,6 +79,9 @@ func (o options) run(ctx context.Context, l *rig.Lab, w workload) error {
 		Replicas: fewServers, Spare: manyServers - fewServers, Memory: "1GB", Settings: []string{"GOMAXPROCS=1"},
 	}
 	servers.Tables = []rig.Table{{Name: table, Shards: o.shards}}
+	if o.neighbour {
+		servers.Tables = append(servers.Tables, rig.Table{Name: neighbour})
+	}
 	c, err := l.Start(ctx, servers)
 	if err != nil {
 		return err
@@ -85,15 +92,41 @@ func (o options) run(ctx context.Context, l *rig.Lab, w workload) error {
 		return err
 	}
 	defer conn.Close()
-	t := conn.Table(table)
 	fill := load.Plan{Callers: callersPerServer, Calls: max(o.passes, 1) * hashKeys * sortKeys}
-	if _, err := fill.Repeat(ctx, func(n int) error { return put(ctx, t, n%(hashKeys*sortKeys)) }); err != nil {
-		return err
+	for _, each := range servers.Tables {
+		t := conn.Table(each.Name)
+		if _, err := fill.Repeat(ctx, func(n int) error { return put(ctx, t, n%(hashKeys*sortKeys)) }); err != nil {
+			return err
+		}
 	}
 	if err := c.ConfineEach(o.processors); err != nil {
 		return err
 	}
-	return o.follow(ctx, c, t, w)
+	if o.neighbour {
+		defer w.start(ctx, conn.Table(neighbour), o.most)()
+	}
+	return o.follow(ctx, c, conn.Table(table), w)
+}
+
+// run loads a table, and counts the calls that fail.
+func (w workload) run(ctx context.Context, t *client.Table, callers int, length time.Duration) (*load.Result, error) {
+	return load.Plan{Callers: callers, Records: hashKeys * sortKeys, Length: length}.Repeat(ctx, func(n int) error {
+		if err := w.call(ctx, t, n); err != nil {
+			return load.Failure(err.Error())
+		}
+		return nil
+	})
+}
+
+// start loads a table in the background.
+func (w workload) start(ctx context.Context, t *client.Table, length time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { _, _ = w.run(ctx, t, callersPerServer, length) }) // the only error is the end of ctx
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // follow takes the better of two measurements as the base, and then adds servers.
@@ -108,12 +141,7 @@ func (o options) follow(ctx context.Context, c *rig.Cluster, t *client.Table, w 
 				return err
 			}
 		}
-		r, err := load.Plan{Callers: callersPerServer * len(c.Addrs), Records: hashKeys * sortKeys, Length: o.window}.Repeat(ctx, func(n int) error {
-			if err := w.call(ctx, t, n); err != nil {
-				return load.Failure(err.Error())
-			}
-			return nil
-		})
+		r, err := w.run(ctx, t, callersPerServer*len(c.Addrs), o.window)
 		if err != nil {
 			return err
 		}
