@@ -36,7 +36,8 @@ linters:
       disable: [stdmethods]
     misspell:
       locale: UK
-      ignore-rules: [finalize, finalized, catalog, catalogs] # the spellings of the command and the package
+      # The spellings of the command, of the package, and of names such as "Apache License".
+      ignore-rules: [finalize, finalized, catalog, catalogs, license, licenses]
     revive:
       rules:
         - {name: exported}
