@@ -5,6 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/deploy/containers.sh
 
+test/deploy/package-image.sh
+
 tree=$work/tree
 unpack_debian "$tree"
 cp test/deploy/package-inside.sh "$tree/root"
@@ -12,7 +14,7 @@ cp bin/packages/arion_*.deb "$tree/root/old.deb"
 cp bin/packages/arion_*.tar.gz "$tree/root/arion.tar.gz"
 commands_of docs/start/install.md >"$tree/root/drop-in.sh"
 
-# Until there is a former release, the upgrade is to the same program under a higher version.
+# The upgrade is to the same program under a higher version. `make test-upgrade` starts from the last release.
 dpkg-deb -R "$tree/root/old.deb" "$tree/root/new"
 sed -i 's/^Version: .*/&+next/' "$tree/root/new/DEBIAN/control"
 dpkg-deb -Znone -b "$tree/root/new" "$tree/root/new.deb"
