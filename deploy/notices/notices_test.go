@@ -98,10 +98,14 @@ func TestProgramOfAnotherCheckoutFails(t *testing.T) {
 func TestLicencesOfArionAreAllowed(t *testing.T) {
 	t.Chdir("../..")
 	require.NotEmpty(t, read(t, "go.mod")) // Go's test cache must know that the result depends on it
-	packages, err := listPackages(&debug.BuildInfo{Path: "./cmd/arion", Settings: []debug.BuildSetting{
-		{Key: "GOOS", Value: "linux"}, {Key: "CGO_ENABLED", Value: "1"}, {Key: "-tags", Value: "static,netgo,osusergo"},
-	}})
-	require.NoError(t, err)
+	var packages []goPackage
+	for system, cgo := range map[string]string{"linux": "1", "darwin": "0", "windows": "0"} {
+		listed, err := listPackages(&debug.BuildInfo{Path: "./cmd/arion", Settings: []debug.BuildSetting{
+			{Key: "GOOS", Value: system}, {Key: "CGO_ENABLED", Value: cgo}, {Key: "-tags", Value: "static,netgo,osusergo"},
+		}})
+		require.NoError(t, err)
+		packages = append(packages, listed...)
+	}
 	var linked []*debug.Module
 	seen := map[string]bool{}
 	for _, p := range packages {
@@ -112,7 +116,8 @@ func TestLicencesOfArionAreAllowed(t *testing.T) {
 		}
 	}
 	require.Contains(t, seen, "go.etcd.io/raft/v3")
-	_, err = moduleComponents(linked, packages)
+	require.Contains(t, seen, "github.com/inconshreveable/mousetrap", "which only Windows links")
+	_, err := moduleComponents(linked, packages)
 	require.NoError(t, err)
 }
 
