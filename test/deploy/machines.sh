@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.."
 
 if [[ ${1:-} != --inside ]]; then
   unpack_debian "$work/tree" # downloads it, while there is a network
-  unshare --net test/deploy/machines.sh --inside
+  timeout --foreground 600 unshare --net test/deploy/machines.sh --inside # the pages wait without a limit
   exit
 fi
 
