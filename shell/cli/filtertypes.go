@@ -39,7 +39,9 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 		}
 		if fix := fixOfType(term, operand, stored); fix != "" {
 			d.fix = fix
-			d.stops = !slices.Contains(updated, term.Path) // the update may convert the field
+			mayConvert := slices.Contains(updated, term.Path)
+			mayTestType := operand == 0.0 // as in not (age >= 0), which finds what is no number
+			d.stops = !mayConvert && !mayTestType
 		}
 		f.note(d)
 	}

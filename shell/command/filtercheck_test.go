@@ -49,6 +49,7 @@ func TestWrongTypeUnderANegationStopsAChange(t *testing.T) {
 		}
 		require.Equal(t, before, s.records("temp"))
 		require.Contains(t, s.ok(`delete --dry-run --where 'id != "none"'`), "no sampled record has a text in id")
+		require.Contains(t, s.ok(`update --where 'not (zip >= 0)' --set 'n = 1'`), "no sampled record has a number in zip")
 		for _, where := range []string{
 			`mixed != 1`, `note != 1`, `id not in (1, "1")`, `size(zip) != 5`, `not contains(tags, "a")`,
 			`tags[*] != "a"`, `$value != 1`, `$hash_key != "1"`, `id is not null`, `on != false`,
