@@ -129,6 +129,9 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 	if code.Of(err) == code.InvalidParameters {
 		return a.existing(ctx, c, given, explain(err, fmt.Sprintf("too few replica servers are in service for %d replicas", o.Replicas)))
 	}
+	if err == nil && o.FailIfExists {
+		a.pinCreated(name, reply.Appid)
+	}
 	return reply.Appid, err
 }
 

@@ -29,6 +29,7 @@ type pair struct {
 
 func (p *pair) newCopy(only ...string) *clustercopy.Copy {
 	c := &clustercopy.Copy{From: p.from, To: p.to, Only: only, Lanes: 2, Began: func(string) {}}
+	c.To = p.to.Pinned() // as in the shell
 	c.Save = func(s clustercopy.State) (err error) { p.saved, err = json.Marshal(s); return err }
 	c.Read = func(_ context.Context, n int) error { p.read.Add(int64(n)); return nil }
 	if p.saved != nil {
