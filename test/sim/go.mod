@@ -3,6 +3,12 @@ module github.com/arionkv/arion/test/sim
 
 go 1.26.0
 
-require github.com/stretchr/testify v1.12.1
+require (
+	github.com/sirupsen/logrus v1.10.2
+	github.com/stretchr/testify v1.12.1
+)
 
-require go.yaml.in/yaml/v3 v3.0.5 // indirect
+require (
+	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	golang.org/x/sys v0.13.0 // indirect
+)
