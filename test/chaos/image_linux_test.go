@@ -95,7 +95,7 @@ func (m *image) requireOwn(fd int) {
 	require.Equal(m.t, m.file, strings.TrimSpace(string(backing)))
 }
 
-// flipBit changes the middle of a file on the device. btrfs then fails every read of that page with EIO.
+// flipBit changes a file on the device. btrfs then fails every read of that page with EIO.
 func (m *image) flipBit(path string) {
 	m.sync()
 	content, err := os.ReadFile(path)
@@ -107,7 +107,7 @@ func (m *image) flipBit(path string) {
 	require.NoError(m.t, err)
 	at := bytes.Index(blocks, content)
 	require.Positive(m.t, at, "%s is not stored in one piece", path)
-	blocks[at+len(content)/2] ^= 1
+	blocks[at+len(content)/8] ^= 1 // among the records, since the outcomes of writes can fill half of a table file
 	require.NoError(m.t, unix.Munmap(blocks))
 	m.run("dd", "if="+path, "iflag=nocache", "count=0") // drops it from the page cache
 	_, err = os.ReadFile(path)
