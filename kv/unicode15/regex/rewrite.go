@@ -77,7 +77,7 @@ func (w *rewriter) next() string {
 	if token == ")" && len(w.outer) > 0 {
 		w.flags, w.outer = w.outer[len(w.outer)-1], w.outer[:len(w.outer)-1]
 	}
-	if w.borrowsPerl() && strings.Contains("*+?{", token) {
+	if w.borrowsPerl() && len(token) == 1 && strings.ContainsAny(token, "*+?{") {
 		return "(?i)" + token // in POSIX's syntax, a repetition of a repetition has no other meaning
 	}
 	if r := escapedRune(token); w.disguise.exchange(r) != r {
