@@ -275,7 +275,7 @@ func TestInterruptsInATerminal(t *testing.T) {
 	x.line("key encode still here", "0005")
 	time.Sleep(time.Second) // so long Ctrl-C is still meant for the command
 	x.types(ctrlC)
-	x.waits("once more to leave")
+	x.waits("once more to leave", editing, "temp> ")
 	x.types(ctrlC)
 	x.ends(0)
 }
