@@ -21,6 +21,7 @@ var reviewedImports = []string{
 	"kv/unicode15/normal.go golang.org/x/text/unicode/norm",
 	"kv/unicode15/regex/disguise.go regexp/syntax",
 	"kv/unicode15/regex/disguise.go unicode",
+	"kv/unicode15/regex/fold.go unicode",
 	"kv/unicode15/regex/regex.go regexp",
 	"kv/unicode15/regex/regex.go regexp/syntax",
 	"kv/unicode15/regex/rewrite.go regexp",
