@@ -50,7 +50,8 @@ func scriptMutant(name, file, old, replacement string) mutant {
 
 var brokenCore = []mutant{
 	coreMutant("lease: followers promise nothing", "election.go", "\t\tc.promise()\n\t\tfallthrough", "\t\tfallthrough"),
-	coreMutant("lease: a restart forgets the promise", "election.go", "\t\tc.promise() // whatever the former process may have promised\n", ""),
+	coreMutant("lease: a restart forgets the promise", "election.go",
+		"\t\tc.promised = stored.Promised\n\t\tc.promise() // whatever the former process may have promised\n", ""),
 	coreMutant("lease: outlasts a transfer", "election.go", "\tc.revokeLease()\n", ""),
 	coreMutant("lease: granted again after a transfer", "election.go", "\tc.barred = max(c.barred, c.state.Term)\n", ""),
 	coreMutant("lease: outlasts a change of term", "ready.go", "\tc.revokeLease()\n", ""),
@@ -109,7 +110,8 @@ var brokenBuilds = append(brokenCore, []mutant{{
 	edits: []edit{{
 		"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tf.fail(kv.ErrNotLeader)\n",
 	}},
-	test: underCuts, verdict: notLinear,
+	// Random cuts seldom commit an entry that its leader has given up, while the client still waits.
+	pkg: "./replica/shard", test: "TestAnswersAreTrueWhateverRaftDoes", verdict: "--- FAIL",
 }, {
 	name: "apply by the wall clock",
 	edits: []edit{{
@@ -222,7 +224,10 @@ func (m mutant) caught(t *testing.T, checker, program string) bool {
 	if m.pkg == "" {
 		cmd.Args = append(cmd.Args, "-chaos.time", "30s")
 	} else {
-		cmd.Dir, cmd.Args = filepath.Join(cluster.Root(), m.pkg), append(cmd.Args, "-core.seeds", "1000")
+		cmd.Dir = filepath.Join(cluster.Root(), m.pkg)
+	}
+	if m.test == "TestSeeds" {
+		cmd.Args = append(cmd.Args, "-core.seeds", "1000")
 	}
 	cmd.Env = append(os.Environ(), "ARION_BIN="+program)
 	out, err := cmd.CombinedOutput()
