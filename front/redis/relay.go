@@ -115,6 +115,7 @@ func (f *Front) runRelayed(question []byte) []byte {
 	s.memory.budget = f.budget
 	s.memory.proven.Store(true)
 	s.batch.init(s)
+	s.batch.borrowed = new(spares) // this session ends with its script, and would not return the front's spares
 	// After a swap the sender may know another table, in which it would not find a lost reply.
 	if t, err := s.selectedTable(); err != nil || strconv.Itoa(int(t.ID)) != string(words[5]) {
 		return nil
