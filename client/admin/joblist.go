@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	// ErrNoJob means that a job is not running, and that there is no sign of its having run.
+	// ErrNoJob means that a job is not running, and there is no sign of its having run.
 	ErrNoJob = errors.New("no such job")
 	// ErrJobFailed means that a job has failed or was cancelled.
 	ErrJobFailed = errors.New("the job did not succeed")
