@@ -39,7 +39,8 @@ go run -C deploy/image -trimpath . --name "arion:$VERSION" --out "$PWD/$out/ario
 # The archive has one top directory. Its settings keep the data below the current directory.
 top=arion_${VERSION}_linux_$ARCH
 mkdir -p "$out/$top/config"
-cp -r bin/static/arion LICENSE "$out/$notices" README.md CHANGELOG.md docs "$out/$top"
+cp -r bin/static/arion LICENSE "$out/$notices" README.md CHANGELOG.md SECURITY.md docs "$out/$top"
+cp --parents idl/thrift/store.thrift "$out/$top"
 cp config/samples/arion.toml "$out/$top/config"
 for role in meta replica; do
   sed 's|/var/lib/arion/|data/|; s|/usr/share/doc/arion/||' "deploy/package/$role.toml" >"$out/$top/config/$role.toml"

@@ -9,9 +9,9 @@ maintainer: ${MAINTAINER}
 description: |
   Replicated key-value store
   Arion keeps records on several servers, answers while one of them is down, and
-  speaks the protocols of Apache Pegasus, Aerospike, Oxia and IKV.
-  The package has the program, two services,
-  which are not started by themselves, and their settings in /etc/arion.
+  speaks HTTP, Thrift, and the protocols of Apache Pegasus, Aerospike, Oxia, IKV
+  and Redis. The package has the program, two services, which are not started by
+  themselves, and their settings in /etc/arion.
 homepage: https://github.com/arionkv/arion
 license: Apache-2.0
 contents:
@@ -39,6 +39,10 @@ contents:
     dst: /usr/share/doc/arion/README.md
   - src: CHANGELOG.md
     dst: /usr/share/doc/arion/CHANGELOG.md
+  - src: SECURITY.md
+    dst: /usr/share/doc/arion/SECURITY.md
+  - src: idl/thrift/store.thrift
+    dst: /usr/share/doc/arion/idl/thrift/store.thrift
   - src: bin/manual/*.1.gz
     dst: /usr/share/man/man1/
   - src: LICENSE

@@ -57,6 +57,7 @@ systemctl enable --now arion-meta arion-replica
 [[ $(systemctl show -p Wants multi-user.target) == *arion-replica* ]]
 [[ $(systemctl show -p After multi-user.target) != *arion* ]] # the boot does not wait for a quorum
 cmp /usr/share/doc/arion/THIRD-PARTY-NOTICES.txt unpacked/*/THIRD-PARTY-NOTICES.txt
+cmp /usr/share/doc/arion/idl/thrift/store.thrift unpacked/*/idl/thrift/store.thrift
 arion table create t
 arion table create t # a script that sets up can run again
 [[ -f /usr/share/doc/arion/docs/operating/routine-work.md ]]
