@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -196,7 +197,10 @@ func (v *visitor) session() *command.Session {
 	case s := <-v.sessions:
 		return s
 	default:
-		return &command.Session{Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader("")}
+		return &command.Session{
+			Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader(""),
+			ClientOptions: []client.Option{client.WithDialer(v.dial)},
+		}
 	}
 }
 
