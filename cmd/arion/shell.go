@@ -62,6 +62,9 @@ var defaultMeta = config.Default().Meta.Servers[0]
 // Passwords and tokens have no flag, since other users of a machine can read command lines.
 func (s *shellFlags) options() (shell.Options, error) {
 	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}, Warnings: s.warnings}
+	if s.missingValue != nil {
+		return o, usageError{s.missingValue}
+	}
 	p, err := s.chosen(&o)
 	if err != nil {
 		return o, usageError{err}

@@ -95,3 +95,12 @@ func TestEachSettingKnowsWhereItIsFrom(t *testing.T) {
 		require.Equal(t, want, o.Origins[name], name)
 	}
 }
+
+func TestNoFlagOfTheProgramTakesDryRunAsItsValue(t *testing.T) {
+	isolate(t)
+	for _, line := range []string{
+		"--table --dry-run ctx list", "ctx list --cert --dry-run", "shell --table --dry-run --table a -e version",
+	} {
+		expect(t, line, statusUsage, "has no value before --dry-run")
+	}
+}

@@ -64,6 +64,7 @@ type givenFlag struct {
 
 // parseFlags sets the flags that args give, also those before a mistake.
 func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []string, err error) {
+	missingValue := checkMissingValues(flags, args)
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
 		typed := f.Name
@@ -92,7 +93,7 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []s
 			warnings = append(warnings, fmt.Sprintf("--%s has no effect beside --%s", pair[1], pair[0]))
 		}
 	}
-	return warnings, err
+	return warnings, cmp.Or(missingValue, err)
 }
 
 // yieldFormat serves the verbs in which -o is an operand. Of two values, the one that names an output format is taken as that.

@@ -3,6 +3,7 @@ package command
 import (
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // hasDisks gives every node two disks, with shard 1.1 on the first and 1.0 on the second.
@@ -63,5 +65,34 @@ func TestSecondChangeOfTheReplicaCountMustWait(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.refuse(frame.RPCSetMaxReplicaCount, "ERR_OPERATION_DISABLED")
 		require.Regexp(t, `(?s)ERR_OPERATION_DISABLED.*still under way.*cluster status`, s.ends(ExitBusy, "table replicas temp 2"))
+	})
+}
+
+func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
+	eachForm(func(v *cli.Verb, flags *pflag.FlagSet) {
+		flags.VisitAll(func(f *pflag.Flag) {
+			if f.NoOptDefVal == "" && flags.Lookup("dry_run") != nil {
+				_, err := parsed(v, "--"+f.Name, "--dry-run")
+				assert.ErrorContains(t, err, "--"+f.Name+" has no value before --dry-run", v.Use)
+			}
+		})
+	})
+	simulate(t, func(t *testing.T, s *testShell) {
+		const remove = "delete --where '$sort_key != ?' --yes "
+		s.ok("set h s v")
+		s.rejects(map[string]string{
+			remove + "--arg --dry_run":                      "write --arg=--dry_run",
+			remove + "--arg --dry-run=true":                 "--arg has no value",
+			remove + "--arg --limit=1":                      "--arg has no value before --limit",
+			remove + "-qo --dry-run -o table --arg x":       "--output has no value",
+			"copy_redis 127.0.0.1:1 --match --compare_only": "--match has no value",
+		})
+		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other"} {
+			assert.Contains(t, s.ok(remove+value+" --dry-run"), "dry run: would delete", value)
+		}
+		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'"} {
+			assert.Contains(t, s.ok(remove+value), "1 record deleted", value)
+			s.ok("set h s v")
+		}
 	})
 }
