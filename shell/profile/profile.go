@@ -33,8 +33,7 @@ type Profile struct {
 
 // Store is the file of profiles.
 //
-// Every method reads the file anew, and changes replace it by a rename. There is no locking, so of
-// two concurrent changes one may be lost.
+// Every method reads the file anew, and changes replace it by a rename. Concurrent changes take turns.
 type Store struct{ Path string }
 
 // Default is the store of this user: the path in FileEnv, or arion/profiles.json
@@ -90,16 +89,36 @@ func (s Store) load() (*file, error) {
 	return f, nil
 }
 
-// save replaces the file in one step; only its owner may read it.
-func (s Store) save(f *file) error {
+// change reads the file, edits it and saves it, all under a lock. The lock is on a file of its own, since saving
+// replaces the file of profiles.
+func (s Store) change(edit func(*file) error) error {
 	if s.Path == "" {
 		return errors.New("profiles: no home directory; set " + FileEnv)
 	}
-	b, err := json.MarshalIndent(f, "", "  ")
+	dir := filepath.Dir(s.Path)
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("profiles: %w", err)
+	}
+	lock, err := os.OpenFile(filepath.Join(dir, "."+filepath.Base(s.Path)+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("profiles: %w", err)
 	}
-	if err := durable.MkdirAll(filepath.Dir(s.Path), 0o700); err != nil {
+	defer func() { _ = lock.Close() }()
+	_ = lockFile(lock) // a file system without locks can still keep profiles
+	f, err := s.load()
+	if err != nil {
+		return err
+	}
+	if err := edit(f); err != nil {
+		return err
+	}
+	return s.save(f)
+}
+
+// save replaces the file in one step; only its owner may read it.
+func (s Store) save(f *file) error {
+	b, err := json.MarshalIndent(f, "", "  ")
+	if err != nil {
 		return fmt.Errorf("profiles: %w", err)
 	}
 	if err := durable.WriteFile(s.Path, append(b, '\n'), 0o600); err != nil {
@@ -142,41 +161,35 @@ func (s Store) Lookup(name string) (*Profile, error) {
 
 // Put adds or replaces a profile.
 func (s Store) Put(p *Profile) error {
-	f, err := s.load()
-	if err != nil {
-		return err
-	}
-	f.Profiles[p.Name] = p
-	return s.save(f)
+	return s.change(func(f *file) error {
+		f.Profiles[p.Name] = p
+		return nil
+	})
 }
 
 // Remove takes a profile away.
 func (s Store) Remove(name string) error {
-	f, err := s.load()
-	if err != nil {
-		return err
-	}
-	if f.Profiles[name] == nil {
-		return fmt.Errorf("%w: %q", ErrUnknown, name)
-	}
-	delete(f.Profiles, name)
-	if f.Used == name {
-		f.Used = ""
-	}
-	return s.save(f)
+	return s.change(func(f *file) error {
+		if f.Profiles[name] == nil {
+			return fmt.Errorf("%w: %q", ErrUnknown, name)
+		}
+		delete(f.Profiles, name)
+		if f.Used == name {
+			f.Used = ""
+		}
+		return nil
+	})
 }
 
 // Use makes a profile the one that serves when none is named.
 func (s Store) Use(name string) error {
-	f, err := s.load()
-	if err != nil {
-		return err
-	}
-	if f.Profiles[name] == nil {
-		return fmt.Errorf("%w: %q", ErrUnknown, name)
-	}
-	f.Used = name
-	return s.save(f)
+	return s.change(func(f *file) error {
+		if f.Profiles[name] == nil {
+			return fmt.Errorf("%w: %q", ErrUnknown, name)
+		}
+		f.Used = name
+		return nil
+	})
 }
 
 // List gives all profiles by name, and the name of the one in use.

@@ -3,8 +3,11 @@ package profile
 import (
 	"os"
 	"path/filepath"
+	"strconv"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -62,4 +65,22 @@ func TestWithoutAHome(t *testing.T) {
 	require.NoError(t, err, "the shell starts, as in a container")
 	require.Nil(t, p)
 	require.ErrorContains(t, Default().Put(&Profile{Name: "a"}), FileEnv)
+}
+
+func TestConcurrentChangesAreAllKept(t *testing.T) {
+	const added = 16
+	s := Store{Path: filepath.Join(t.TempDir(), "profiles.json")}
+	require.NoError(t, s.Put(&Profile{Name: "used"}))
+	require.NoError(t, s.Put(&Profile{Name: "removed"}))
+	var changes sync.WaitGroup
+	changes.Go(func() { assert.NoError(t, s.Use("used")) })
+	changes.Go(func() { assert.NoError(t, s.Remove("removed")) })
+	for i := range added {
+		changes.Go(func() { assert.NoError(t, s.Put(&Profile{Name: strconv.Itoa(i)})) })
+	}
+	changes.Wait()
+	all, used, err := s.List()
+	require.NoError(t, err)
+	require.Len(t, all, added+1)
+	require.Equal(t, "used", used)
 }
