@@ -173,7 +173,7 @@ class RecordSteps(OnTable, Generic[V]):
     @public
     def delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
         """Delete within a hash key atomically: by sort_key_from, sort_key_below and sort_key_prefix, or everything."""
-        if everything == bool(bounds):
+        if bool(everything) == bool(bounds):
             raise TypeError("give either bounds of the sort keys, or everything=True")
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
         yield from self._table.write(

@@ -46,6 +46,8 @@ def test_a_missing_argument_never_selects_everything(arion_table: Table) -> None
         lambda: t.query(None, scan=True).count(),
         lambda: t.range("h0", sort_key_below="").count(),
         lambda: t.delete_range("h0"),
+        lambda: t.delete_range("h0", everything=None),
+        lambda: t.delete_range("h0", everything=""),
         lambda: t.delete_range("h0", sort_key_prefix=""),
         lambda: t.query("n = 0", scan=True, hash_key_prefix="").delete(),
     ]:
