@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/client"
@@ -56,7 +57,7 @@ func (a *Admin) BulkLoads(ctx context.Context) ([]BulkLoad, error) {
 
 // loadJob gives the running load of a table, or nil. It is an error that the last one did not succeed,
 // so that a caller who waits for it is told.
-func (a *Admin) loadJob(ctx context.Context, table string) (*Job, error) {
+func (a *Admin) loadJob(ctx context.Context, table string, run *jobRun) (*Job, error) {
 	all, err := a.BulkLoads(ctx)
 	i := slices.IndexFunc(all, func(l BulkLoad) bool { return l.Table == table })
 	switch {
@@ -64,6 +65,11 @@ func (a *Admin) loadJob(ctx context.Context, table string) (*Job, error) {
 		return nil, err
 	case i < 0:
 		return nil, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no bulk load", table), Advice: "bulk_load status lists them"}
+	case !run.matches(strconv.FormatUint(all[i].Load.ID, 10)):
+		return nil, &Failure{
+			Kind: ErrCannotTell, What: fmt.Sprintf("it is not known how the bulk load of table %q has ended", table),
+			Why: "another load has taken its place", Advice: "bulk_load status shows the other load",
+		}
 	case all[i].Load.Running():
 		return new(all[i].Job()), nil
 	case all[i].Load.State == setting.LoadSucceeded:

@@ -32,7 +32,8 @@ var (
 	ErrNotCompared = errors.New("the tables were not compared")
 	// ErrHalfSwitched means that a switch has stopped while the table may deny writes. The same call finishes it.
 	ErrHalfSwitched = errors.New("the switch is not finished")
-	// ErrCannotTell means that the cluster does not know which transactions have arrived whole.
+	// ErrCannotTell means that the cluster does not know which transactions have arrived whole, or how a job
+	// has ended whose place another has taken.
 	ErrCannotTell = errors.New("cannot tell")
 )
 

@@ -86,6 +86,21 @@ func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 // Job returns the running job of a kind, or nil. There are two exceptions: a finished drain is returned
 // until the node is resumed, and a bulk load that failed or never existed is an error.
 func (a *Admin) Job(ctx context.Context, kind, object string) (*Job, error) {
+	return a.pollJob(ctx, kind, object, new(jobRun))
+}
+
+// jobRun identifies the job that a wait has seen first. Between two polls, somebody may cancel that job and start
+// another under its name, whose success must not count.
+type jobRun struct{ id string }
+
+// matches reports whether id equals the first one that it was given.
+func (r *jobRun) matches(id string) bool {
+	r.id = cmp.Or(r.id, id)
+	return r.id == id
+}
+
+// pollJob is Job, and also fails if a bulk load or a restore is no longer the given run.
+func (a *Admin) pollJob(ctx context.Context, kind, object string, run *jobRun) (*Job, error) {
 	switch kind {
 	case JobSplit:
 		s, err := a.Shard(ctx, object)
@@ -98,10 +113,9 @@ func (a *Admin) Job(ctx context.Context, kind, object string) (*Job, error) {
 	case JobIndex:
 		return a.indexJob(ctx, object)
 	case JobBulkLoad:
-		return a.loadJob(ctx, object)
+		return a.loadJob(ctx, object, run)
 	case JobRestore:
-		tables, err := a.Restores(ctx)
-		return jobOf(ops.Restores(tables), object), err
+		return a.restoreJob(ctx, object, run)
 	case JobDrain:
 		drains, err := a.Drains(ctx)
 		return jobOf(drains, object), err
@@ -114,6 +128,32 @@ func jobOf(jobs []ops.Job, object string) *ops.Job {
 		return &jobs[i]
 	}
 	return nil
+}
+
+// restoreJob returns the running restore of a table, or nil. Restores are told apart by their source, which the
+// finished table keeps as a setting.
+func (a *Admin) restoreJob(ctx context.Context, table string, run *jobRun) (*Job, error) {
+	all, err := a.Restores(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var source string
+	if i := slices.IndexFunc(all, func(r RestoreProgress) bool { return r.Table == table }); i >= 0 {
+		source = all[i].From
+	} else if run.id != "" {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return nil, err
+		}
+		source = t.Envs[setting.RestoredFrom]
+	}
+	if !run.matches(source) {
+		return nil, &Failure{
+			Kind: ErrCannotTell, What: fmt.Sprintf("it is not known how the restore of table %q has ended", table),
+			Why: "another table has taken its name", Advice: "cluster events shows what has happened to the table",
+		}
+	}
+	return jobOf(ops.Restores(all), table), nil
 }
 
 // compaction returns the running manual compaction of a table, or nil. The meta servers answer ErrState
@@ -221,12 +261,13 @@ func afterJobStart(kind, object string, err error) error {
 // follow reports how far a job is until it runs no more. ran is false if there was none. A nil error
 // means that the job has ended, not that it has succeeded.
 func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err error) {
+	var run jobRun
 	// said is the last progress that was reported, and moved the last time that the job was not
 	// stuck. Only a drain can come unstuck by itself, so only that is given time.
 	for said, moved := "", time.Now(); ; ran = true {
 		var j *Job
 		err := a.step(ctx, func(ctx context.Context) (err error) {
-			j, err = a.Job(ctx, kind, object)
+			j, err = a.pollJob(ctx, kind, object, &run)
 			return err
 		})
 		switch {

@@ -251,3 +251,21 @@ func TestWaitForAJobThatHasEnded(t *testing.T) {
 		s.ends(ExitUsage, "job wait split:temp.2")
 	})
 }
+
+func TestWaitDoesNotReportTheSuccessOfAnotherJob(t *testing.T) {
+	load := func(id uint64, state setting.LoadState) string {
+		return `[{"Table":"temp","Load":` + setting.BulkLoad{ID: id, State: state}.String() + `}]`
+	}
+	scenario(t, "bulk load", func(t *testing.T, s *testShell) {
+		s.says("bulk_load.start", "OK")
+		s.says("bulk_load.list", load(1, setting.LoadStaging), load(2, setting.LoadSucceeded))
+		require.Contains(t, s.ends(ExitFailed, "bulk_load start temp s3://b --wait"), "another load has taken")
+	})
+	const first, second = `[{"Table":"temp","From":"file:x 1 0 a"}]`, `[{"Table":"temp","From":"file:x 2 0 a"}]`
+	for name, next := range map[string]string{"second restore": second, "new empty table": "[]"} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.says("backup.restores", first, next, "[]")
+			require.Contains(t, s.ends(ExitFailed, "job wait restore:temp"), "another table has taken")
+		})
+	}
+}
