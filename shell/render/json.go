@@ -59,8 +59,13 @@ func (r *jsonResult) summary(buf []byte, s Summary) error {
 	return r.end(appendWhere(buf, s.Where))
 }
 
+// Fail ends the object with the failure. If Out cannot be written, as on a full disk, the failure goes to Err as text.
 func (r *jsonResult) Fail(f Failure, took time.Duration) error {
-	return r.failure(r.closeRows(), f, took)
+	err := r.failure(r.closeRows(), f, took)
+	if err != nil {
+		r.p.PrintFailure(f)
+	}
+	return err
 }
 
 func (r *jsonResult) failure(buf []byte, f Failure, took time.Duration) error {

@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"testing"
 	"time"
 
@@ -23,6 +24,15 @@ func TestClosingObjectsOfJSONLines(t *testing.T) {
 	require.NoError(t, p.Begin(Shape{Verb: "exist"}).Done(absent))
 	require.JSONEq(t, `{"verb":"exist","ok":false,"code":"NOT_FOUND","elapsed_ms":0,"exist":false,"table":"t","partition":0,"node":"n"}`, errs.String())
 	require.JSONEq(t, `{"exist":false}`, out.String())
+}
+
+func TestFailureIsReportedWhenTheOutputCannotBeWritten(t *testing.T) {
+	_, out := io.Pipe()
+	require.NoError(t, out.Close())
+	var errs bytes.Buffer
+	r := (&Printer{Out: out, Err: &errs, Format: JSON}).Begin(Shape{Columns: Columns("a")})
+	require.ErrorIs(t, r.Fail(Failure{What: "the disk is full"}, 0), io.ErrClosedPipe)
+	require.Equal(t, "error: the disk is full\n", errs.String())
 }
 
 func TestViewThatFailsLeavesOneObject(t *testing.T) {
