@@ -24,7 +24,7 @@ type lineResult struct {
 // lineWriter appends one row; first is set for the first of a result.
 type lineWriter func(p *Printer, buf []byte, columns []Column, row []any, first bool) []byte
 
-var lineWriters = map[Format]lineWriter{JSONL: appendJSONRow, CSV: appendCSVRow, YAML: appendYAMLRow, Plain: appendPlainRow}
+var lineWriters = map[Format]lineWriter{JSONL: appendJSONRow, CSV: appendCSVRow, Plain: appendPlainRow}
 
 func (r *lineResult) Row(values ...any) error {
 	buf, alone := r.alone(values)
@@ -160,10 +160,20 @@ func (p *Printer) cell(value any) string {
 	return p.Text(value)
 }
 
-func appendYAMLRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) []byte {
+// yamlRows writes the rows of one result.
+type yamlRows struct {
+	names [][]byte // of the columns, quoted where necessary
+}
+
+func (y *yamlRows) appendRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) []byte {
+	if y.names == nil {
+		for _, c := range columns {
+			y.names = append(y.names, appendYAMLName(nil, c.Name))
+		}
+	}
 	lead := "- "
 	for i, value := range row {
-		buf = append(appendYAMLName(append(buf, lead...), columns[i].Name), ": "...)
+		buf = fmt.Appendf(buf, "%s%s: ", lead, y.names[i])
 		buf = append(appendYAML(buf, value), '\n')
 		lead = "  "
 	}

@@ -51,7 +51,8 @@ func TestYAMLQuotesNamesThatItWouldMisread(t *testing.T) {
 		"# sold": `"# sold"`, "Order #": `"Order #"`, "a: b": `"a: b"`, "No": `"No"`, "2019": `"2019"`, "@id": `"@id"`,
 		"sum(items[*].n)": "sum(items[*].n)", "$hash_key": "$hash_key", "Unit price": "Unit price",
 	} {
-		require.Equal(t, "- "+want+": 1\n", string(appendYAMLRow(nil, nil, []Column{{Name: name}}, []any{1}, true)))
+		out, _ := printed(t, Printer{Format: YAML}, Shape{Columns: Columns(name)}, Summary{}, []any{1}, []any{2})
+		require.Equal(t, "- "+want+": 1\n- "+want+": 2\n", out)
 	}
 }
 

@@ -190,7 +190,9 @@ func (p *Printer) begin(shape Shape) Result {
 	switch p.Format {
 	case JSON:
 		return &jsonResult{p: p, shape: shape}
-	case JSONL, CSV, YAML, Plain:
+	case YAML:
+		return &lineResult{p: p, shape: shape, write: new(yamlRows).appendRow}
+	case JSONL, CSV, Plain:
 		return &lineResult{p: p, shape: shape, write: lineWriters[p.Format]}
 	}
 	return &tableResult{p: p, shape: shape}
