@@ -978,14 +978,14 @@ paths:
       summary: Renew a worker's lease of ten seconds, and commit its cursor if one is given.
       parameters: [*table, *consumerGroup, *worker]
       requestBody: *progress
-      responses: &ofCommit {"204": {description: It is stored.}, default: *error}
+      responses: {"204": &stored {description: It is stored.}, default: *error}
   /tables/{table}/groups/{group}/leave:
     post:
       operationId: leaveGroup
       summary: Commit a worker's cursor, and hand its share to the others.
       parameters: [*table, *consumerGroup, *worker]
       requestBody: *progress
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
   /tables/{table}/groups:
     get:
       operationId: listGroups
@@ -999,29 +999,29 @@ paths:
       operationId: createGroup
       summary: Create a consumer group, unless it exists.
       parameters: [*table, *consumerGroup, *start, {name: owner, in: query, schema: {type: string}}]
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
     delete:
       operationId: deleteGroup
       summary: Delete a consumer group.
       parameters: [*table, *consumerGroup]
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
   /tables/{table}/groups/{group}/reset:
     post:
       operationId: resetGroup
       summary: Move a consumer group to a new beginning.
       parameters: [*table, *consumerGroup, {name: to, in: query, required: true, schema: {type: string, enum: [now, oldest, copy]}}]
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
   /tables/{table}/groups/{group}/owner:
     put:
       operationId: setGroupOwner
       summary: Give a consumer group to a user.
       parameters: [*table, *consumerGroup, {name: owner, in: query, required: true, schema: {type: string}}]
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
     delete:
       operationId: removeGroupOwner
       summary: Leave a consumer group without an owner.
       parameters: [*table, *consumerGroup]
-      responses: *ofCommit
+      responses: {"204": *stored, default: *error}
   /login:
     post:
       operationId: login
