@@ -265,7 +265,7 @@ func (s *sheetCheck) endCell() error {
 		if s.rowBytes += int(s.lengths[i]); s.rowBytes > maxUnitBytes {
 			return fmt.Errorf("it is larger than the limit of %d MiB", maxUnitBytes>>20)
 		}
-	case isLongInteger(value):
+	case isLongInteger(expandInteger(value)):
 		s.longIntegers = true
 	}
 	if len(s.value) > 0 && (s.kind == "" || s.kind == "n") {

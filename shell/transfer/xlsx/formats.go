@@ -70,6 +70,10 @@ var (
 	// decoration is the text, the colours, the locales and the padding in a format.
 	decoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|general|am/pm|a/p`)
 	elapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+	// quantity matches the places for digits beside a unit that lacks its quotes, as in 0.00 USD or CHF #,##0.
+	quantity = regexp.MustCompile(`[0#?]`)
+	// timeParts matches what only a time has, even one with zeros such as ss.00 or hh:00.
+	timeParts = regexp.MustCompile(`:|yy|dd|hh|ss|\bs[.,]?0`)
 )
 
 // simpleFormat returns the replacement for a format of times. The numbers of those that are built in come from ECMA-376,
@@ -82,6 +86,8 @@ func simpleFormat(id int, custom map[int]string) string {
 	switch hasDate := strings.ContainsAny(tokens, "yd") || strings.Contains(tokens, "m") && !hasTime; {
 	case !isCustom && id == 46, elapsed.MatchString(code):
 		return durationFormat
+	case quantity.MatchString(tokens) && !timeParts.MatchString(tokens):
+		return noFormat
 	case !isCustom && id == 22, hasDate && hasTime:
 		return dateTimeFormat
 	case !isCustom && (18 <= id && id <= 21 || id == 32 || id == 33 || id == 45 || id == 47), hasTime:

@@ -133,6 +133,19 @@ func (all numberFormats) of(cell string) *numberFormat {
 	return all[id]
 }
 
+// expandInteger removes the exponent from a whole number of 16 digits that a double holds exactly. Java's libraries
+// store an identifier as 1.234567890123456E15. Any other text is returned as it is.
+func expandInteger(stored string) string {
+	if !strings.HasSuffix(stored, "15") {
+		return stored
+	}
+	n, err := strconv.ParseFloat(stored, 64)
+	if err != nil || n != math.Trunc(n) || math.Abs(n) < largestExact || math.Abs(n) >= 1<<53 {
+		return stored
+	}
+	return strconv.FormatFloat(n, 'f', 0, 64)
+}
+
 // write returns the text for a number as the sheet stores it.
 func (f *numberFormat) write(stored string) string {
 	n, err := strconv.ParseFloat(stored, 64)

@@ -10,6 +10,7 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"strings"
 	"unicode/utf16"
 
 	"github.com/xuri/excelize/v2"
@@ -94,15 +95,24 @@ func (w *writer) Write(texts []string) error {
 	return w.stream.SetRow(fmt.Sprint("A", w.rows), cells)
 }
 
-// largestExact bounds the whole numbers that a spreadsheet shows with all their digits.
-const largestExact = 1e15
+const (
+	// exactDigits is the number of significant digits that a spreadsheet keeps.
+	exactDigits = 15
+	// largestExact bounds the whole numbers that a spreadsheet shows with all their digits.
+	largestExact = 1e15
+)
+
+// isRoundedInteger reports whether a JSON number is written as an integer, of which a spreadsheet would lose digits.
+func isRoundedInteger(number string) bool {
+	return !strings.ContainsAny(number, ".eE") && len(strings.Trim(number, "-0")) > exactDigits
+}
 
 func (w *writer) cellOf(kind transfer.ColumnType, text string) any {
 	switch {
 	case w.rows == 0: // the header
 	case kind == transfer.BoolColumn:
 		return text == "true"
-	case kind.IsNumber():
+	case kind.IsNumber() && !isRoundedInteger(text):
 		f, err := strconv.ParseFloat(text, 64)
 		if err == nil && (kind == transfer.FloatColumn || math.Abs(f) < largestExact) {
 			return f

@@ -23,6 +23,19 @@ func TestWhatASheetCannotHoldIsRefused(t *testing.T) {
 	require.NoError(t, w.Close())
 }
 
+func TestLongIntegersAmongFloatsKeepTheirDigits(t *testing.T) {
+	w := &writer{rows: 1}
+	for _, text := range []string{"18446744073709551616", "-9223372036854775808", "1234567890123456"} {
+		require.Equal(t, excelize.Cell{Value: text}, w.cellOf(transfer.FloatColumn, text))
+	}
+	for text, want := range map[string]any{
+		"-123456789012345": -123456789012345.0, "100000000000000000000": 1e20, "1e300": 1e300,
+		"0.30000000000000004": 0.30000000000000004,
+	} {
+		require.Equal(t, want, w.cellOf(transfer.FloatColumn, text))
+	}
+}
+
 func TestMonotonousSheetStaysWithinTheRatio(t *testing.T) {
 	var packed bytes.Buffer
 	sheet := make([]byte, 1<<20)

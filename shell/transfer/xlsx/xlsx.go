@@ -111,6 +111,9 @@ func (s *sheet) nextTexts() (cells []string, err error) {
 		var raw []string
 		raw, err = s.raw.Columns(excelize.Options{RawCellValue: true})
 		for i := range min(len(cells), len(raw)) {
+			if cells[i] != raw[i] { // only numbers are formatted
+				raw[i] = expandInteger(raw[i])
+			}
 			if f := s.numbers.of(cells[i]); f != nil {
 				cells[i] = f.write(raw[i])
 				s.warnOnce(f, i+1)

@@ -133,6 +133,10 @@ func TestCellsLoseNothing(t *testing.T) {
 		`<v>0.30000000000000004</v>`:         "0.3",
 		`s="4"><v>123456789012</v>`:          "123456789012",
 		`<v>1234567890123456789</v>`:         "1234567890123456789",
+		`<v>1.234567890123456E15</v>`:        "1234567890123456",
+		`s="4"><v>-1.23456789012345E15</v>`:  "-1234567890123450",
+		`s="6"><v>1.234567890123456E15</v>`:  "1234567890123456",
+		`t="str"><v>2E15</v>`:                "2E15",
 		`t="b"><v>1</v>`:                     "TRUE",
 		`t="str"><f>A1</f><v>two\nlines</v>`: `two\nlines`,
 		`s=""><v>1</v>`:                      "1",
@@ -152,6 +156,18 @@ func stylesOf(code string) string {
 	return `<styleSheet` + namespace + `><numFmts><numFmt numFmtId="164" formatCode="` + html.EscapeString(code) + `"/></numFmts>` +
 		`<fonts><font/></fonts><fills><fill/></fills><borders><border/></borders>` +
 		`<cellXfs><xf numFmtId="0"/><xf numFmtId="164"/><xf numFmtId="71"/></cellXfs></styleSheet>`
+}
+
+func TestUnitWithoutQuotesDoesNotMakeATime(t *testing.T) {
+	for code, want := range map[string]string{
+		"#,##0.00 USD": "1.5", "CHF 0.00": "1.5", "0 kWh": "1.5", "0.0 m": "1.5", "Rs.0": "1.5",
+		"mm:ss.00": "36:00:00", "s.0": "36:00:00", "h:00": "36:00:00", "yyyy-mm-01": "1900-01-01 12:00:00",
+	} {
+		file := workbook(t, header+row(2, `s="1"><v>1.5</v>`), map[string]string{"xl/styles.xml": stylesOf(code)})
+		got, warnings := read(t, file, "")
+		require.Equal(t, "2:"+want, got, code)
+		require.Equal(t, want == "1.5", strings.Contains(warnings, "shows text that is not stored"), code)
+	}
 }
 
 func TestLeadingZerosAreKeptAndNothingIsRounded(t *testing.T) {
