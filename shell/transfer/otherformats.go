@@ -14,6 +14,7 @@ var (
 	errPostgresDump = errors.New("the file is a dump of pg_dump; load it into PostgreSQL, and write each table with COPY … TO STDOUT for --format postgres")
 	errMySQLDump    = errors.New("the file is a dump of mysqldump; write each table with SELECT … INTO OUTFILE or mysqldump --tab, for --format mysql")
 	errMongoDump    = errors.New("the file is a dump of mongodump; convert its .bson files with bsondump, or use mongoexport")
+	errTar          = errors.New("the file is a tar archive; unpack it, and import the files in it")
 )
 
 // otherFormats are the first bytes of such files.
@@ -43,5 +44,18 @@ func refuseOtherFormats(in *bufio.Reader, name string) error {
 	if textfile.Ending(name) == ".bson" && !textfile.HasPrefix(in, jsonStart) { // BSON begins with a length
 		return errMongoDump
 	}
+	if isTar(in, name) {
+		return errTar
+	}
 	return nil
+}
+
+// isTar needs the name too, because an export may have any bytes at the place of tar's magic word.
+func isTar(in *bufio.Reader, name string) bool {
+	const offset, magic = 257, "ustar"
+	if ending := textfile.Ending(name); ending != ".tar" && ending != ".tgz" {
+		return false
+	}
+	start, err := in.Peek(offset + len(magic))
+	return err == nil && string(start[offset:]) == magic
 }
