@@ -133,6 +133,10 @@ func (f blockFetch) Arrived() bool { return C.arion_finish_fetch(f.c, 0) != 0 }
 
 func (f blockFetch) Await() { C.arion_finish_fetch(f.c, 1) }
 
+// largeBatchBytes is the size beyond which a batch waits for its own flush while the memtables exceed their budget.
+// Small requests can make such batches far faster than they are flushed.
+const largeBatchBytes = 8 << 20
+
 // Apply implements engine.Engine.
 func (s *store) Apply(b *engine.Batch) error {
 	if err := s.enter(); err != nil {
@@ -156,6 +160,9 @@ func (s *store) Apply(b *engine.Batch) error {
 		_ = s.take("flush", C.arion_flush(s.c, 0)) // later writes report a failure
 	}
 	s.opener.maintainer.noteActive(uint64(r.n))
+	if len(repr) > largeBatchBytes && uint64(C.arion_get_usage(s.opener.c).memtable_bytes) > s.opener.cfg.MemtablesBytes {
+		_ = s.take("flush", C.arion_flush(s.c, 1)) // later writes report a failure
+	}
 	return nil
 }
 

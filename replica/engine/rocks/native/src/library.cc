@@ -2,15 +2,62 @@
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 #include <string>
 
 #include "db.h"
 #include "readwatch.h"
 
 using rocksdb::Status;
+
+namespace {
+
+// The index has a key for each block, which is at least as long as the prefix that the block shares with the next one.
+// Under a very long hash key, each record would get a block, and each block a partition of the index. The top level of
+// the index, which stays in memory, would then hold every key. So such blocks grow in proportion to the prefix.
+class LongPrefixPolicy final : public rocksdb::FlushBlockPolicy {
+ public:
+  explicit LongPrefixPolicy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+
+  // Reports whether the block ends before this record.
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const bool ends = by_size_->Update(key, value) && block_bytes_ >= LeastBytesBefore(key);
+    if (ends) block_bytes_ = 0;
+    block_bytes_ += key.size() + value.size();
+    previous_.clear();
+    if (key.size() >= kLongPrefix) previous_.assign(key.data(), key.size());
+    return ends;
+  }
+
+ private:
+  static constexpr size_t kLongPrefix = 2 << 10;  // two of them do not fit into a partition
+  static constexpr size_t kPrefixesPerBlock = 64;
+  static constexpr size_t kLargeBlock = 4 << 20;  // enough for the longest hash key
+
+  size_t LeastBytesBefore(const rocksdb::Slice& key) const {
+    const size_t shared = key.difference_offset(previous_);
+    return shared < kLongPrefix ? 0 : std::min(shared * kPrefixesPerBlock, kLargeBlock);
+  }
+
+  const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+  size_t block_bytes_ = 0;  // counting each key in full
+  std::string previous_;    // the last key, if it was long
+};
+
+// It inherits its name, so that RocksDB's tools can load the options of a database.
+class LongPrefixPolicies final : public rocksdb::FlushBlockBySizePolicyFactory {
+ public:
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
+                                                 const rocksdb::BlockBuilder& block) const override {
+    return new LongPrefixPolicy(FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block));
+  }
+};
+
+}  // namespace
 
 rocksdb::BlockBasedTableOptions arion::TableFormat() {
   rocksdb::BlockBasedTableOptions t;
@@ -24,6 +71,7 @@ rocksdb::BlockBasedTableOptions arion::TableFormat() {
   // of small records, which each lookup would read anew once they do not all fit the cache.
   t.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   t.partition_filters = true;
+  t.flush_block_policy_factory = std::make_shared<LongPrefixPolicies>();
   return t;
 }
 
