@@ -90,8 +90,8 @@ type Applier struct {
 	// storedRules is State.Deferred as of the last run.
 	storedRules *deferred.Rules
 
-	runIndexBytes int // the indexCost.bytes of the run
-	onLargeRun    func()
+	runCharge  int // see growRun
+	onLargeRun func()
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
@@ -112,7 +112,7 @@ func (a *Applier) AppendState(batch *engine.Batch) {
 	a.storedRules = a.state.Deferred
 	a.state.AppendTo(batch)
 	a.ended = true
-	a.runIndexBytes = 0
+	a.runCharge = 0
 	a.run.reset()
 	a.decoder, a.current = kv.Decoder{}, op{}
 	if cap(a.buf) > maxIdleRecord {

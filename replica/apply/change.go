@@ -147,6 +147,7 @@ func (o *op) putRow(key, value []byte, h record.Header) {
 	o.made += len(value)
 	o.putBytes += len(value)
 	o.fields.note(key)
+	o.chargeRow(key, value)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, found: found{h, value}})
 }
@@ -154,6 +155,7 @@ func (o *op) putRow(key, value []byte, h record.Header) {
 // deleteRow is putRow for a delete.
 func (o *op) deleteRow(key []byte) {
 	o.made += overhead + len(key)
+	o.chargeRow(key, nil)
 	o.batch.Delete(key)
 	o.run.add(pending{key: key, gone: true})
 }

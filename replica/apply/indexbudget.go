@@ -75,18 +75,36 @@ func MayTurnBack(indexes *kv.Indexes, writes int, writeAt func(i int) kv.Write) 
 	return false
 }
 
-// largeRunBytes are the index entries from which a run counts as large. They change no outcome.
+// largeRunBytes is the sum of chargeIndexes and chargeRow from which a run counts as large. It changes no outcome.
 const largeRunBytes = 2 << 20
 
-// OnLargeRun sets a function that Apply calls once in each run whose index entries take much memory. It may block.
+// OnLargeRun sets a function that Apply calls once in each run that takes much memory. It may block.
 func (a *Applier) OnLargeRun(wait func()) { a.onLargeRun = wait }
 
 // chargeIndexes counts a change that is being made.
 func (o *op) chargeIndexes(c indexCost) {
 	o.indexed.add(c)
-	wasSmall := o.runIndexBytes <= largeRunBytes
-	o.runIndexBytes += c.bytes
-	if wasSmall && o.runIndexBytes > largeRunBytes && o.onLargeRun != nil {
+	o.growRun(c.bytes)
+}
+
+// usualKeyBytes is the length up to which the key of a row does not count towards largeRunBytes.
+const usualKeyBytes = 128
+
+// chargeRow counts a row that is being changed. A small write can repeat a long hash key in many rows, or rewrite many
+// large values. Values count only once the batch is larger than ordinary writes make it.
+func (o *op) chargeRow(key, value []byte) {
+	if o.batch.Size() > maxMade {
+		o.growRun(len(key) + len(value))
+	} else if len(key) > usualKeyBytes {
+		o.growRun(len(key))
+	}
+}
+
+// growRun counts bytes, and calls onLargeRun when they make the run large.
+func (o *op) growRun(bytes int) {
+	wasSmall := o.runCharge <= largeRunBytes
+	o.runCharge += bytes
+	if wasSmall && o.runCharge > largeRunBytes && o.onLargeRun != nil {
 		o.onLargeRun()
 	}
 }

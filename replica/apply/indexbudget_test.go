@@ -318,3 +318,27 @@ func TestBoundHoldsForTheCostliestValues(t *testing.T) {
 		require.Greater(t, cost.bytes, bound*9/10)
 	}
 }
+
+func TestRepeatedHashKeysMakeARunLarge(t *testing.T) {
+	r, largeRuns := indexedReplica(t, 0), 0
+	r.OnLargeRun(func() { largeRuns++ })
+	records := documents(largeRunBytes/len(longKey)+1, 1)
+	r.write(mutate("short", records...))
+	require.Zero(t, largeRuns)
+	r.write(mutate(longKey, records...))
+	r.write(&kv.Txn{HashKey: []byte(longKey), Then: records})
+	require.Equal(t, 2, largeRuns)
+}
+
+func TestManyLargeValuesMakeARunLarge(t *testing.T) {
+	r, largeRuns := indexedReplica(t, 0), 0
+	r.OnLargeRun(func() { largeRuns++ })
+	records, value := documents(12, 1), make([]byte, 1<<20)
+	for i := range records {
+		records[i].Value = value
+	}
+	r.write(mutate("h", records[:6]...))
+	require.Zero(t, largeRuns)
+	r.write(mutate("h", records...))
+	require.Equal(t, 1, largeRuns)
+}

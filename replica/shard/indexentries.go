@@ -41,8 +41,8 @@ var largeRuns = sync.OnceValue(func() *semaphore.Weighted {
 	return semaphore.NewWeighted(max(1, min(fitting, int64(runtime.GOMAXPROCS(0)))))
 })
 
-// largeRun is a shard's turn at a run with many index entries. Apply bounds one run, but a transaction or a restart
-// can give such a run to every shard of a server at once.
+// largeRun is a shard's turn at a run that takes a lot of memory. Apply bounds one run, but a transaction
+// or a restart can give such a run to every shard of a server at once.
 type largeRun struct {
 	expiry *time.Timer // nil without a turn
 }
