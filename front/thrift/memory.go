@@ -87,6 +87,14 @@ func (m *memory) ReserveAnew(ctx context.Context, bytes int64) error {
 	return m.await(ctx, min(bytes, m.session.o.MaxBytes/2))
 }
 
+// reserveOrAwaitTurn precedes a write in a batch whose answer may have so many bytes, and cannot be refused afterwards.
+// While memory is short, the call waits until it is the oldest, so that its connection holds only one such answer.
+func (m *memory) reserveOrAwaitTurn(bytes int) {
+	if m.session.budget.Tight() || !m.Reserve(bytes) {
+		<-m.oldest
+	}
+}
+
 // await takes more memory for the connection's oldest call.
 func (m *memory) await(ctx context.Context, more int64) error {
 	m.mu.Lock()

@@ -161,6 +161,27 @@ func TestAWriteIsChargedForEachCopyOfItsHashKey(t *testing.T) {
 	require.GreaterOrEqual(t, s.front.budget.Used(), int64(1_000_000))
 }
 
+func TestAPipelinedCheckReservesTheValueThatItReturns(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	args := &store.StoreCheckAndSetArgs{
+		Table: table, HashKey: h, Item: &store.Item{SortKey: k, Value: k},
+		Check: &store.Check{SortKey: k, Kind: store.CheckKind_MISSING, ReturnValue: new(true)},
+	}
+	c := newSession(s.front, s.dial(""), nil).newCall()
+	c.prepare(message{args: args})
+	c.oldest = make(chan struct{}, 1)
+	c.oldest <- struct{}{}
+	defer c.release()
+	require.NoError(t, c.checkAndSet(args))
+	require.GreaterOrEqual(t, s.front.budget.Used(), int64(1<<20))
+	require.Len(t, c.oldest, 1, "it does not wait for earlier calls")
+
+	s.front.budget.Add(smallestBudget / 2)
+	defer s.front.budget.Add(-smallestBudget / 2)
+	require.NoError(t, c.checkAndSet(args))
+	require.Empty(t, c.oldest, "it waits for them while memory is short")
+}
+
 func TestAFrameMayBeginLikeAerospike(t *testing.T) {
 	s := newSite(t, gatetest.Options{})
 	put := putting(h, k, make([]byte, 4+128<<10-len(encode(t, framed, putting(h, k, nil)))))

@@ -84,6 +84,13 @@ func (c *call) checkAndSet(a *store.StoreCheckAndSetArgs) error {
 	if err := cmp.Or(checkNotEmpty("hash_key", a.HashKey), checkErr, putErr); err != nil {
 		return err
 	}
+	if condition.Show && c.oldest != nil {
+		t, err := c.request.FindTable(c.ctx)
+		if err != nil {
+			return err
+		}
+		c.reserveOrAwaitTurn(t.Settings.MaxValueSize)
+	}
 	w := &kv.Mutate{HashKey: a.HashKey, If: condition, Mutations: []kv.Mutation{put}}
 	return c.write(load.CheckAndSet, w, a.Options, func(r *route.Result) error {
 		if r.Status == kv.Invalid {
