@@ -181,7 +181,7 @@ func (s *Shard) candidates(ctx context.Context, at store.Store, table int64) ([]
 		return nil, err
 	}
 	series = slices.DeleteFunc(series, func(other Series) bool { return other.History != s.At.History || other.Shard <= s.Number })
-	own, err := withHeads(ctx, at, []Series{{table, s.Number, s.At.History}})
+	own, err := withHeads(ctx, at, []Series{s.series(table)})
 	if err != nil || len(own) == 0 || own[0].Slots.Holds(s.Slots) {
 		return own, err
 	}

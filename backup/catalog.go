@@ -76,3 +76,21 @@ func Owner(ctx context.Context, at store.Store) (string, error) {
 	}
 	return string(owner), err
 }
+
+// OwnerAndCatalogs returns the results of Owner and Catalogs. A place that has backups and catalogs but no owner is
+// damaged: a restore could not tell which catalog applies, and would miss that tables were renamed or swapped.
+func OwnerAndCatalogs(ctx context.Context, at store.Store) (string, []plan.Catalog, error) {
+	owner, err := Owner(ctx, at)
+	if err != nil {
+		return "", nil, err
+	}
+	all, err := Catalogs(ctx, at)
+	if err != nil || owner != "" || len(all) == 0 {
+		return owner, all, err
+	}
+	ids, err := IDs(ctx, at)
+	if err == nil && len(ids) > 0 {
+		err = fmt.Errorf("%w: the object %q is missing or empty", ErrDamaged, clusterObject)
+	}
+	return "", all, err
+}

@@ -437,10 +437,7 @@ func (m *Manifest) Verify(ctx context.Context, s store.Store, key []byte, progre
 	if err != nil {
 		return err
 	}
-	for i := range m.Tables {
-		bad = append(bad, m.Tables[i].verifyChanges(ctx, s))
-	}
-	return errors.Join(bad...)
+	return errors.Join(append(bad, m.verifyArchives(ctx, s))...)
 }
 
 func (f *File) verify(ctx context.Context, s store.Store, key []byte) error {

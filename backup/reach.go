@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -116,25 +115,4 @@ func lossesOf(all []archived) (out []plan.Loss) {
 		told[l.What] = l.UnixMS
 		return false
 	})
-}
-
-// verifyChanges reads the pages that go on from a backup of the table, if there are any.
-func (t *Table) verifyChanges(ctx context.Context, at store.Store) error {
-	all, err := seriesOf(ctx, at, t.Number)
-	bad := []error{err}
-	for _, a := range all {
-		s := t.Holding(a.Slots)
-		if s == nil || s.At.History != a.History {
-			continue
-		}
-		err := a.read(ctx, at, replayWindow, s.At.Version, math.MaxUint64, func(uint64, []byte) error { return nil })
-		if g, ok := errors.AsType[*gap](err); ok && g.to <= a.Begin {
-			continue // the backup is older than the archive
-		}
-		bad = append(bad, err)
-	}
-	if err := errors.Join(bad...); err != nil {
-		return fmt.Errorf("archived changes of table %s: %w", t.Name, err)
-	}
-	return nil
 }

@@ -254,12 +254,8 @@ func (k *Scheduler) Place(ctx context.Context, url string) (plan.Place, error) {
 	if err != nil {
 		return plan.Place{}, err
 	}
-	owner, err := backup.Owner(ctx, at)
+	owner, all, err := backup.OwnerAndCatalogs(ctx, at)
 	if err != nil || owner == "" {
-		return plan.Place{}, err
-	}
-	all, err := backup.Catalogs(ctx, at)
-	if err != nil {
 		return plan.Place{}, err
 	}
 	state := k.o.Group.State()

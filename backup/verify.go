@@ -1,0 +1,116 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// This file verifies what a restore to a point in time needs besides the files of a backup.
+
+const (
+	// headTimeout is how long Verify waits for missing heads. After a first backup or a split, a shard may not have
+	// written its head yet. This allows for three rounds of package replica/archive.
+	headTimeout = 15 * time.Second
+	// headPause is the time between two attempts to read them.
+	headPause = time.Second
+)
+
+// verifyArchives reads the catalogs, and the archives that continue the backup.
+func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
+	_, catalogs, err := OwnerAndCatalogs(ctx, at)
+	bad := []error{err}
+	deadline := time.Now().Add(headTimeout)
+	for i := range m.Tables {
+		t := &m.Tables[i]
+		if err := t.verifyChanges(ctx, at, t.archivesHere(catalogs), deadline); err != nil {
+			bad = append(bad, fmt.Errorf("archived changes of table %s: %w", t.Name, err))
+		}
+	}
+	return errors.Join(bad...)
+}
+
+// archivesHere reports whether the table's settings in the backup send its changes to the place with these catalogs.
+func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
+	values, _ := setting.Parse(t.Envs) // as the servers read it
+	url := t.Envs[setting.ArchiveChanges]
+	return values.Changes.Keep > 0 && slices.ContainsFunc(catalogs, func(c plan.Catalog) bool {
+		known := c.Table(t.Number)
+		return known != nil && known.ArchivedHere && known.Envs[setting.ArchiveChanges] == url
+	})
+}
+
+// verifyChanges reads the heads and pages that continue a backup of the table. Unless required is set, there may be
+// none. It waits for missing heads until the deadline.
+func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool, deadline time.Time) error {
+	all, err := t.verifyHeads(ctx, at, required)
+	for errors.Is(err, ErrNotArchived) && time.Now().Before(deadline) {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(headPause):
+		}
+		all, err = t.verifyHeads(ctx, at, required)
+	}
+	bad := []error{err}
+	for _, a := range all {
+		s := t.Holding(a.Slots)
+		if s == nil || s.At.History != a.History {
+			continue
+		}
+		err := a.read(ctx, at, replayWindow, s.At.Version, math.MaxUint64, func(uint64, []byte) error { return nil })
+		if g, ok := errors.AsType[*gap](err); ok && g.to <= a.Begin && !required {
+			continue // the backup is older than the archive
+		}
+		bad = append(bad, err)
+	}
+	return errors.Join(bad...)
+}
+
+// verifyHeads returns the series of the table. If an archive is required, or continues any shard of the backup, it
+// must cover all slots. Otherwise the error wraps ErrNotArchived, and the series are returned too.
+func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) ([]archived, error) {
+	all, err := seriesOf(ctx, at, t.Number)
+	for i := 0; err == nil && !required && i < len(t.Shards); i++ {
+		required, err = t.Shards[i].isContinued(ctx, at, t.Number, all)
+	}
+	if err != nil || !required {
+		return all, err
+	}
+	var bad []error
+	for i := range t.Shards {
+		s := &t.Shards[i]
+		if _, _, err := s.since(all); err != nil {
+			bad = append(bad, fmt.Errorf("%w: shard %d lacks %s, or the head of a shard that was split off it",
+				ErrNotArchived, s.Number, s.series(t.Number).dir()+headName))
+		}
+	}
+	return all, errors.Join(bad...)
+}
+
+// series returns the shard's own series.
+func (s *Shard) series(table int64) Series { return Series{table, s.Number, s.At.History} }
+
+// isContinued reports whether the shard's own series goes on from the backup. Without a head, its pages decide.
+func (s *Shard) isContinued(ctx context.Context, at store.Store, table int64, all []archived) (bool, error) {
+	own := s.series(table)
+	if i := slices.IndexFunc(all, func(a archived) bool { return a.Series == own }); i >= 0 {
+		return all[i].Begin <= s.At.Version && all[i].UntilMS > s.UntilMS+1, nil
+	}
+	for o, err := range store.Browse(at).Objects(ctx, own.dir(), "") {
+		if err != nil {
+			return false, err
+		}
+		if _, to, isPage := pageOf(o.Name); isPage && to > s.At.Version {
+			return true, nil
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+func TestVerifyFailsWhenARestoreWould(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for seed := range uint64(3) {
+			p, whole := inMemory(t)
+			w := randomPast(p, rand.New(rand.NewPCG(seed, 0)))
+			for name := range whole {
+				p.Store = maps.Clone(whole)
+				require.NoError(t, p.Remove(p.ctx, name))
+				for _, table := range w.backups {
+					m := Manifest{Tables: []Table{table}}
+					restores := w.restore(table, pastMS) == nil
+					require.Equal(t, restores, m.Verify(p.ctx, p, nil, nil) == nil, "seed %d without %s", seed, name)
+				}
+			}
+		}
+	})
+}
+
+// cataloguedBackup is the backup of a table that is set to archive to p, but has not begun to.
+func cataloguedBackup(p *place) *Manifest {
+	m := p.backup("20261217-030000-b", "p", feed.Position{History: series.History, Version: 15})
+	m.Tables[0].Envs = map[string]string{setting.KeepChanges: "600", setting.ArchiveChanges: "file:here"}
+	known := plan.Known{Number: series.Table, Envs: m.Tables[0].Envs, ArchivedHere: true}
+	require.NoError(p, Claim(p.ctx, p, "test 1"))
+	require.NoError(p, WriteCatalog(p.ctx, p, 1, plan.Catalog{Cluster: "test 1", Tables: []plan.Known{known}}))
+	return m
+}
+
+func TestVerifyRequiresTheArchiveThatTheCatalogNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := inMemory(t)
+		m := cataloguedBackup(p)
+		require.ErrorContains(t, m.Verify(p.ctx, p, nil, nil), series.dir()+headName)
+
+		p.pages(series, Head{Slots: key.AllSlots, Begin: 20, UntilMS: 100}, [2]uint64{20, 22})
+		require.True(t, IsGap(m.Verify(p.ctx, p, nil, nil)), "the archive was lost, and has begun again")
+
+		m.Tables[0].Envs[setting.ArchiveChanges] = "file:elsewhere"
+		require.NoError(t, m.Verify(p.ctx, p, nil, nil), "the archive was moved here after the backup")
+	})
+}
+
+func TestVerifyWaitsForAnArchiveToBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlace(t)
+		m := cataloguedBackup(p)
+		verdict := make(chan error)
+		go func() { verdict <- m.Verify(p.ctx, p, nil, nil) }()
+		time.Sleep(headTimeout / 2)
+		p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100})
+		require.NoError(t, <-verdict)
+	})
+}
+
+// Heads are never deleted, so they outlast an archive that was turned off.
+func TestVerifyIgnoresAnArchiveThatEndedBeforeTheBackup(t *testing.T) {
+	p, _ := inMemory(t)
+	p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100}, [2]uint64{0, 2})
+	at := feed.Position{History: series.History, Version: 15}
+	m := Manifest{Tables: []Table{{Number: series.Table, Shards: []Shard{
+		{Number: 0, Slots: key.Slots{To: 8}, At: at, UntilMS: 99},
+		{Number: 1, Slots: key.Slots{From: 8, To: key.SlotCount}, At: at, UntilMS: 99},
+	}}}}
+	require.NoError(t, m.Verify(p.ctx, p, nil, nil))
+}
+
+func TestVerifyReadsTheOwnerAndTheCatalogs(t *testing.T) {
+	for name, content := range map[string][]byte{clusterObject: nil, catalogName(1): []byte("cut")} {
+		p, objects := inMemory(t)
+		m := cataloguedBackup(p)
+		p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100})
+		require.NoError(t, m.Verify(p.ctx, p, nil, nil))
+
+		objects[name] = content
+		err := m.Verify(p.ctx, p, nil, nil)
+		require.ErrorIs(t, err, ErrDamaged)
+		require.ErrorContains(t, err, name)
+	}
+}
+
+// A bucket gets its catalog as soon as a table archives to it, and its owner only with the first backup.
+func TestPlaceWithoutBackupsNeedsNoOwner(t *testing.T) {
+	p, _ := inMemory(t)
+	require.NoError(t, WriteCatalog(p.ctx, p, 1, plan.Catalog{}))
+	owner, _, err := OwnerAndCatalogs(p.ctx, p)
+	require.NoError(t, err)
+	require.Empty(t, owner)
+}
