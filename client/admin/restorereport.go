@@ -146,9 +146,6 @@ func (r *restore) accountForTheRest() (err error) {
 			r.note("table %s is not restored: the chosen backups do not have it", name)
 		}
 	}
-	if r.place.Owner.Cluster == "" && r.place.Foreign {
-		r.note("%s does not record what happened to tables, indexes and plans after its backups; none of that is restored", r.From)
-	}
 	if r.place.Foreign {
 		for _, p := range r.place.Owner.Plans {
 			r.note("plan %s is not restored; to make it again: backup create %s --to NEW_PLACE --name %s --every %s --keep %d",
@@ -169,6 +166,7 @@ func (r *restore) savedName(name string) bool {
 }
 
 // noteForeignPlace warns that the restored tables are not protected by the place that they come from.
+// It also warns if that place has no catalog, since a name may then have gone to another table.
 func (r *restore) noteForeignPlace() {
 	var archived []string
 	for _, p := range r.picks {
@@ -179,5 +177,9 @@ func (r *restore) noteForeignPlace() {
 	if r.place.Foreign && len(archived) > 0 {
 		r.note("%s belongs to another cluster, so this one has no backups there: set changes.archive of %s to a new place, and back up to that",
 			r.From, strings.Join(archived, ", "))
+	}
+	if r.place.Foreign && r.place.Owner.Cluster == "" && (r.All || r.timed()) {
+		r.note("%s does not record what happened to tables, indexes and plans after its backups; "+
+			"none of that is restored, and tables are chosen by their names in the backups", r.From)
 	}
 }
