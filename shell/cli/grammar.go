@@ -64,7 +64,7 @@ type givenFlag struct {
 
 // parseFlags sets the flags that args give, also those before a mistake.
 func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []string, err error) {
-	missingValue := checkMissingValues(flags, args)
+	warnings, missingValue := checkMissingValues(flags, args)
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
 		typed := f.Name

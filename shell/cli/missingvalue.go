@@ -3,19 +3,24 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 )
 
-// checkMissingValues fails if one of the verb's flags stands where another expects its value. The parser would take
+// safeguards are the flags whose purpose is to keep a command from changing records.
+var safeguards = []string{"dry_run", "compare_only", "limit"}
+
+// checkMissingValues looks for one of the verb's flags where another expects its value. The parser would take
 // the last word of "--arg $UNSET --dry-run" or "--arg $UNSET --limit=1" as the value, and the command would change more
-// than was meant. Only verbs with a dry run are checked, so that the others accept any word as data.
+// than was meant. It fails at a safeguard, and warns of any other flag, which may be meant as data. Only verbs with a
+// dry run are checked.
 //
 // It sets no flag, but it overwrites the positional arguments, so call it before parsing.
-func checkMissingValues(flags *pflag.FlagSet, args []string) error {
+func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string, _ error) {
 	if flags.Lookup("dry_run") == nil {
-		return nil
+		return nil, nil
 	}
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		err := flags.ParseAll(args[i:i+1], func(*pflag.Flag, string) error { return nil })
@@ -24,13 +29,19 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) error {
 			continue
 		}
 		i++
-		if flags.Lookup(longFlagName(args[i])) != nil {
-			next, _, _ := strings.Cut(args[i], "=") // its own value may be a secret
-			return fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s",
-				required.GetFlag().Name, next)
+		name := longFlagName(args[i])
+		if flags.Lookup(name) == nil {
+			continue
 		}
+		taker := required.GetFlag().Name
+		next, _, _ := strings.Cut(args[i], "=") // its own value may be a secret
+		if slices.Contains(safeguards, name) {
+			return nil, fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s",
+				taker, next)
+		}
+		warnings = append(warnings, fmt.Sprintf("--%s takes %s as its value", taker, next))
 	}
-	return nil
+	return warnings, nil
 }
 
 // IsDryRunFlag reports whether a word is a spelling of --dry-run.

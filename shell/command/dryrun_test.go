@@ -87,7 +87,7 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 			remove + "-qo --dry-run -o table --arg x":       "--output has no value",
 			"copy_redis 127.0.0.1:1 --match --compare_only": "--match has no value",
 		})
-		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other"} {
+		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg --yes"} {
 			assert.Contains(t, s.ok(remove+value+" --dry-run"), "dry run: would delete", value)
 		}
 		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'"} {
