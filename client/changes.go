@@ -216,6 +216,9 @@ type ChangesOptions struct {
 	// Store it, or the cursor of a filtered or idle consumer falls behind changes.keep. It runs within Next, and the cursor
 	// is past all changes that Next has returned. Its error ends the feed.
 	Checkpoint func(ChangesCursor) error
+	// Mirror is Copy for a consumer that keeps all records that its user may read. The feed also ends with ErrChangesLost
+	// when a part of the table is granted or revoked, since no change tells of those records. Set it with a Cursor, too.
+	Mirror bool
 }
 
 // checkpointEvery is the least time between two calls of ChangesOptions.Checkpoint, each of which costs its user a write.
@@ -254,6 +257,8 @@ type followed struct {
 	// changes begin then.
 	Copying bool   `json:",omitempty"`
 	From    []byte `json:",omitempty"`
+	// Parts is the digest of the parts of the table that a mirror has copied, and 0 for the whole table.
+	Parts int64 `json:",omitempty"`
 
 	until time.Time
 }
@@ -302,7 +307,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 		c.o.InOrder = o.InOrder || d.InOrder
 	} else {
 		start := StartNow
-		if o.Copy {
+		if o.Copy || o.Mirror {
 			start = StartWithCopy
 		}
 		at, err := t.startOfFeed(ctx, start)

@@ -49,6 +49,7 @@ type changesReply struct {
 
 	filtered bool
 	place    *int32 // see the response
+	parts    *int64 // likewise
 }
 
 // wholeChanges joins the pieces of a version that is too large for one reply, so that no other shard's changes come
@@ -122,7 +123,7 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	return changesReply{
 		page: clone(resp.Page), at: feed.Position{History: uint64(resp.History), Version: uint64(resp.Version)},
 		until: time.UnixMilli(resp.UntilMs), end: uint32(resp.EndSlot), next: clone(resp.CopyNext), model: setting.Model(resp.Model),
-		filtered: resp.Filtered != nil && *resp.Filtered, place: resp.Place,
+		filtered: resp.Filtered != nil && *resp.Filtered, place: resp.Place, parts: resp.Parts,
 	}, c.checkShardEnd(resp.EndSlot)
 }
 
@@ -194,6 +195,9 @@ func (f *follower) step() error {
 		wait.Sleep(f.c.ctx, changesRetry)
 		return nil
 	}
+	if err := f.checkParts(r.parts); err != nil {
+		return err
+	}
 	var split *follower
 	if r.end < f.Slots.To { // the rest has a shard of its own
 		split = &follower{c: f.c, followed: f.followed, copied: slices.Clone(f.copied), newest: f.newest, resumed: f.resumed}
@@ -224,6 +228,24 @@ func (f *follower) step() error {
 	f.send(page)
 	if split != nil { // only now: Changes learns from this page that there are two
 		f.c.start(split)
+	}
+	return nil
+}
+
+var errOtherParts = errors.New("the user may now read other parts of the table than were copied")
+
+// checkParts notes which parts of the table a mirror begins with, and fails at a page that was read with other rights.
+// An older server does not name them.
+func (f *follower) checkParts(parts *int64) error {
+	switch {
+	case !f.c.o.Mirror || parts == nil:
+	case f.Copying && len(f.From) == 0:
+		f.Parts = *parts
+	case f.Parts != *parts:
+		return &Error{
+			Op: opChanges.name, Table: f.c.t.name, Partition: -1,
+			Kind: ErrChangesLost, Cause: errOtherParts, Class: code.ClassPermanent,
+		}
 	}
 	return nil
 }

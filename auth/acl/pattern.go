@@ -1,6 +1,9 @@
 package acl
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
 	"strings"
 )
 
@@ -84,6 +87,27 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 		}
 	}
 	return have&p.want == p.want
+}
+
+// Digest tells different parts apart, and is 0 for the whole table. Clients store it, so it must not change between
+// releases.
+func (p Parts) Digest() uint64 {
+	if p.Whole() {
+		return 0
+	}
+	var names []string
+	for i := range p.of.grants {
+		if g := &p.of.grants[i]; fits(g.tables, p.table) && g.rights&p.want != 0 {
+			names = append(names, g.part.String())
+		}
+	}
+	slices.Sort(names)
+	var text []byte
+	for _, name := range slices.Compact(names) {
+		text = append(binary.AppendUvarint(text, uint64(len(name))), name...)
+	}
+	sum := sha256.Sum256(text)
+	return binary.BigEndian.Uint64(sum[:])
 }
 
 // Refusal is the error for a request outside the parts, which must not be the whole table.

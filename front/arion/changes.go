@@ -46,6 +46,7 @@ func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 				Err: base.ErrorCodeOf(code.OK), Page: got.Page, History: int64(got.At.History), Version: int64(got.At.Version),
 				UntilMs: int64(got.UntilMS), EndSlot: int32(got.Slots.To), CopyNext: got.Next,
 				Model: int32(got.Model), Filtered: &got.Filtered, Place: new(int32(*got.Place)),
+				Parts: new(int64(got.Parts)),
 			})
 		case c == code.InvalidVersion || c == code.OperationDisabled || c == code.InvalidParameters && len(arg.Filter) > 0:
 			req.Reply(&arion.ChangesResponse{Err: base.ErrorCodeOf(c), Hint: err.Error(), Page: []byte{}, CopyNext: []byte{}})

@@ -14525,6 +14525,10 @@ func (p *ChangesRequest) GetVersion() int64 {
 	return p.Version
 }
 
+func (p *ChangesRequest) GetMaxBytes() int32 {
+	return p.MaxBytes
+}
+
 var ChangesRequest_Details_DEFAULT bool
 
 func (p *ChangesRequest) GetDetails() bool {
@@ -15164,6 +15168,7 @@ func (p *ChangesRequest) String() string {
 //   - Model
 //   - Filtered
 //   - Place
+//   - Parts
 type ChangesResponse struct {
 	Err      *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint     string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -15176,6 +15181,7 @@ type ChangesResponse struct {
 	Model    int32           `thrift:"model,9" db:"model" json:"model"`
 	Filtered *bool           `thrift:"filtered,10" db:"filtered" json:"filtered,omitempty"`
 	Place    *int32          `thrift:"place,11" db:"place" json:"place,omitempty"`
+	Parts    *int64          `thrift:"parts,12" db:"parts" json:"parts,omitempty"`
 }
 
 func NewChangesResponse() *ChangesResponse {
@@ -15215,6 +15221,7 @@ func (p *ChangesResponse) GetPlace() int32 {
 	}
 	return *p.Place
 }
+
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -15225,6 +15232,10 @@ func (p *ChangesResponse) IsSetFiltered() bool {
 
 func (p *ChangesResponse) IsSetPlace() bool {
 	return p.Place != nil
+}
+
+func (p *ChangesResponse) IsSetParts() bool {
+	return p.Parts != nil
 }
 
 func (p *ChangesResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -15351,6 +15362,16 @@ func (p *ChangesResponse) Read(ctx context.Context, iprot thrift.TProtocol) erro
 					return err
 				}
 			}
+		case 12:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField12(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -15464,6 +15485,15 @@ func (p *ChangesResponse) ReadField11(ctx context.Context, iprot thrift.TProtoco
 	return nil
 }
 
+func (p *ChangesResponse) ReadField12(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 12: ", err)
+	} else {
+		p.Parts = &v
+	}
+	return nil
+}
+
 func (p *ChangesResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "changes_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -15500,6 +15530,9 @@ func (p *ChangesResponse) Write(ctx context.Context, oprot thrift.TProtocol) err
 			return err
 		}
 		if err := p.writeField11(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField12(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -15654,6 +15687,21 @@ func (p *ChangesResponse) writeField11(ctx context.Context, oprot thrift.TProtoc
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 11:place: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ChangesResponse) writeField12(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetParts() {
+		if err := oprot.WriteFieldBegin(ctx, "parts", thrift.I64, 12); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 12:parts: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.Parts)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.parts (12) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 12:parts: ", p), err)
 		}
 	}
 	return err
@@ -17195,6 +17243,14 @@ type RangeRequest struct {
 
 func NewRangeRequest() *RangeRequest {
 	return &RangeRequest{}
+}
+
+func (p *RangeRequest) GetReverse() bool {
+	return p.Reverse
+}
+
+func (p *RangeRequest) GetMaxBytes() int32 {
+	return p.MaxBytes
 }
 
 func (p *RangeRequest) GetKeys() [][]byte {

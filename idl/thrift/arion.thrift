@@ -549,6 +549,7 @@ struct changes_response {
   9: i32 model                   // of the table, as package kv/setting has it: what keys and values are
   10: optional bool filtered     // the filter was applied; earlier releases do not know it
   11: optional i32 place         // the page ends with this change of the next version, or 0; earlier releases do not set it
+  12: optional i64 parts         // a digest of the parts that the caller may read, 0 for the whole table; earlier releases do not set it
 }
 
 // RPC_ARION_CONSUMERS: about the consumer groups of a table, to the shard of slot 0.

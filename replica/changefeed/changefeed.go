@@ -72,6 +72,8 @@ type Changes struct {
 	// Place is the page's last change of the version behind At, or 0. It is nil from a server that knows neither
 	// Follow.PieceBytes nor Follow.Departures.
 	Place *int
+	// Parts is the digest of the parts of the table that the caller may read.
+	Parts uint64 `json:"-"`
 }
 
 // clockEvery is how often an empty entry advances the clock of a shard that is followed while nobody
@@ -120,7 +122,7 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 	defer tick.Stop()
 	name := f.Name
 	for {
-		r, shows, err := f.admit(g)
+		r, visible, err := f.admit(g)
 		if err != nil {
 			return Changes{}, err
 		}
@@ -129,7 +131,7 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 		}
 		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
-		out, err := f.readThrottled(r, shows, meter, quotaWait)
+		out, err := f.readThrottled(r, visible.Shows, meter, quotaWait)
 		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
 		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
 			r.PushClock(func(error) {}) // they are kept from the next entry on
@@ -140,7 +142,7 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 			if f.Details && out.At == f.After && -r.ClockAhead() > clockEvery { // for a consumer that does not wait
 				r.PushClock(func(error) {})
 			}
-			return Changes{Changes: out, Slots: slots, Model: r.Table().Settings.Model}, err
+			return Changes{Changes: out, Slots: slots, Model: r.Table().Settings.Model, Parts: visible.Digest()}, err
 		}
 		select {
 		case <-applied:
@@ -162,16 +164,16 @@ func (f *Follow) demand() quota.Demand {
 // filter selects the changes that a caller may see. It is nil for a caller who may see all.
 type filter func(*feed.Change) bool
 
-// admit returns the replica that f is to read, and the filter for its caller.
-func (f *Follow) admit(g *gate.Gate) (*host.Replica, filter, error) {
-	r, shows, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
+// admit returns the replica that f is to read, and what its caller may see.
+func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
+	r, visible, err := g.AdmitToParts(f.Who, acl.Read, f.Table, f.Slot)
 	if f.After == (feed.Position{}) && !f.Copy && errors.Is(err, kv.ErrForbidden) && manages(g, f.Who, r) {
 		r, err = g.AdmitToWholeShard(f.Who, acl.Metadata, f.Table, f.Slot) // a position shows no record
 	}
 	if err == nil && r.Table().Settings.Deny.Reads {
 		err = errFeedDenied
 	}
-	return r, shows, err
+	return r, visible, err
 }
 
 // readThrottled treats a page of a copy as the scan that it is: the table's limits on reads apply,

@@ -14,11 +14,23 @@ import (
 // of the table. shows selects the changes within those parts, and is nil if they are the whole table. Leadership is
 // not confirmed by a lease or a quorum.
 func (g *Gate) AdmitToShard(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, shows func(*feed.Change) bool, err error) {
+	r, visible, err := g.AdmitToParts(who, want, table, slot)
+	return r, visible.Shows, err
+}
+
+// Visible is what a caller may see of a table. The zero value is all of it.
+type Visible struct {
+	acl.Parts
+	Shows func(*feed.Change) bool
+}
+
+// AdmitToParts is AdmitToShard, and also returns the parts.
+func (g *Gate) AdmitToParts(who *auth.Caller, want acl.Rights, table int32, slot uint16) (*host.Replica, Visible, error) {
 	r, parts, err := g.leader(who, want, table, slot)
-	if err == nil && !parts.Whole() {
-		shows = g.fence(who, parts, r.Table().Settings.Model).showsChange
+	if err != nil || parts.Whole() {
+		return r, Visible{}, err
 	}
-	return r, shows, err
+	return r, Visible{parts, g.fence(who, parts, r.Table().Settings.Model).showsChange}, nil
 }
 
 // AdmitToWholeShard is AdmitToShard for a request that needs its rights on the whole table.
