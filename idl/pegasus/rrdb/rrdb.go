@@ -1196,6 +1196,10 @@ func (p *TTLResponse) GetError() int32 {
 	return p.Error
 }
 
+func (p *TTLResponse) GetTTLSeconds() int32 {
+	return p.TTLSeconds
+}
+
 func (p *TTLResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1885,6 +1889,15 @@ func NewMultiPutRequest() *MultiPutRequest {
 	return &MultiPutRequest{}
 }
 
+var MultiPutRequest_HashKey_DEFAULT *base.Blob
+
+func (p *MultiPutRequest) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return MultiPutRequest_HashKey_DEFAULT
+	}
+	return p.HashKey
+}
+
 func (p *MultiPutRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -2075,6 +2088,15 @@ type MultiRemoveRequest struct {
 
 func NewMultiRemoveRequest() *MultiRemoveRequest {
 	return &MultiRemoveRequest{}
+}
+
+var MultiRemoveRequest_HashKey_DEFAULT *base.Blob
+
+func (p *MultiRemoveRequest) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return MultiRemoveRequest_HashKey_DEFAULT
+	}
+	return p.HashKey
 }
 
 func (p *MultiRemoveRequest) GetSortKeys() []*base.Blob {
@@ -2580,10 +2602,22 @@ func NewMultiGetRequest() *MultiGetRequest {
 	return &MultiGetRequest{}
 }
 
+var MultiGetRequest_HashKey_DEFAULT *base.Blob
+
+func (p *MultiGetRequest) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return MultiGetRequest_HashKey_DEFAULT
+	}
+	return p.HashKey
+}
+
 func (p *MultiGetRequest) GetSortKeys() []*base.Blob {
 	return p.SortKeys
 }
 
+func (p *MultiGetRequest) GetReverse() bool {
+	return p.Reverse
+}
 func (p *MultiGetRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -3367,6 +3401,23 @@ func NewFullKey() *FullKey {
 	return &FullKey{}
 }
 
+var FullKey_HashKey_DEFAULT *base.Blob
+
+func (p *FullKey) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return FullKey_HashKey_DEFAULT
+	}
+	return p.HashKey
+}
+
+var FullKey_SortKey_DEFAULT *base.Blob
+
+func (p *FullKey) GetSortKey() *base.Blob {
+	if !p.IsSetSortKey() {
+		return FullKey_SortKey_DEFAULT
+	}
+	return p.SortKey
+}
 func (p *FullKey) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -3624,6 +3675,24 @@ type FullData struct {
 
 func NewFullData() *FullData {
 	return &FullData{}
+}
+
+var FullData_HashKey_DEFAULT *base.Blob
+
+func (p *FullData) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return FullData_HashKey_DEFAULT
+	}
+	return p.HashKey
+}
+
+var FullData_SortKey_DEFAULT *base.Blob
+
+func (p *FullData) GetSortKey() *base.Blob {
+	if !p.IsSetSortKey() {
+		return FullData_SortKey_DEFAULT
+	}
+	return p.SortKey
 }
 
 var FullData_Value_DEFAULT *base.Blob
@@ -4564,6 +4633,15 @@ func NewCheckAndSetRequest() *CheckAndSetRequest {
 	return &CheckAndSetRequest{}
 }
 
+var CheckAndSetRequest_HashKey_DEFAULT *base.Blob
+
+func (p *CheckAndSetRequest) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return CheckAndSetRequest_HashKey_DEFAULT
+	}
+	return p.HashKey
+}
+
 func (p *CheckAndSetRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -5328,6 +5406,15 @@ func NewMutate() *Mutate {
 	return &Mutate{}
 }
 
+var Mutate_SortKey_DEFAULT *base.Blob
+
+func (p *Mutate) GetSortKey() *base.Blob {
+	if !p.IsSetSortKey() {
+		return Mutate_SortKey_DEFAULT
+	}
+	return p.SortKey
+}
+
 var Mutate_Value_DEFAULT *base.Blob
 
 func (p *Mutate) GetValue() *base.Blob {
@@ -5553,6 +5640,15 @@ type CheckAndMutateRequest struct {
 
 func NewCheckAndMutateRequest() *CheckAndMutateRequest {
 	return &CheckAndMutateRequest{}
+}
+
+var CheckAndMutateRequest_HashKey_DEFAULT *base.Blob
+
+func (p *CheckAndMutateRequest) GetHashKey() *base.Blob {
+	if !p.IsSetHashKey() {
+		return CheckAndMutateRequest_HashKey_DEFAULT
+	}
+	return p.HashKey
 }
 
 func (p *CheckAndMutateRequest) IsSetHashKey() bool {
