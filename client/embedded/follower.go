@@ -153,7 +153,8 @@ func (f *follower) follow() error {
 	if f.w.cursor != "" && !f.serving() { // a new copy has no backlog from before its start
 		p.target = f.present(f.ctx, p.target)
 	}
-	changes, err := c.Table(f.table).Changes(f.ctx, client.ChangesOptions{Cursor: client.ChangesCursor(f.w.cursor), Mirror: true})
+	options := client.ChangesOptions{Cursor: client.ChangesCursor(f.w.cursor), Mirror: true}
+	changes, err := c.Table(f.table).Changes(f.ctx, options)
 	if err != nil {
 		return err
 	}

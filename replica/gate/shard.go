@@ -25,7 +25,9 @@ type Visible struct {
 }
 
 // AdmitToParts is AdmitToShard, and also returns the parts.
-func (g *Gate) AdmitToParts(who *auth.Caller, want acl.Rights, table int32, slot uint16) (*host.Replica, Visible, error) {
+func (g *Gate) AdmitToParts(
+	who *auth.Caller, want acl.Rights, table int32, slot uint16,
+) (*host.Replica, Visible, error) {
 	r, parts, err := g.leader(who, want, table, slot)
 	if err != nil || parts.Whole() {
 		return r, Visible{}, err
