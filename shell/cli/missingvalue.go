@@ -9,8 +9,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// safeguards are the flags whose purpose is to keep a command from changing records.
-var safeguards = []string{"dry_run", "compare_only", "limit"}
+// safeguards are the flags that, like filterFlags, keep a command from changing some or all records.
+var safeguards = []string{
+	"dry_run", "compare_only", "limit", "keep_permanent", "keep_later_writes",
+	"table", "partition", "hash_key", "where", "if", "from", "to", "below", "before", "start_inclusive", "cursor",
+}
 
 // checkMissingValues looks for one of the verb's flags where another expects its value. The parser would take
 // the last word of "--arg $UNSET --dry-run" or "--arg $UNSET --limit=1" as the value, and the command would change more
@@ -35,7 +38,7 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string,
 		}
 		taker := required.GetFlag().Name
 		next, _, _ := strings.Cut(args[i], "=") // its own value may be a secret
-		if slices.Contains(safeguards, name) {
+		if slices.Contains(safeguards, name) || filterFlags.MatchString(name) {
 			return nil, fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s",
 				taker, next)
 		}

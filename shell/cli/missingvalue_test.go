@@ -17,3 +17,14 @@ func TestAFlagThatIsNoSafeguardIsTakenAsAValueWithAWarning(t *testing.T) {
 	require.Equal(t, "--raw", *arg)
 	require.Equal(t, []string{"--arg takes --raw as its value"}, warnings)
 }
+
+func TestAFlagThatChoosesRecordsIsNotTakenAsAValue(t *testing.T) {
+	for _, name := range []string{"table", "hash_key", "prefix", "value_equals", "where", "if", "below", "before"} {
+		flags := pflag.NewFlagSet("delete", pflag.ContinueOnError)
+		flags.Bool("dry_run", false, "")
+		flags.String("arg", "", "")
+		flags.String(name, "", "")
+		_, err := parseFlags(flags, []string{"--arg", "--" + name + "=a"}, true)
+		require.ErrorContains(t, err, "--arg has no value before --"+name)
+	}
+}
