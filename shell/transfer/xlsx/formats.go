@@ -68,12 +68,13 @@ func simplifyFormats(book *excelize.File, numbers numberFormats) error {
 
 var (
 	// decoration is the text, the colours, the locales and the padding in a format.
-	decoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|general|am/pm|a/p`)
+	decoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|am/pm|a/p`)
 	elapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
 	// quantity matches the places for digits beside a unit that lacks its quotes, as in 0.00 USD or CHF #,##0.
-	quantity = regexp.MustCompile(`[0#?]`)
-	// timeParts matches what only a time has, even one with zeros such as ss.00 or hh:00.
-	timeParts = regexp.MustCompile(`:|yy|dd|hh|ss|\bs[.,]?0`)
+	quantity = regexp.MustCompile(`[0#?]|general`)
+	// timeParts matches what only a time has, even one with zeros such as ss.00 or hh:00. It does not match
+	// the double letter in a unit such as SSP.
+	timeParts = regexp.MustCompile(`:|\b[\dymdhst]*(yy|dd|hh|ss)[\dymdhstz]*\b|\bs[.,]?0`)
 )
 
 // simpleFormat returns the replacement for a format of times. The numbers of those that are built in come from ECMA-376,

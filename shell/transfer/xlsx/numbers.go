@@ -133,10 +133,10 @@ func (all numberFormats) of(cell string) *numberFormat {
 	return all[id]
 }
 
-// expandInteger removes the exponent from a whole number of 16 digits that a double holds exactly. Java's libraries
-// store an identifier as 1.234567890123456E15. Any other text is returned as it is.
+// expandInteger returns the plain digits of a whole number of 16 digits that a double holds exactly. Libraries store
+// an identifier as 1.234567890123456E15 or 1234567890123456.0. Any other text is returned as it is.
 func expandInteger(stored string) string {
-	if !strings.HasSuffix(stored, "15") {
+	if !strings.HasSuffix(stored, "15") && !strings.Contains(stored, ".0") {
 		return stored
 	}
 	n, err := strconv.ParseFloat(stored, 64)

@@ -136,6 +136,8 @@ func TestCellsLoseNothing(t *testing.T) {
 		`<v>1.234567890123456E15</v>`:        "1234567890123456",
 		`s="4"><v>-1.23456789012345E15</v>`:  "-1234567890123450",
 		`s="6"><v>1.234567890123456E15</v>`:  "1234567890123456",
+		`<v>1234567890123456.0</v>`:          "1234567890123456",
+		`<v>-1234567890123456.000</v>`:       "-1234567890123456",
 		`t="str"><v>2E15</v>`:                "2E15",
 		`t="b"><v>1</v>`:                     "TRUE",
 		`t="str"><f>A1</f><v>two\nlines</v>`: `two\nlines`,
@@ -161,6 +163,7 @@ func stylesOf(code string) string {
 func TestUnitWithoutQuotesDoesNotMakeATime(t *testing.T) {
 	for code, want := range map[string]string{
 		"#,##0.00 USD": "1.5", "CHF 0.00": "1.5", "0 kWh": "1.5", "0.0 m": "1.5", "Rs.0": "1.5",
+		"0.00 SSP": "1.5", "0 classes": "1.5", "General USD": "1.5", "yyyymmddThhmm00": "1900-01-01 12:00:00",
 		"mm:ss.00": "36:00:00", "s.0": "36:00:00", "h:00": "36:00:00", "yyyy-mm-01": "1900-01-01 12:00:00",
 	} {
 		file := workbook(t, header+row(2, `s="1"><v>1.5</v>`), map[string]string{"xl/styles.xml": stylesOf(code)})
