@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
@@ -25,7 +26,10 @@ const (
 
 // verifyArchives reads the catalogs, and the archives that continue the backup.
 func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
-	_, catalogs, err := OwnerAndCatalogs(ctx, at)
+	owner, catalogs, err := OwnerAndCatalogs(ctx, at)
+	if err == nil {
+		err = m.verifyOwner(owner, catalogs)
+	}
 	bad := []error{err}
 	deadline := time.Now().Add(headTimeout)
 	for i := range m.Tables {
@@ -35,6 +39,21 @@ func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 		}
 	}
 	return errors.Join(bad...)
+}
+
+// verifyOwner fails if the cluster that made the backup has a catalog, but the owner names no catalog, so that a
+// restore would use none. The object that holds the owner has no checksum of its own.
+func (m *Manifest) verifyOwner(owner string, catalogs []plan.Catalog) error {
+	if slices.ContainsFunc(catalogs, func(c plan.Catalog) bool { return c.Cluster == owner }) {
+		return nil
+	}
+	for _, c := range catalogs {
+		knowsTable := slices.ContainsFunc(m.Tables, func(t Table) bool { return c.Table(t.Number) != nil })
+		if knowsTable && strings.HasPrefix(c.Cluster, m.Cluster+" ") {
+			return fmt.Errorf("%w: the object %q holds %q instead of %q", ErrDamaged, clusterObject, owner, c.Cluster)
+		}
+	}
+	return nil
 }
 
 // archivesHere reports whether the table's settings in the backup send its changes to the place with these catalogs.

@@ -95,6 +95,27 @@ func TestVerifyReadsTheOwnerAndTheCatalogs(t *testing.T) {
 	}
 }
 
+func TestVerifyComparesTheOwnerWithTheCatalogs(t *testing.T) {
+	p, objects := inMemory(t)
+	m := cataloguedBackup(p)
+	m.Cluster = "test"
+	p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100})
+	for _, owner := range []string{"test", "test 3", "tesu 1", "test 1\n", "\x00\x00"} {
+		objects[clusterObject] = []byte(owner)
+		require.ErrorContains(t, m.Verify(p.ctx, p, nil, nil), `instead of "test 1"`, "%q", owner)
+	}
+
+	objects[clusterObject] = []byte("test 1")
+	for name, c := range map[string]plan.Catalog{
+		"the owner":         {Cluster: "test 1", Tables: []plan.Known{{Number: series.Table}}},
+		"the renamed owner": {Cluster: "other 1", Tables: []plan.Known{{Number: series.Table}}},
+		"a guest":           {Cluster: "test 2", Tables: []plan.Known{{Number: series.Table + 1}}},
+	} {
+		require.NoError(t, WriteCatalog(p.ctx, p, 1, c))
+		require.NoError(t, m.Verify(p.ctx, p, nil, nil), "the only catalog belongs to %s", name)
+	}
+}
+
 // A bucket gets its catalog as soon as a table archives to it, and its owner only with the first backup.
 func TestPlaceWithoutBackupsNeedsNoOwner(t *testing.T) {
 	p, _ := inMemory(t)
