@@ -160,6 +160,10 @@ func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Forma
 // cannot tell, and a damaged record must not stand in the way of the backups themselves.
 func (r *restore) readPlace(ctx context.Context) (err error) {
 	r.place, err = Call(ctx, r.a, metacmd.BackupPlace, r.From)
+	if err == nil && r.place.Owner.Cluster == "" && (r.All || r.timed()) {
+		r.note("%s does not record what happened to tables, indexes and plans after its backups; "+
+			"none of that is restored, and tables are chosen by their names in the backups", r.From)
+	}
 	if _, refused := errors.AsType[*Refusal](err); !refused {
 		return err
 	}

@@ -166,7 +166,6 @@ func (r *restore) savedName(name string) bool {
 }
 
 // noteForeignPlace warns that the restored tables are not protected by the place that they come from.
-// It also warns if that place has no catalog, since a name may then have gone to another table.
 func (r *restore) noteForeignPlace() {
 	var archived []string
 	for _, p := range r.picks {
@@ -177,9 +176,5 @@ func (r *restore) noteForeignPlace() {
 	if r.place.Foreign && len(archived) > 0 {
 		r.note("%s belongs to another cluster, so this one has no backups there: set changes.archive of %s to a new place, and back up to that",
 			r.From, strings.Join(archived, ", "))
-	}
-	if r.place.Foreign && r.place.Owner.Cluster == "" && (r.All || r.timed()) {
-		r.note("%s does not record what happened to tables, indexes and plans after its backups; "+
-			"none of that is restored, and tables are chosen by their names in the backups", r.From)
 	}
 }

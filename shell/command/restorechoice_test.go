@@ -75,6 +75,10 @@ func TestRestoreOfANameThatChangedHands(t *testing.T) {
 		s.hasPlace("["+nightly+"]", backups.Place{Foreign: true}, archivedTo9)
 		require.Contains(t, s.ok("backup restore file:x a --as c --until latest"), "by their names in the backups")
 	})
+	scenario(t, "without a catalog and an owner it warns", func(t *testing.T, s *testShell) {
+		s.hasPlace("["+nightly+"]", backups.Place{}, archivedTo9)
+		require.Contains(t, s.ok("backup restore file:x a --as c --until latest"), "by their names in the backups")
+	})
 	scenario(t, "a copy in another cluster is no successor", func(t *testing.T, s *testShell) {
 		s.hasPlace("["+nightly+"]", succeeded, `{"UntilMS":99000}`)
 		s.ok("backup restore file:x a --as c --until latest")
