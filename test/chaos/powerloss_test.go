@@ -49,8 +49,10 @@ func TestDoctorNamesTheCopyWithLostWrites(t *testing.T) {
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{"ARION_META_REPLACE_AFTER=20s"}})
 	table := makeTable(t, cluster.Connect(t, p.Metas()), "power", 2)
 	require.NoError(t, p.Kill("replica2"))
+	// A large entry always tells its follower that the entries before it are committed. A small one may not.
+	value := make([]byte, 64<<10)
 	write := func(key string) {
-		set := func() error { return table.Set(t.Context(), []byte("h"), []byte(key), nil) }
+		set := func() error { return table.Set(t.Context(), []byte("h"), []byte(key), value) }
 		cluster.Eventually(t, patience, "a write", set)
 	}
 	write("kept")
