@@ -248,8 +248,20 @@ test-migration: setup ## build commit 849759f, and copy a stopped and a killed c
 	former=$$(scripts/build-commit.sh 849759f); \
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
-# The release from which `make test-upgrade` starts.
-LAST_RELEASE ?= e1ef9cf4
+# The release from which `make test-upgrade` starts, and with which `make test-compare` compares.
+LAST_RELEASE ?= 87902cb3
+
+.PHONY: test-compare
+test-compare: setup ## give generated files, statements and Python calls to LAST_RELEASE and to this program, and compare the results
+	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
+	  scripts/test.sh program compare ./test/released -timeout $(TEST_TIMEOUT) -run TestGeneratedCases \
+	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
+
+.PHONY: record-generated
+record-generated: setup ## record the results of LAST_RELEASE for those cases, with which make test compares
+	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
+	  go test -trimpath $(INVARIANTS) -count=1 ./test/released -run TestRecordScripts/generated \
+	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
 
 .PHONY: test-upgrade
 test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize

@@ -8,11 +8,12 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-stages=(build failover upgrade stored migration engine clients package machines helm faults splits asan source ci)
+stages=(build failover upgrade compare stored migration engine clients package machines helm faults splits asan source ci)
 # The arguments of make for each stage that tests the program.
 declare -A targets=(
   [failover]='test-failover LINK=static'
   [upgrade]=test-upgrade
+  [compare]=test-compare
   [stored]=test-stored
   [migration]=test-migration
   [engine]=test-engine
@@ -28,6 +29,7 @@ declare -A targets=(
 # The variables that change what a stage tests. The summary shows those that were set.
 declare -A variables=(
   [upgrade]=LAST_RELEASE
+  [compare]=LAST_RELEASE
   [faults]='ARION_SEED CHAOS_INCREMENTS CHAOS_RUN CHAOS_SHARD_MB CHAOS_TIME'
   [splits]='ARION_SEED CHAOS_RUN CHAOS_SPLITS'
   [source]=INSTALL_TESTS

@@ -233,13 +233,16 @@ func TestReleasedReaders(t *testing.T) {
 	Check(t, "readers", slices.AppendSeq(entries, strings.SplitSeq(strings.TrimSpace(python), "\n")))
 }
 
-func TestReleasedPythonClient(t *testing.T) {
-	// The package manager has installed the client's dependency for the system's interpreter.
-	python, err := exec.LookPath("/usr/bin/python3")
-	if err != nil {
-		python = "python3"
+// systemPython prefers the interpreter for which the package manager has installed the client's dependency.
+func systemPython() string {
+	if path, err := exec.LookPath("/usr/bin/python3"); err == nil {
+		return path
 	}
-	entries := output(t, python, "python_api.py", filepath.Join(Root(t), "clients/python/arion"))
+	return "python3"
+}
+
+func TestReleasedPythonClient(t *testing.T) {
+	entries := output(t, systemPython(), "python_api.py", filepath.Join(Root(t), "clients/python/arion"))
 	// Users get objects from the client's calls, and do not import its classes through the module of fixtures.
 	private := regexp.MustCompile(`__init__|arion\.testing\.(Client|Table|connect)`)
 	Check(t, "python", slices.DeleteFunc(strings.Split(strings.TrimSpace(entries), "\n"), private.MatchString))

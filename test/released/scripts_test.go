@@ -62,19 +62,21 @@ type scriptBox struct {
 	t   *testing.T
 	dir string
 	env []string
+
+	program, replica string
 }
 
 func newScriptBox(t *testing.T, program string) *scriptBox {
 	const servers = 4
 	port := ports.Reserve(t, servers)
-	b := &scriptBox{t: t, dir: t.TempDir()}
+	b := &scriptBox{t: t, dir: t.TempDir(), program: program, replica: fmt.Sprint("127.0.0.1:", port+1)}
 	onebox := exec.Command(program, "onebox", "--dir", t.TempDir(),
 		"--meta-port", strconv.Itoa(port), "--replica-port", strconv.Itoa(port+1))
 	onebox.Env = append(os.Environ(), launch.SmallDisk)
 	launch.Ready(t, onebox)
 	b.env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + b.dir, "TMPDIR=" + b.dir, "PROGRAM=" + program, "ARION_TIMEOUT=1m",
-		fmt.Sprint("ARION_META=127.0.0.1:", port), fmt.Sprint("REPLICA=127.0.0.1:", port+1), "PROGRAM_FLAGS=-o json",
+		fmt.Sprint("ARION_META=127.0.0.1:", port), "REPLICA=" + b.replica, "PROGRAM_FLAGS=-o json",
 	}
 	return b
 }

@@ -30,7 +30,7 @@ var (
 	createdTable   = regexp.MustCompile(`(?:^arion |table |-e ')create ([\w-]+)`)
 )
 
-// TestRecordScripts writes the script of a release, of the commands that succeed with its program:
+// TestRecordScripts writes the script of a release, and its results for the generated cases:
 //
 //	go test ./test/released -run TestRecordScripts -released.scripts COMMIT \
 //		-released.program $(scripts/build-commit.sh COMMIT)
@@ -38,6 +38,12 @@ func TestRecordScripts(t *testing.T) {
 	if *scriptsOf == "" {
 		t.Skip("it runs only with -released.scripts")
 	}
+	t.Run("manual", recordManual)
+	t.Run("generated", recordGenerated)
+}
+
+// recordManual keeps the commands that succeed with the release's program.
+func recordManual(t *testing.T) {
 	r := scriptRecorder{box: newScriptBox(t, *writeWith)}
 	cases, err := os.ReadFile(scriptsDir + "/cases.sh")
 	require.NoError(t, err)
