@@ -22,7 +22,6 @@ type Node struct {
 	lanes []atomic.Pointer[Conn]
 
 	distance distance
-	rotation rotation
 
 	mu        sync.Mutex
 	failures  int
@@ -41,23 +40,36 @@ func (n *Node) Addr() string { return n.addr }
 // Conn returns the connection of the lane that hint selects, so equal hints share a connection. It
 // does not wait for the dial. The error is ErrOpen while the breaker is open, or ErrClosed.
 func (n *Node) Conn(hint uint64) (*Conn, error) {
-	return n.conn(hint, false)
+	return n.conn(hint, failAtOnce)
 }
 
-// conn implements Conn. With try, an open breaker yields its probe connection, if there is one,
-// instead of ErrOpen.
-func (n *Node) conn(hint uint64, try bool) (*Conn, error) {
+// ConnOrProbe is Conn for a request that no other server can answer. An open breaker yields its probe connection, which
+// is started at once if there is none. The request thus fails only if the server cannot be reached now.
+func (n *Node) ConnOrProbe(hint uint64) (*Conn, error) {
+	return n.conn(hint, probeAtOnce)
+}
+
+// whenOpen says what a request does about an open breaker.
+type whenOpen uint8
+
+const (
+	failAtOnce  whenOpen = iota
+	joinProbe            // it uses the probe connection if the pause is over
+	probeAtOnce          // it ends the pause, and uses the probe connection
+)
+
+func (n *Node) conn(hint uint64, policy whenOpen) (*Conn, error) {
 	lane := int(hint % uint64(len(n.lanes)))
 	if c := n.lanes[lane].Load(); c != nil && !c.dead.Load() {
 		return c, nil
 	}
-	return n.connect(lane, try)
+	return n.connect(lane, policy)
 }
 
 // connect is the slow path of conn. It looks at the lane again under n.mu, so that concurrent
 // callers share one dial. Probes start only here, so a server that nobody asks for is not
 // probed.
-func (n *Node) connect(lane int, try bool) (*Conn, error) {
+func (n *Node) connect(lane int, policy whenOpen) (*Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if c := n.lanes[lane].Load(); c != nil && !c.dead.Load() {
@@ -67,8 +79,11 @@ func (n *Node) connect(lane int, try bool) (*Conn, error) {
 		return nil, ErrClosed
 	}
 	if n.failures >= n.pool.opts.BreakerFailures {
+		if policy == probeAtOnce {
+			n.openUntil = 0
+		}
 		n.probeLocked()
-		if try && n.probe != nil {
+		if policy != failAtOnce && n.probe != nil {
 			return n.probe, nil
 		}
 		return nil, ErrOpen
@@ -146,7 +161,7 @@ func (n *Node) ended(c *Conn, weight int) {
 // the pool is to fail fast.
 func (n *Node) waitConn(ctx context.Context) (*Conn, error) {
 	for {
-		c, err := n.conn(0, true)
+		c, err := n.conn(0, joinProbe)
 		if err != ErrOpen || n.pool.opts.FailFast {
 			return c, err
 		}

@@ -79,6 +79,7 @@ type Pool struct {
 
 	spinners socket.Spinners
 
+	dialer Dialer
 	ctx    context.Context // of dialling
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -176,7 +177,7 @@ func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	defer cancel()
 	dial := p.opts.Dial
 	if dial == nil {
-		dial = p.Node(addr).rotation.dial
+		dial = p.dialer.Dial
 	}
 	if path, local := strings.CutPrefix(addr, Local); local {
 		return dial(ctx, "unix", path)

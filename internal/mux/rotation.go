@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -71,4 +72,14 @@ func (r *rotation) race(ctx context.Context, ips []string, connect connectFunc) 
 		return nil, err
 	}
 	return winner, nil
+}
+
+// Dialer connects as a Pool does by default, for those who wrap that in Options.Dial. The zero value is ready for use.
+// Its memory grows with the number of addresses.
+type Dialer struct{ rotations sync.Map }
+
+// Dial connects to addr. If its host has several IP addresses, each call begins with another one.
+func (d *Dialer) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	r, _ := d.rotations.LoadOrStore(addr, new(rotation))
+	return r.(*rotation).dial(ctx, network, addr)
 }

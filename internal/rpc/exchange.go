@@ -49,6 +49,9 @@ type Receiver interface {
 // Exchange makes calls one after the other, without a goroutine or an allocation for each. The calls
 // of all exchanges to one server share connections, and those made together share a write.
 type Exchange struct {
+	// Probes makes calls try a server even while its circuit breaker is open. It may be set before the first call.
+	Probes bool
+
 	pool     *Pool
 	receiver Receiver
 	timer    wheel.Timer
@@ -95,8 +98,12 @@ func (e *Exchange) send(addr, name string, class Class, arg frame.Message, timeo
 		e.frame = nil // the connection does not copy it
 	}
 	e.attempt++
+	connect := (*mux.Node).Conn
+	if e.Probes {
+		connect = (*mux.Node).ConnOrProbe
+	}
 	for lane := range uint64(lanesPerClass) {
-		conn, err := node.Conn(uint64(class)*lanesPerClass + lane)
+		conn, err := connect(node, uint64(class)*lanesPerClass+lane)
 		if err != nil {
 			return err
 		}

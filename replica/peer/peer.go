@@ -41,6 +41,9 @@ func New(pool *rpc.Pool, metas func() []string) *Peers {
 func (p *Peers) NewLink(r route.Receiver) route.Link {
 	l := &link{Receiver: r}
 	l.exchange = p.pool.NewExchange(l)
+	// The router repeats a call that was not sent. A question is asked only once, and only one server can answer it.
+	_, isCall := r.(route.CallReceiver)
+	l.exchange.Probes = !isCall
 	return l
 }
 

@@ -24,6 +24,7 @@ import (
 func (rt *Router) Answer(topic string, f func(question []byte) []byte) { rt.topics.Store(topic, f) }
 
 // Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
+// It tries to reach the server even if earlier attempts have just failed.
 // The error wraps kv.ErrNotLeader or kv.ErrBusy if the question was not sent, and kv.ErrTimeout if no answer came.
 func (rt *Router) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
 	return rt.AskWhile(ctx, address, topic, question, func() bool { return true })
