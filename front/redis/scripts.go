@@ -69,11 +69,14 @@ func (s *session) newEval(c *command, args [][]byte) *eval {
 		return e
 	}
 	var err error
-	if c.is(byDigest) {
+	switch {
+	case c.is(byDigest):
 		ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 		defer cancel()
 		e.script = cache.find(ctx, string(bytes.ToLower(args[1])))
-	} else {
+	case !s.relayed.IsZero():
+		e.script, err = cache.add(&cache.relayed, args[1])
+	default:
 		e.script, err = cache.add(&cache.evaluated, args[1])
 	}
 	switch {
