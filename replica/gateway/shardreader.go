@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/query"
@@ -21,9 +22,11 @@ import (
 // enough to read a short page, and starts over. Requests thus never hold memory while they wait for more.
 func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *ShardReader) error) error {
 	s.MaxBytes = min(cmp.Or(s.MaxBytes, MaxPageBytes), int(r.maxBytes/16))
+	var reading time.Duration
 	err := r.OnOneTable(ctx, s.Cursor != "", func(t *route.Description) error {
 		first := r.NewShardReader(t, s)
 		err := first.run(use)
+		reading += first.readingTime()
 		if err == nil || !first.starved.Load() {
 			return err
 		}
@@ -31,13 +34,25 @@ func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *
 		if r.Memory.ReserveAnew(ctx, 4*(PageBytes+first.largestRecord())) != nil {
 			return ErrNoMemory
 		}
-		return r.NewShardReader(t, s).run(use)
+		second := r.NewShardReader(t, s)
+		err = second.run(use)
+		reading += second.readingTime()
+		return err
 	})
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrNoMemory) {
-		return TooLarge.Because("the records could not be read within %v; narrow the selection, "+
-			"divide it with part and parts, or use the shell", RequestTimeout)
+		return outOfTime(reading)
 	}
 	return err
+}
+
+// outOfTime returns the error of a read whose deadline has passed. The selection is to blame only if records kept
+// arriving for most of the time. Otherwise the request has waited for its turn or for a shard, and a retry may succeed.
+func outOfTime(reading time.Duration) error {
+	if reading < RequestTimeout/2 {
+		return Unavailable.Because("the request ran out of time while it waited for its turn or for a shard; try again")
+	}
+	return TooLarge.Because("the records could not be read within %v; narrow the selection, "+
+		"divide it with part and parts over HTTP, or use the shell", RequestTimeout)
 }
 
 // ShardReader takes the requests of a query.Run to the shards, and accounts for the memory of their answers.
@@ -53,6 +68,8 @@ type ShardReader struct {
 	largest   int          // the bytes of the largest answer
 	retained  int          // the bytes of answers that the run may still hold
 	last      query.Answer // see LastRange
+
+	firstAnswerAt, lastAnswerAt time.Time // guarded by answersMu
 }
 
 // NewShardReader returns a reader for one run of a selection.
@@ -157,10 +174,19 @@ func (r *ShardReader) retain(rows []kv.Row) bool {
 	}
 	r.answersMu.Lock()
 	defer r.answersMu.Unlock()
+	r.lastAnswerAt = time.Now()
+	r.firstAnswerAt = cmp.Or(r.firstAnswerAt, r.lastAnswerAt)
 	r.largest = max(r.largest, size)
 	more := min(size, 2*r.selected.MaxBytes+r.largest-r.retained)
 	r.retained += more
 	return r.charge(more)
+}
+
+// readingTime returns for how long answers have kept arriving.
+func (r *ShardReader) readingTime() time.Duration {
+	r.answersMu.Lock()
+	defer r.answersMu.Unlock()
+	return r.lastAnswerAt.Sub(r.firstAnswerAt)
 }
 
 // largestRecord estimates the bytes of the largest record in the table.
