@@ -40,7 +40,7 @@ func (h *Host) judge() {
 		h.unfit = unfit
 		h.o.SetUnfit(unfit)
 		if unfit {
-			h.log.WithError(reason).Error("this node's disk is full or slow; other nodes take over as leaders where they can")
+			h.log.WithError(reason).Error("this node is unfit to lead; other nodes take over as leaders where they can")
 		} else {
 			h.log.Info("this node may lead again")
 		}

@@ -221,7 +221,10 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 			Lives: id.Lives, Log: s.raft.LogPosition, Accepted: func() error { return id.Accepted(s.cfg.Node.Dir) },
 		},
 		Layout: layout, Jobs: scheduler, Env: deps.Env, ReadTable: deps.ReadTable,
-		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk}, SetUnfit: s.raft.SetUnfit,
+		Disk: disk, SetUnfit: s.raft.SetUnfit,
+		Troubles: []func() error{
+			disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk, host.OutOfDescriptors(),
+		},
 		Throttles:   s.throttle,
 		Stores:      s.stores,
 		Engines:     deps.Opener,
