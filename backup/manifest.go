@@ -81,6 +81,9 @@ type Manifest struct {
 	All bool `json:",omitempty"`
 	// Extra says that it was made outside the schedule of its plan; see Retire.
 	Extra bool `json:",omitempty"`
+	// Catalog names the object with the cluster's catalog, so that Verify notices its loss.
+	// It is empty in the backups of earlier releases.
+	Catalog string `json:",omitempty"`
 }
 
 // Table describes a table in a backup. Number, unlike Name and ID, is never that of another table,

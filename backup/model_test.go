@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -162,7 +163,10 @@ func TestRestoresAcrossSplitsAgainstAModel(t *testing.T) {
 }
 
 // Whichever object is lost, a restore is right or refused, and what the preview offers can be had.
-func TestAnyLostObjectIsNoticed(t *testing.T) {
+// Verify fails exactly when a restore would.
+func TestAnyLostObjectIsNoticed(t *testing.T) { synctest.Test(t, loseEachObject) }
+
+func loseEachObject(t *testing.T) {
 	for seed := range uint64(3) {
 		p, whole := inMemory(t)
 		w := randomPast(p, rand.New(rand.NewPCG(seed, 0)))
@@ -174,6 +178,9 @@ func TestAnyLostObjectIsNoticed(t *testing.T) {
 				if reach, err := table.Reach(p.ctx, p); err == nil {
 					require.NoError(t, w.restore(table, uint64(reach.UntilMS)), "seed %d without %s", seed, name)
 				}
+				m := Manifest{Tables: []Table{table}}
+				restores := w.restore(table, pastMS) == nil
+				require.Equal(t, restores, m.Verify(p.ctx, p, nil, nil) == nil, "seed %d without %s", seed, name)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -28,7 +29,7 @@ const (
 func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 	owner, catalogs, err := OwnerAndCatalogs(ctx, at)
 	if err == nil {
-		err = m.verifyOwner(owner, catalogs)
+		err = errors.Join(m.verifyOwner(owner, catalogs), m.verifyCatalog(ctx, at))
 	}
 	bad := []error{err}
 	deadline := time.Now().Add(headTimeout)
@@ -39,6 +40,19 @@ func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 		}
 	}
 	return errors.Join(bad...)
+}
+
+// verifyCatalog fails if the catalog that was written with the backup is gone.
+func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
+	if m.Catalog == "" {
+		return nil
+	}
+	_, err := readCatalog(ctx, at, m.Catalog)
+	if errors.Is(err, store.ErrNotExist) {
+		return fmt.Errorf("%w: the object %q is missing, so a restore would not know of renamed or swapped tables",
+			ErrDamaged, m.Catalog)
+	}
+	return err
 }
 
 // verifyOwner fails if the cluster that made the backup has a catalog, but the owner names no catalog, so that a
@@ -71,10 +85,8 @@ func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
 func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool, deadline time.Time) error {
 	all, err := t.verifyHeads(ctx, at, required)
 	for errors.Is(err, ErrNotArchived) && time.Now().Before(deadline) {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, headPause) {
 			return ctx.Err()
-		case <-time.After(headPause):
 		}
 		all, err = t.verifyHeads(ctx, at, required)
 	}

@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"maps"
-	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,24 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
-
-func TestVerifyFailsWhenARestoreWould(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for seed := range uint64(3) {
-			p, whole := inMemory(t)
-			w := randomPast(p, rand.New(rand.NewPCG(seed, 0)))
-			for name := range whole {
-				p.Store = maps.Clone(whole)
-				require.NoError(t, p.Remove(p.ctx, name))
-				for _, table := range w.backups {
-					m := Manifest{Tables: []Table{table}}
-					restores := w.restore(table, pastMS) == nil
-					require.Equal(t, restores, m.Verify(p.ctx, p, nil, nil) == nil, "seed %d without %s", seed, name)
-				}
-			}
-		}
-	})
-}
 
 // cataloguedBackup is the backup of a table that is set to archive to p, but has not begun to.
 func cataloguedBackup(p *place) *Manifest {
@@ -123,4 +103,25 @@ func TestPlaceWithoutBackupsNeedsNoOwner(t *testing.T) {
 	owner, _, err := OwnerAndCatalogs(p.ctx, p)
 	require.NoError(t, err)
 	require.Empty(t, owner)
+}
+
+func TestVerifyNoticesALostCatalog(t *testing.T) {
+	p, objects := inMemory(t)
+	m := cataloguedBackup(p)
+	p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100})
+	stored := objects[catalogName(1)]
+	name, err := EnsureCatalog(p.ctx, p, 1, plan.Catalog{})
+	require.NoError(t, err)
+	require.Equal(t, stored, objects[name], "a catalog that exists is left alone")
+
+	delete(objects, name)
+	require.NoError(t, m.Verify(p.ctx, p, nil, nil), "a backup of an earlier release names no catalog")
+	m.Catalog = name
+	err = m.Verify(p.ctx, p, nil, nil)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorContains(t, err, name)
+
+	_, err = EnsureCatalog(p.ctx, p, 1, plan.Catalog{Cluster: "test 1"})
+	require.NoError(t, err)
+	require.NoError(t, m.Verify(p.ctx, p, nil, nil))
 }

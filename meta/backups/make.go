@@ -96,7 +96,18 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (_ *backup.Ma
 	if err := m.Whole(ctx, at, k.o.Stores.Key); err != nil {
 		return nil, err
 	}
+	m.Catalog = k.ensureCatalog(ctx, at, p.To)
 	return m, m.Write(ctx, at)
+}
+
+// ensureCatalog returns the name of the cluster's catalog in a place. A first backup may end before the watcher has
+// written one. After a failure the name is empty: the backup is usable without it, and the watcher reports the cause.
+func (k *Scheduler) ensureCatalog(ctx context.Context, at store.Store, url string) string {
+	state := k.o.Group.State()
+	var c plan.Catalog
+	k.update(&c, state, url, false)
+	name, _ := backup.EnsureCatalog(ctx, at, state.Settings.ClusterID, c)
+	return name
 }
 
 // errDropped: the table is gone.
