@@ -102,6 +102,7 @@ func Findings(before, now *Cluster) []Finding {
 	// While nodes are refused or have yet to report, the meta servers' view of the shards is
 	// incomplete and these checks would raise false alarms.
 	if now.Nodes != nil && len(d.refused) == 0 && now.Unreported == "" {
+		d.keptCopies()
 		d.stuck()
 		d.stalls()
 		d.unserved()
@@ -440,10 +441,12 @@ func (d *doctor) stuck() {
 			what, next = "the meta servers do not hear from its leader", "check the network between them; cluster status"
 		case strings.HasSuffix(p.Reason, Electing):
 			next = "doctor; if it stays so, check the network between its nodes"
+		case strings.HasSuffix(p.Reason, Reopens):
+			next = d.adviceOnFailures(p)
 		case d.hasOldCopies(p):
 			next = "bring the latest directories back first, if there are any; then: shard recover " + name + " --dry-run"
 		}
-		d.find(Critical, "shard "+name, what, p.Reason, next)
+		d.find(Critical, "shard "+name, what, d.withFailures(p), next)
 	}
 	if all := len(d.now.Stuck); all > shown {
 		d.find(Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in all", all), "ddd_diagnose")
@@ -575,7 +578,8 @@ func (d *doctor) failed() {
 		for _, why := range slices.Sorted(maps.Keys(all)) {
 			what := "replicas on it do not work: " + some(all[why]) + "; no other can take over"
 			d.find(Critical, "node "+n.Addr, what+", so what is damaged cannot be read", why,
-				"cluster status; if all replicas are damaged, restore the table, see docs/operating/restore.md")
+				"cluster status; if all replicas stay damaged and no copy is kept, "+
+					"restore the table, see docs/operating/restore.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {
 			d.find(Warning, "node "+n.Addr, "replicas on it do not work: "+some(failed[why])+"; the others serve", why,

@@ -90,6 +90,9 @@ func Sizes(nodes []*Node) map[int32]TableSize {
 	tables := map[int32]TableSize{}
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
+			if r.State == arion.ReplicaState_KEPT {
+				continue
+			}
 			if tables[r.TableID] == nil {
 				tables[r.TableID] = TableSize{}
 			}

@@ -17,6 +17,8 @@ type End struct {
 	Command []byte
 	// CommandIndex is its index, or 0. A state machine is not shown the entries behind it.
 	CommandIndex uint64
+	// DataIndex is the command that a state machine must include for the log to bring it up to date.
+	DataIndex uint64
 }
 
 // tailEntries are looked through for a command. Most entries are one.
@@ -30,6 +32,7 @@ func (h *Host) End(shardID, replicaID uint64) (End, error) {
 	}
 	// If there is no entry, a snapshot has taken the place of all.
 	end := End{Term: stored.Snapshot.Term, Index: max(stored.Last, stored.Snapshot.Index)}
+	end.DataIndex = stored.Snapshot.DataIndex
 	from := max(stored.Compacted, stored.Last-min(stored.Last, tailEntries)) + 1
 	entries, err := h.wal.Entries(shardID, replicaID, from, stored.Last+1, math.MaxUint64)
 	if err != nil {

@@ -100,10 +100,12 @@ func (s *Server) endStaleEra(ctx context.Context, state *catalog.State, q *arion
 
 // gone lists the reported replicas that the catalog records as removed or purged. A replica that is
 // merely unknown is not listed, so that an incomplete catalog cannot cause data to be deleted.
-func gone(state *catalog.State, reports []*arion.ReplicaReport) []*arion.ReplicaRef {
+// Neither is a closed one whose replacement has yet to catch up.
+func (s *Server) gone(state *catalog.State, node int64, reports []*arion.ReplicaReport) []*arion.ReplicaRef {
 	var out []*arion.ReplicaRef
 	for _, r := range reports {
-		if state.Gone(r.TableID, r.TableNumber, r.Shard, r.ReplicaID) {
+		removed := state.Gone(r.TableID, r.TableNumber, r.Shard, r.ReplicaID)
+		if removed && !reconcile.StillNeeded(state, s.Tracker, node, r) {
 			out = append(out, &arion.ReplicaRef{Group: r.Group, ReplicaID: r.ReplicaID})
 		}
 	}

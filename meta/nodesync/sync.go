@@ -86,7 +86,7 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 	}
 	r := desiredState(state, q)
 	r.Clock = s.Clocks.Answer(q.Node.NodeID, q.Clock, came)
-	r.Gone, r.Demanded = gone(state, held), s.Demanded(q.Replicas, came)
+	r.Gone, r.Demanded = s.gone(state, q.Node.NodeID, held), s.Demanded(q.Replicas, came)
 	if old := s.Predecessor(state, state.Node(q.Node.NodeID)); old != nil {
 		r.Hint = s.tellUnmounted(q.Node, old)
 	}

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ import (
 // fleet runs the real Loop, Tracker and catalog against the nodes of a world, in virtual time. Each second every node syncs
 // and the loop has one round. Commands commit at once, and elections take no time.
 type fleet struct {
+	checksum string // the answer to replica.checksum; empty for a sound replica
+
 	w         *world
 	loop      *Loop
 	tracker   *track.Tracker
@@ -251,6 +254,8 @@ func (f *fleet) Call(_ context.Context, addr, _ string, arg, result frame.Messag
 	case *arion.StatusResponse:
 		r.Node, r.Replicas = n.sync.Node, n.all()
 		f.reported += int64(len(r.Replicas) * reportBytes)
+	case *base.String:
+		r.V = cmp.Or(f.checksum, `[{"checksum": "00"}]`)
 	case *arion.ChangeMemberResponse:
 		r.Err = base.ErrorCodeOf(f.changeMember(n, arg.(*arion.ChangeMemberRequest)))
 	}

@@ -90,6 +90,7 @@ type Loop struct {
 	asks      *calls[int64]
 	learns    *calls[int64]
 	claims    *calls[struct{}]
+	sources   *sourceChecks
 
 	uncommitted error // of a command of the last round
 
@@ -119,7 +120,7 @@ func New(o Options) *Loop {
 		o: o, creations: map[int32]*creation{}, dropped: map[int32]time.Time{}, stages: map[stageID]time.Time{}, busy: map[shardID]time.Time{},
 		pokes: newCalls[int64](pokeAgain), poked: map[int64]uint64{}, moves: newCalls[shardID](moveAgain),
 		shifts: newCalls[shardID](shiftAgain), changes: newCalls[shardID](changeAgain), asks: newCalls[int64](askAgain),
-		learns: newCalls[int64](learnAgain), claims: newCalls[struct{}](0),
+		learns: newCalls[int64](learnAgain), claims: newCalls[struct{}](0), sources: newSourceChecks(),
 		dead: map[int64]time.Time{}, since: map[replicaID]time.Time{},
 	}
 }
@@ -160,6 +161,7 @@ func (l *Loop) wait() {
 	l.asks.wait()
 	l.learns.wait()
 	l.claims.wait()
+	l.sources.calls.wait()
 }
 
 // round plans and acts once. On becoming leader it resets its timers, since it has not watched the
@@ -213,7 +215,7 @@ func (l *Loop) input(s *catalog.State, now time.Time) Input {
 		Served:        func(id int32) time.Duration { return now.Sub(l.creations[id].served) },
 		Young:         l.o.Tracker.Young(), Knobs: l.o.Knobs.With(s), Dead: l.confirmedDead(now),
 		Broken:  l.brokenSince(now.Add(-l.o.Knobs.With(s).RepairDelay)),
-		Resting: l.shifts.idle,
+		Resting: l.shifts.idle, Verified: l.sources.verdicts(now),
 		Busy: func(table, shard int32) time.Duration {
 			if since := l.busy[shardID{table, shard}]; !since.IsZero() {
 				return now.Sub(since)
@@ -248,6 +250,9 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 	}
 	for _, n := range plan.Ask {
 		l.ask(ctx, n, now)
+	}
+	for _, leader := range plan.Verify {
+		l.verify(ctx, leader, now)
 	}
 }
 

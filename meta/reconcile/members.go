@@ -210,6 +210,9 @@ func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	if victim, ok := cluster.victim(q, voters > want); ok {
 		if q.Group().CanRemove(victim.ID) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
+			if slices.Contains(q.failed, victim.ID) && !p.sourceVerified(cluster, q, in) {
+				return
+			}
 			p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: victim.ID})
 			if n := cluster.nodes[victim.NodeID]; n != nil {
 				n.replicas-- // the next shard sees it, so that they do not all go from one node

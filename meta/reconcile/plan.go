@@ -45,6 +45,7 @@ type Plan struct {
 	Moves    []Move                // of leaders
 	Changes  []Change              // of memberships
 	Ask      []*catalog.Node       // whose death has to be confirmed
+	Verify   []source              // leaders that have to read all their data before a failed replica is removed
 	Differ   []replicaID           // replicas that do not hold the same records as the others
 
 	found finding // of balancing
@@ -80,6 +81,8 @@ type Input struct {
 	Broken  func(table, index int32, replica int64) bool // it has failed for longer than the repair delay
 	Resting func() bool                                  // no leader is on its way
 
+	// Verified says whether the leaders that were lately asked could read all their data.
+	Verified map[source]bool
 	// Busy is how long a shard has taken more writes than one should; nil = none has.
 	Busy func(table, shard int32) time.Duration
 	// Overworked are the shards that are too much for their nodes.

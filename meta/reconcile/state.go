@@ -89,6 +89,7 @@ type shardView struct {
 	load      placement.Load
 	weighAt   int64   // the Unix second from which load follows the reports again; 0 = it does
 	differing []int64 // replicas that do not hold the same records as others
+	failed    []int64 // replicas that count as lost because they have failed for the repair delay
 	unclear   bool    // it is not known which of them are right
 }
 
@@ -362,9 +363,14 @@ func (q *shardView) compare() {
 //   - its checksum differs from that of a majority; or
 //   - its node was restored from an old copy.
 func (cluster *clusterState) judge(q *shardView, r *track.Replica) {
-	failed := r.State == arion.ReplicaState_FAILED && cluster.broken != nil && cluster.broken(q.table.ID, q.index, r.ID)
+	// The delay runs only while broken is asked, so it begins anew when the first of all damaged replicas recovers.
+	failed := r.State == arion.ReplicaState_FAILED && !q.allDamaged() &&
+		cluster.broken != nil && cluster.broken(q.table.ID, q.index, r.ID)
+	if failed {
+		q.failed = append(q.failed, r.ID)
+	}
 	expelled := r.Settled() && len(q.Members) > 0 && q.Member(r.ID) == nil
-	if (failed && !q.allDamaged()) || expelled || r.Differs || r.Outdated {
+	if failed || expelled || r.Differs || r.Outdated {
 		r.State, r.CaughtUp = arion.ReplicaState_LOST, false
 	}
 }

@@ -211,6 +211,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "catching up: " + r.Lag.String()
 	case r.State == arion.ReplicaState_SERVING:
 		return "catching up"
+	case r.State == arion.ReplicaState_FAILED && r.Error != "":
+		return "closed after a failure (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED:
 		return "closed after a failure"
 	}
@@ -224,6 +226,7 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			why, entry)
 	}
 	voters, there, cutOff, copies := 0, 0, 0, 0
+	failed := 0
 	var absent []string
 	for _, r := range q.Replicas {
 		if !r.Voting {
@@ -235,10 +238,13 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			continue
 		}
 		absent = append(absent, cluster.describe(r))
-		if r.Outdated {
+		switch {
+		case r.Outdated:
 			copies++
-		} else if !r.NodeUp && cluster.network.CutOff[r.NodeID] {
+		case !r.NodeUp && cluster.network.CutOff[r.NodeID]:
 			cutOff++
+		case r.NodeUp && r.State == arion.ReplicaState_FAILED:
+			failed++
 		}
 	}
 	text := fmt.Sprintf("no leader: %d of %d voting replicas are at work", there, voters)
@@ -250,6 +256,9 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 	}
 	if 2*there > voters {
 		return text + "; " + ops.Electing
+	}
+	if 2*(there+failed) > voters {
+		return text + "; " + ops.Reopens
 	}
 	if 2*(voters-copies) <= voters { // nothing that comes back makes a majority any more
 		return text + "; first bring the latest directories back, if there are any; then `shard recover` goes on from the best copy"

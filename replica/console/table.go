@@ -48,6 +48,10 @@ func (c *Console) Register(r *remotecmd.Registry) {
 			Help: "have the shards that this server leads compared now; those that differ are in repair.status of the metas",
 		},
 		{
+			Name: ops.UseCopyCommand, Args: "DIR", Run: c.useCopy,
+			Help: "rebuild a damaged replica from the kept copy that doctor names, and from its own raft log",
+		},
+		{
 			Name: "replica.empty-trash", Args: "yes", Run: c.emptyTrash,
 			Help: "delete the replicas in trash/ for good, without waiting for their day to end",
 		},

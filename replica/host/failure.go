@@ -32,7 +32,7 @@ func (h *Host) giveUp(s *slot) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.err = failure
-	if s.wanted || !s.gone { // else it was given up meanwhile, and is discarded at once
+	if s.wanted || !s.removed { // else it was given up meanwhile, and is not opened again
 		s.retryAt = time.Now().Add(retryDelay(failure, s.order.SkipEntries))
 	}
 	h.Poke() // the meta leader is to know

@@ -368,7 +368,7 @@ func (h *Host) Failed() []string {
 		switch {
 		case s.replica != nil:
 			err = s.replica.Damage()
-		case !s.wanted && !s.gone && h.synced:
+		case !s.wanted && !s.gone && !s.removed && h.synced:
 			err = errKept
 		}
 		if err != nil && (s.wanted || err == errKept) {
@@ -511,7 +511,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.notice, h.demanded, h.lagging = resp.Hint, resp.Demanded, resp.CatchingUp
 	for _, r := range resp.Gone {
 		if s := h.slots[ref{r.Group, r.ReplicaID}]; s != nil && !s.gone {
-			s.gone, s.retryAt = true, time.Time{} // the pause after a failure may be an hour
+			h.removeLocked(s)
 		}
 	}
 	if resp.Unchanged {

@@ -166,7 +166,7 @@ func (h *Host) noteKept() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, s := range h.slots {
-		if s.wanted || s.gone || !h.synced {
+		if s.wanted || s.gone || s.removed || !h.synced {
 			continue
 		}
 		if d := h.DiskOf(s.assignment); d != nil && d.Removed() {

@@ -28,6 +28,7 @@ import (
 //   - wanted and open, but outdated: close it;
 //   - wanted and open, but failed: close it, to be reopened after a delay;
 //   - not wanted and declared gone: close it and move it to the trash;
+//   - not wanted and removed: close it, and keep its data until it is declared gone (kept.go);
 //   - not wanted otherwise: leave it as it is, open or closed. Requests no longer reach it.
 //
 // Tasks run without Host.mu, up to maxOpening at a time.
@@ -55,8 +56,9 @@ type slot struct {
 	purged    uint32        // the shard's end slot when reclaim was last started
 
 	// The data is discarded only if gone is set and wanted is not. Once set, gone stays set.
-	wanted bool // assigned to this node by the last desired state
-	gone   bool // the catalog has said that its data may go
+	wanted  bool // assigned to this node by the last desired state
+	removed bool // the catalog has said that it is no member of its shard any more
+	gone    bool // the catalog has said that its data may go
 
 	busy     bool
 	replica  *Replica               // nil unless open
@@ -156,6 +158,8 @@ func (h *Host) stepLocked(s *slot) func(*slot) {
 		}
 	case !s.wanted && s.gone && (open || !h.neededLocked(s)):
 		return h.discard
+	case !s.wanted && s.removed && open:
+		return h.retire
 	case !s.wanted:
 	case !open && !s.order.Outdated && !h.occupiedLocked(s) && !h.sourceMovesLocked(s):
 		return h.open

@@ -33,6 +33,17 @@ func newCopier(ctx context.Context, from, to string, disk *Disk) *copier {
 	return &copier{ctx: ctx, from: from, to: to, disk: disk, copied: map[string]fs.FileInfo{}, buf: make([]byte, copyPiece)}
 }
 
+// CopyDatabase durably copies the database of a closed replica to a directory on d, which it replaces.
+func (d *Disk) CopyDatabase(ctx context.Context, from shard.Inspection, to string) error {
+	if isDisputed(from.Dir) {
+		return fmt.Errorf("%s contradicts the log of its shard, as its file %s says", from.Dir, disputedFile)
+	}
+	if err := fsys.RemoveAll(to); err != nil {
+		return err
+	}
+	return newCopier(ctx, from.Engine, to, d).finish()
+}
+
 // walk visits what belongs to the replica, leaving out its temporary files.
 func (c *copier) walk(visit func(name string, info fs.FileInfo, err error) error) error {
 	return fs.WalkDir(fsys.DirFS(c.from), ".", func(name string, e fs.DirEntry, err error) error {

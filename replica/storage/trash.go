@@ -26,13 +26,11 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 			return err
 		}
 	}
-	trash := filepath.Join(s.rootOf(a), trashDir)
-	if err := fsys.MkdirAll(trash, 0o755); err != nil {
+	to, err := s.placeInTrash(a)
+	if err != nil {
 		return err
 	}
-	from := s.DirOf(a)
-	to := filepath.Join(trash, filepath.Base(from)+"."+strconv.FormatInt(time.Now().Unix(), 10))
-	err := fsys.Rename(from, to)
+	err = fsys.Rename(s.DirOf(a), to)
 	if errors.Is(err, os.ErrNotExist) {
 		err = s.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
 	}
@@ -40,6 +38,21 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 		return err
 	}
 	return s.forgetPlace(a)
+}
+
+// DatabaseToTrash moves a database aside that a replica no longer uses. Its deletion leaves the replica's log alone.
+func (s *Set) DatabaseToTrash(a *arion.ReplicaAssignment, dir string) error {
+	to, err := s.placeInTrash(a)
+	if err != nil {
+		return err
+	}
+	return fsys.Rename(dir, to)
+}
+
+// placeInTrash creates the trash on a replica's disk, and returns a path in it.
+func (s *Set) placeInTrash(a *arion.ReplicaAssignment) (string, error) {
+	trash := filepath.Join(s.rootOf(a), trashDir)
+	return filepath.Join(trash, nameOf(a)+"."+strconv.FormatInt(time.Now().Unix(), 10)), fsys.MkdirAll(trash, 0o755)
 }
 
 // EmptyTrash deletes all replicas in the trash now, and returns how many there were.

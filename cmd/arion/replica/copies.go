@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+var disputedCopy = prometheus.NewDesc("arion_replica_disputed_copy",
+	"1 for each replica here whose committed entries contradicted its leader's; acknowledged writes may be lost.",
+	[]string{"directory"}, nil)
+
+var keptCopy = prometheus.NewDesc("arion_replica_kept_copy",
+	"1 for each closed replica here whose data is kept, usually until its replacement has caught up.",
+	[]string{"directory"}, nil)
+
+// copyCollector names directories that may hold records which their shards have lost.
+type copyCollector struct {
+	desc *prometheus.Desc
+	dirs func() []string
+}
+
+func (c copyCollector) Describe(out chan<- *prometheus.Desc) { out <- c.desc }
+
+func (c copyCollector) Collect(out chan<- prometheus.Metric) {
+	for _, dir := range c.dirs() {
+		out <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, 1, strings.ToValidUTF8(dir, "?"))
+	}
+}

@@ -1,0 +1,99 @@
+package reconcile
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/meta/peer"
+)
+
+// A replica that reports no error may have damage that nobody has read, or that it forgot in a restart. The failed
+// replica beside it may then be the better one. So before that is removed, the leader, from which the replacement will
+// be copied, reads all its data. If it meets damage, it reports that like any other.
+
+const (
+	// verifyTimeout outlasts the time after which a replica server stops reading.
+	verifyTimeout = 6 * time.Minute
+	// verdictLife is how long the result counts. A leader that has failed is asked again after it.
+	verdictLife = 15 * time.Second
+)
+
+// source is the leader of a shard in one term.
+type source struct {
+	shardID
+	term    int64
+	address string
+}
+
+// sourceVerified reports whether the shard's leader has read all its data, and otherwise plans that it does.
+func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input) bool {
+	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID)}
+	readable, asked := in.Verified[leader]
+	if !asked {
+		p.Verify = append(p.Verify, leader)
+	}
+	return readable
+}
+
+// sourceChecks has the running and the recent verifications. It is safe for concurrent use.
+type sourceChecks struct {
+	calls *calls[string] // by address, so that a server reads one shard at a time
+
+	mu     sync.Mutex
+	recent map[source]verdict
+}
+
+type verdict struct {
+	readable bool
+	at       time.Time
+}
+
+func newSourceChecks() *sourceChecks {
+	return &sourceChecks{calls: newCalls[string](0), recent: map[source]verdict{}}
+}
+
+// verdicts returns the results that still count, and forgets the others.
+func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	readable := map[source]bool{}
+	for leader, v := range c.recent {
+		if now.Sub(v.at) > verdictLife {
+			delete(c.recent, leader)
+		} else {
+			readable[leader] = v.readable
+		}
+	}
+	return readable
+}
+
+// verify has a leader read all its data, in the background.
+func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
+	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+		defer cancel()
+		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
+		answer := peer.Command(ctx, l.o.Caller, leader.address, "replica.checksum", name)
+		readable := showsNoDamage(answer)
+		if !readable {
+			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
+				Warn("a failed replica is not removed, because the leader has not shown that it can read all its data")
+		}
+		l.sources.mu.Lock()
+		defer l.sources.mu.Unlock()
+		l.sources.recent[leader] = verdict{readable, l.o.Now()}
+	})
+}
+
+// showsNoDamage judges an answer of replica.checksum. A shard that is too large to be read in time passes, or it could
+// never be repaired. The data of the removed replica is kept in any case.
+func showsNoDamage(answer string) bool {
+	var replicas []struct{ Error string }
+	if json.Unmarshal([]byte(answer), &replicas) != nil || len(replicas) != 1 {
+		return false
+	}
+	return replicas[0].Error == "" || replicas[0].Error == context.DeadlineExceeded.Error()
+}

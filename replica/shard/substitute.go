@@ -1,0 +1,74 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// All replicas of a group have the same state at the same log index. So the database of another replica can take the
+// place of a damaged one, even if it is older. The replica keeps its raft log and its votes, and applies the missing
+// entries as it does after a crash.
+
+// SubstituteDir returns where such a database is prepared. The next opening of the replica deletes what is left there.
+func (i Inspection) SubstituteDir() string { return filepath.Join(i.Dir, "substitute"+tmpSuffix) }
+
+// ReadSubstitute reads all of the prepared database, and returns the log index that it has applied.
+func (i Inspection) ReadSubstitute(ctx context.Context, engines engine.Opener) (applied uint64, err error) {
+	e, err := engines.Open(i.SubstituteDir(), engine.Options{MustExist: true})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, e.Close()) }()
+	state, err := apply.Load(e, i.Slots)
+	if err != nil {
+		return 0, err
+	}
+	it, err := e.NewIter(engine.IterOptions{Bulk: true, Label: "substitute"})
+	if err != nil {
+		return 0, err
+	}
+	defer it.Close()
+	var page engine.Page
+	for ctx.Err() == nil {
+		if err := it.Next(pageRows, pageBytes, &page); err != nil || page.Len() == 0 {
+			return state.AppliedIndex, err
+		}
+	}
+	return 0, ctx.Err()
+}
+
+// Continues returns nil if the log can bring a database that has applied an index up to date.
+func (l LogEnd) Continues(applied uint64) error {
+	if applied < l.DataIndex || applied > l.Index {
+		return fmt.Errorf("the copy ends with log entry %d, but the raft log can continue only from entries %d to %d",
+			applied, l.DataIndex, l.Index)
+	}
+	return nil
+}
+
+// UseSubstitute makes the prepared database the live one of the replica, which must be closed. It returns the directory
+// of the former database. After a crash, one of the two is live.
+func (i Inspection) UseSubstitute() (former string, err error) {
+	live, err := readCurrent(i.Dir)
+	if err != nil {
+		return "", err
+	}
+	if live == "" {
+		return "", ErrDataLost
+	}
+	dir := &dataDir{dir: i.Dir, next: numberOf(live) + 1}
+	name := dir.fresh(dbPrefix)
+	if err := moveBase(i.SubstituteDir(), dir.path(name)); err != nil {
+		return "", err
+	}
+	if err := dir.setLive(name); err != nil {
+		return "", err
+	}
+	return dir.path(live), fsys.RemoveAll(dir.path(damagedFile))
+}
