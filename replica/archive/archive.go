@@ -18,7 +18,6 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -83,7 +82,8 @@ func (r *Runner) Tick(targets []Target) {
 		wanted[t] = true
 		until := new(atomic.Uint64)
 		until.Store(uint64(time.Now().UnixMilli())) // so that the lag grows even if the store is never reached
-		r.jobs.Start(t, fmt.Sprintf("shard %d of table number %d", t.Shard, t.Table), until, func(ctx context.Context) { r.run(ctx, t, until) })
+		subject := fmt.Sprintf("shard %d of table number %d", t.Shard, t.Table)
+		r.jobs.Start(t, subject, until, func(ctx context.Context) { r.run(ctx, t, until) }, t.Task.Report)
 	}
 	r.jobs.Keep(func(t Target, _ *atomic.Uint64, _ bool) bool { return wanted[t] })
 }
@@ -114,8 +114,7 @@ func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 }
 
 // archive extends the series of a shard from its head on, until ctx ends or something fails.
-func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) (err error) {
-	defer panics.Contain("archive", func() { err = panics.ErrInternal })
+func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) error {
 	at, err := r.open(t.URL)
 	if err != nil {
 		return err

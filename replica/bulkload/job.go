@@ -9,7 +9,6 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -49,22 +48,28 @@ func (j *job) update(change func(*ops.ReplicaLoad)) {
 func (j *job) run(ctx context.Context) {
 	j.prune()
 	defer j.prune()
-	defer j.Task.Idle()
 	backoff := retry.Backoff{Min: lookEvery, Max: maxPause}
 	for ctx.Err() == nil && !j.Load.Paused && !j.Shard.LoadState().LoadEnded(j.Load.ID) {
 		err := j.step(ctx)
-		j.Task.Report(err)
 		if err == nil || ctx.Err() != nil {
+			j.Task.Report(err)
 			j.update(func(s *ops.ReplicaLoad) { s.Error = "" })
 			continue
 		}
-		j.update(func(s *ops.ReplicaLoad) { s.Error, s.Fatal = err.Error(), fatal(err) })
+		j.fail(err)
 		if fatal(err) {
-			return
+			break
 		}
 		j.runner.o.Log.WithError(err).WithField("group", j.Group).Warn("bulk load is held up, and tries again")
 		backoff.Wait(ctx)
 	}
+	j.Task.Idle()
+}
+
+// fail shows an error to operators.
+func (j *job) fail(err error) {
+	j.Task.Report(err)
+	j.update(func(s *ops.ReplicaLoad) { s.Error, s.Fatal = err.Error(), fatal(err) })
 }
 
 // fatal reports whether err is a defect of the source files, which a retry cannot cure.
@@ -74,8 +79,7 @@ func fatal(err error) bool {
 
 // step stages the files if that is still to do. Otherwise it waits briefly for the metas' order to
 // ingest, which it follows only if the order names the plan and checksum that are staged here.
-func (j *job) step(ctx context.Context) (err error) {
-	defer panics.Contain("bulk load", func() { err = panics.ErrInternal })
+func (j *job) step(ctx context.Context) error {
 	if !j.Load.Running() {
 		return j.giveUp(ctx)
 	}

@@ -78,7 +78,7 @@ func (r *Runner) Tick(targets []Target) {
 	for _, target := range targets {
 		j := &job{task: task{target, target.Shard.LoadState().PlanLoad(target.Load.ID)}, runner: r, orders: make(chan ops.LoadOrder)}
 		wanted[j.task] = true
-		r.jobs.Start(j.task, j.Name, j, j.run)
+		r.jobs.Start(j.task, j.Name, j, j.run, j.fail)
 	}
 	r.jobs.Keep(func(t task, _ *job, _ bool) bool { return wanted[t] })
 }

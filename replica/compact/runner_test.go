@@ -2,6 +2,7 @@ package compact
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -82,13 +84,20 @@ func TestUnfinishedCompactionIsTriedAgain(t *testing.T) {
 		"stopped":      {dir, context.Canceled, time.Second},
 		"closed":       {dir, engine.ErrClosed, retryDelay},
 		"failed":       {dir, engine.ErrCorruption, retryDelay},
+		"panicked":     {dir, panics.ErrInternal, retryDelay},
 		"not recorded": {filepath.Join(dir, recordFile, "no directory"), nil, retryDelay},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRunner(time.Now)
 			defer r.Close()
 			var tries []time.Time
-			compact := func(context.Context, engine.CompactOptions) error { tries = append(tries, time.Now()); return c.err }
+			compact := func(context.Context, engine.CompactOptions) error {
+				tries = append(tries, time.Now())
+				if errors.Is(c.err, panics.ErrInternal) {
+					panic("a bug")
+				}
+				return c.err
+			}
 			for range retryDelay/time.Second + 1 {
 				r.Tick([]Target{{Dir: c.dir, Schedule: asked, Compact: compact}})
 				r.running.Wait()

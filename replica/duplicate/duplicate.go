@@ -32,7 +32,6 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env"
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -138,7 +137,7 @@ func (r *Runner) Tick(targets []Target) {
 			UntilMS: uint64(r.now().UnixMilli()),
 		}}
 		s.ends(t.Ends) // before it can start
-		s, _ = r.jobs.Start(i, fmt.Sprintf("shard %d of %s to %s", t.Shard, t.Table, s.status.To), s, s.run)
+		s, _ = r.jobs.Start(i, fmt.Sprintf("shard %d of %s to %s", t.Shard, t.Table, s.status.To), s, s.run, s.report)
 		s.ends(t.Ends)
 	}
 	r.jobs.Keep(func(i id, _ *sending, _ bool) bool { return wanted[i] })
@@ -306,8 +305,7 @@ func (s *sending) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.tell(err)
-		s.Task.Report(err)
+		s.report(err)
 		var anew errAnew
 		switch {
 		case err == nil:
@@ -325,10 +323,15 @@ func (s *sending) run(ctx context.Context) {
 	}
 }
 
+// report shows the result of a step to operators.
+func (s *sending) report(err error) {
+	s.tell(err)
+	s.Task.Report(err)
+}
+
 // step does one unit of work in the current phase. The cursor moves past data only after the other
 // cluster has acknowledged it, so a step that fails can be repeated.
-func (s *sending) step(ctx context.Context) (err error) {
-	defer panics.Contain("duplication", func() { err = panics.ErrInternal })
+func (s *sending) step(ctx context.Context) error {
 	if err := s.loadCursor(ctx); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -41,8 +40,7 @@ func (h *Host) restore(s *slot) error {
 	if exists(shard.RestoreDir(dir)) { // only now, since without its source the replica would open with nothing replayed
 		return nil
 	}
-	err := h.aside(s, func(ctx context.Context) (err error) {
-		defer panics.Contain("restore", func() { err = panics.ErrInternal })
+	err := h.aside(s, func(ctx context.Context) error {
 		return h.restorer.Fetch(ctx, restore.Target{
 			Name: s.id.String(), Dir: dir, Slots: slotsOf(a), From: t.Settings.Source, Progress: func(text string) { s.progress.Store(&text) },
 			AwaitSpace: func() error { return h.awaitSpace(ctx, s) },
@@ -76,7 +74,7 @@ func (h *Host) replay(s *slot) shard.Replay {
 func (h *Host) checkWanted(s *slot) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s.gone && !s.wanted {
+	if s.removed && !s.wanted {
 		return errors.New("the restore was abandoned")
 	}
 	return nil

@@ -103,12 +103,12 @@ func (r *Runner) Tick(targets []Target) {
 			continue
 		}
 		r.jobs.Start(t.Shard, fmt.Sprintf("group %d", t.Group()), t.Want, func(ctx context.Context) {
-			err := panics.AsError("index", func() error { return t.work(ctx) })()
+			err := t.work(ctx)
 			t.Task.Report(err)
 			if err != nil {
 				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
 			}
-		})
+		}, t.Task.Report)
 	}
 	if waited := r.waits.Swap(waiting > 0); waiting > 0 && !waited {
 		r.log.WithField("shards", waiting).Warn("builds of indexes wait until twice replica.disk_low_water is free for all replicas")

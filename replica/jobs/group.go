@@ -3,7 +3,13 @@ package jobs
 import (
 	"context"
 	"sync"
+	"time"
+
+	"github.com/arionkv/arion/internal/wait"
 )
+
+// panicPause is the time after which a continuous job that has panicked runs again.
+const panicPause = 5 * time.Second
 
 // Group has at most one job for each key, and a state T with each. Its owner is told in every round
 // which work is wanted, calls Keep to cancel the rest, and Start for all that is wanted.
@@ -35,9 +41,12 @@ func NewGroup[K comparable, T any](s *Scheduler, k Kind) *Group[K, T] {
 // Start queues a job with a state, unless the key has one. It returns the state of the key's job, and
 // false if there is none because the Scheduler is closed.
 //
-// work is called exactly once, on a goroutine of its own, after any earlier job of the key has
+// work is called on a goroutine of its own, after any earlier job of the key has
 // returned. If the job is cancelled while it is queued, work gets a context that has ended.
-func (g *Group[K, T]) Start(key K, subject string, state T, work func(context.Context)) (T, bool) {
+//
+// If work panics, failed is called to record that where operators see it. The job is then finished, unless its kind is
+// continuous: in that case work is called again after a pause.
+func (g *Group[K, T]) Start(key K, subject string, state T, work func(context.Context), failed func(error)) (T, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before := g.members[key]
@@ -58,11 +67,27 @@ func (g *Group[K, T]) Start(key K, subject string, state T, work func(context.Co
 		if before != nil {
 			<-before.ended
 		}
-		work(j.await(ctx))
+		g.run(j.await(ctx), work, failed)
 		j.leave()
 		g.finish(key, m)
 	})
 	return state, true
+}
+
+func (g *Group[K, T]) run(ctx context.Context, work func(context.Context), failed func(error)) {
+	for {
+		err := g.kind.Contain(func() error {
+			work(ctx)
+			return nil
+		})
+		if err == nil {
+			return
+		}
+		failed(err)
+		if !g.kind.continuous() || !wait.Sleep(ctx, panicPause) {
+			return
+		}
+	}
 }
 
 func (g *Group[K, T]) finish(key K, m *member[T]) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 const megabyte = 1 << 20
@@ -134,7 +136,7 @@ func TestJobsStartInOrderWithinTheLimit(t *testing.T) {
 					Progress(ctx, 1, 4)
 					time.Sleep(10 * time.Second)
 				}
-			})
+			}, nil)
 		}
 		g.Keep(func(name string, _ int, _ bool) bool { return name != "b" })
 		time.Sleep(time.Second)
@@ -157,13 +159,13 @@ func TestSuccessorWaitsForTheCancelledJob(t *testing.T) {
 		g.Start(1, "", "first", func(ctx context.Context) {
 			<-ctx.Done()
 			time.Sleep(time.Minute)
-		})
-		state, _ := g.Start(1, "", "repeated", func(context.Context) { t.Error("the key has a job") })
+		}, nil)
+		state, _ := g.Start(1, "", "repeated", func(context.Context) { t.Error("the key has a job") }, nil)
 		require.Equal(t, "first", state)
 
 		g.Keep(func(int, string, bool) bool { return false })
 		require.Empty(t, g.Get(1))
-		g.Start(1, "", "second", func(context.Context) { assert.Equal(t, time.Minute, time.Since(began)) })
+		g.Start(1, "", "second", func(context.Context) { assert.Equal(t, time.Minute, time.Since(began)) }, nil)
 		g.Wait()
 		require.Equal(t, "second", g.Get(1))
 		g.Keep(func(_ int, _ string, finished bool) bool { return !finished })
@@ -179,11 +181,38 @@ func TestCloseEndsAllJobsAndRefusesNewOnes(t *testing.T) {
 			g.Start(key, "", 0, func(ctx context.Context) {
 				<-ctx.Done()
 				ended.Add(1)
-			})
+			}, nil)
 		}
 		s.Close()
 		require.EqualValues(t, 5, ended.Load(), "queued jobs get to release what they hold")
-		_, started := g.Start(9, "", 0, nil)
+		_, started := g.Start(9, "", 0, nil, nil)
 		require.False(t, started)
 	})
+}
+
+func TestPanicFailsAJobOfAnyKindAndFreesItsPlace(t *testing.T) {
+	var reported []string
+	panics.ReportTo(func(where string, _ *panics.Panic) { reported = append(reported, where) })
+	for k := range kinds {
+		scheduling(t, Options{}, func(t *testing.T, s *Scheduler) {
+			reported = nil
+			s.SetLimit(k, 1)
+			err := s.Run(t.Context(), k, "", func(context.Context) error { panic("bug") })
+			require.ErrorIs(t, err, panics.ErrInternal, k)
+
+			g, runs := NewGroup[int, int](s, k), 0
+			var failures []error
+			g.Start(1, "", 0, func(context.Context) {
+				runs++
+				if runs == 1 {
+					panic("bug")
+				}
+			}, func(err error) { failures = append(failures, err) })
+			g.Wait()
+			require.Equal(t, []error{panics.ErrInternal}, failures, k)
+			require.Equal(t, k.continuous(), runs == 2, k)
+			require.Equal(t, []string{k.String() + " job", k.String() + " job"}, reported)
+			require.Empty(t, s.Status(), k)
+		})
+	}
 }

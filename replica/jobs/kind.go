@@ -68,3 +68,6 @@ const (
 )
 
 func (k Kind) String() string { return policies[k].name }
+
+// continuous reports whether the jobs of a kind outlast their errors, and so are not started again by their owners.
+func (k Kind) continuous() bool { return k == Duplicate || k == Archive || k == BulkLoad }

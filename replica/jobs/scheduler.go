@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // Options of a Scheduler. The zero Options limit no rate and assume one processor.
@@ -97,6 +99,7 @@ func (s *Scheduler) SetLimit(k Kind, n int) {
 
 // Run waits until the kind's limit allows another job, and runs work on the caller's goroutine. It
 // returns the error of ctx if that ends first. subject names the job to operators.
+// If work panics, the error is panics.ErrInternal.
 func (s *Scheduler) Run(ctx context.Context, k Kind, subject string, work func(context.Context) error) error {
 	s.mu.Lock()
 	j := s.enqueueLocked(k, subject)
@@ -105,8 +108,12 @@ func (s *Scheduler) Run(ctx context.Context, k Kind, subject string, work func(c
 	if ctx = j.await(ctx); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return work(ctx)
+	return k.Contain(func() error { return work(ctx) })
 }
+
+// Contain runs the work of a job, and returns panics.ErrInternal if that panics. Run and Group.Start use it, so a job
+// only has to release what it holds with defer.
+func (k Kind) Contain(work func() error) error { return panics.AsError(k.String()+" job", work)() }
 
 func (s *Scheduler) enqueueLocked(k Kind, subject string) *job {
 	j, q := &job{s: s, kind: k, subject: subject, since: time.Now(), admitted: make(chan struct{})}, &s.queues[k]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/backup"
@@ -47,6 +48,8 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	if c.to, err = r.Engines.Open(tmp, engine.Options{}); err != nil {
 		return err
 	}
+	closeEngine := sync.OnceValue(c.to.Close)
+	defer func() { _ = closeEngine() }() // after a panic, or the next attempt would find the database locked
 	for i := int32(0); i < t.Partitions && err == nil; i++ {
 		to.progress(ctx, int64(i), int64(t.Partitions), fmt.Sprintf("%d partitions", t.Partitions))
 		if holds(c.slots, i, t.Partitions) {
@@ -65,7 +68,7 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	if err == nil {
 		err = c.to.Flush()
 	}
-	if err = errors.Join(err, c.to.Close(), fsys.RemoveAll(c.fetched)); err != nil {
+	if err = errors.Join(err, closeEngine(), fsys.RemoveAll(c.fetched)); err != nil {
 		return err
 	}
 	r.Log.WithField("shard", to.Name).WithField("records", c.records).Info("records of the backup are here")

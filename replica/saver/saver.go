@@ -29,7 +29,6 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
@@ -113,7 +112,8 @@ func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Stat
 		}
 		t = &task{s: s, url: url, r: r, dir: dir, index: index, db: s.pins[id]}
 		subject := fmt.Sprintf("%d.%d into %s", id.Table, id.Shard, id.Backup)
-		if _, ok := s.tasks.Start(id, subject, t, func(ctx context.Context) { s.run(ctx, id, t) }); !ok {
+		_, ok := s.tasks.Start(id, subject, t, func(ctx context.Context) { s.run(ctx, id, t) }, t.fail)
+		if !ok {
 			return Status{Err: errors.New("the server is stopping")}
 		}
 		delete(s.pins, id)
@@ -172,10 +172,16 @@ func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard is in the backup")
 }
 
+// fail leaves an error for the next poll.
+func (t *task) fail(err error) {
+	t.s.mu.Lock()
+	defer t.s.mu.Unlock()
+	t.status.Err = err
+}
+
 // run uploads a checkpoint of the replica. Files that a failed attempt has uploaded stay in the
 // store: the next attempt skips them, or else they are collected as garbage.
-func (t *task) run(ctx context.Context) (_ *backup.Shard, err error) {
-	defer panics.Contain("backup", func() { err = panics.ErrInternal })
+func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	to, err := t.s.o.Open(t.url)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 // Replicas that differ do not notice: each answers by what it holds. So the leader
@@ -161,11 +162,16 @@ func (m *machine) compare(index uint64, slots key.Slots) {
 	m.engines.wg.Go(func() {
 		defer m.digests.Add(-1)
 		looked, inTheWay := now, false
-		checksum, err := m.digest(sum, it, func(bytes int) bool {
+		goesOn := func(bytes int) bool {
 			if time.Since(looked) >= time.Second {
 				looked, inTheWay = time.Now(), mine.holdsTooMuch(h.Stats(), repeated)
 			}
 			return !inTheWay && m.goesOn(mine, bytes)
+		}
+		var checksum Checksum
+		err := jobs.Compare.Contain(func() (err error) {
+			checksum, err = m.digest(sum, it, goesOn)
+			return err
 		})
 		if inTheWay {
 			err = errGaveWay

@@ -76,19 +76,28 @@ const writeCost = 512
 // put appends a write to the queue. If it returns an error the write was not queued, and the caller
 // must answer it.
 func (q *queue) put(w write) error {
-	now := q.now()
+	wake, err := q.push(&w, q.now())
+	if wake {
+		q.signal()
+	}
+	return err
+}
+
+// push is the part of put that needs the lock. It reports whether the proposer is to be woken.
+func (q *queue) push(w *write, now time.Time) (wake bool, err error) {
 	q.mu.Lock()
-	err := q.refusal
+	defer q.mu.Unlock()
+	err = q.refusal
 	endsBatch := q.inBatch && !w.ticket.Followed
 	switch {
 	case err != nil:
-	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(&w), now):
+	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(w), now):
 		err = errBusy
 	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
 		err = errSlow
 	default:
-		q.writes.Push(w, w.size+writeCost, now)
-		if isRoll(w) {
+		q.writes.Push(*w, w.size+writeCost, now)
+		if isRoll(*w) {
 			q.rolls.Add(1)
 		}
 		q.inBatch = w.ticket.Followed
@@ -97,11 +106,7 @@ func (q *queue) put(w write) error {
 		}
 	}
 	enough := err == nil && q.writes.Len() == max(q.wanted, 1)
-	q.mu.Unlock()
-	if enough || endsBatch {
-		q.signal()
-	}
-	return err
+	return enough || endsBatch, err
 }
 
 // terms returns the ticket of a write, with the deadline by which it has to be proposed.

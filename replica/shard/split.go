@@ -311,11 +311,17 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 //
 // The new state is flushed before CURRENT names the engine. After a crash between the two steps,
 // first is called again on its own result.
-func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
+func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) (err error) {
 	e, err := m.openDatabase(adoptedDir, true)
 	if err != nil {
 		return err
 	}
+	prepared := false
+	defer func() {
+		if !prepared { // also if the replay of a restore panics, or the next attempt would find the database locked
+			err = errors.Join(err, e.Close())
+		}
+	}()
 	st, err := apply.Load(e, m.dataDir.id.Slots)
 	storedRules := st.Deferred
 	if err == nil {
@@ -331,8 +337,9 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 		err = errors.Join(e.Apply(&b), e.Flush())
 	}
 	if err != nil {
-		return errors.Join(err, e.Close())
+		return err
 	}
+	prepared = true
 	return m.install(e, adoptedDir)
 }
 

@@ -20,7 +20,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -140,16 +139,20 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 		p := &pass{Target: t}
 		r.jobs.Start(id{t.Table, t.Shard, t.rulesDigest()}, fmt.Sprintf("%d.%d", t.Table, t.Shard), p, func(ctx context.Context) {
 			p.ctx = ctx
-			err := panics.AsError("sweep", func() (err error) {
-				p.next, err = p.run()
-				return err
-			})()
-			t.Task.Report(err)
-			if err != nil && ctx.Err() == nil {
-				p.next = time.Now().Add(retryDelay)
-				r.log.WithFields(logrus.Fields{"table": t.Table, "shard": t.Shard}).WithError(err).Info("sweep by compaction rules interrupted")
-			}
-		})
+			next, err := p.run()
+			p.next = next
+			r.finish(p, err)
+		}, func(err error) { r.finish(p, err) })
+	}
+}
+
+// finish reports the result of a pass, and schedules another attempt after a failure.
+func (r *Runner) finish(p *pass, err error) {
+	p.Task.Report(err)
+	if err != nil && p.ctx.Err() == nil {
+		p.next = time.Now().Add(retryDelay)
+		log := r.log.WithFields(logrus.Fields{"table": p.Table, "shard": p.Shard})
+		log.WithError(err).Info("sweep by compaction rules interrupted")
 	}
 }
 

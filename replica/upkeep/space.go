@@ -137,9 +137,21 @@ func (w *Work) relieve(serving []*Replica, now time.Time) {
 	if next != nil {
 		w.relieving.Start(next, next.name(), false, func(ctx context.Context) {
 			task.Report(w.compactRemains(ctx, next))
-		})
+		}, w.postponeRelief(next))
 	} else if r := w.nextToRelieve(serving, now); r != nil {
-		w.relieving.Start(r, r.name(), true, func(ctx context.Context) { w.compactForRelief(ctx, r) })
+		w.relieving.Start(r, r.name(), true, func(ctx context.Context) { w.compactForRelief(ctx, r) }, w.postponeRelief(r))
+	}
+}
+
+// postponeRelief returns a function that reports a failed compaction of r, and gives the other replicas their turn.
+func (w *Work) postponeRelief(r *Replica) func(error) {
+	return func(err error) {
+		w.o.Tasks.Task(tasks.Reclaim, "").Report(err)
+		f := &r.relief
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.applied, f.ended = r.AppliedIndex(), time.Now()
+		f.remains.notBefore = f.ended.Add(reliefRetry)
 	}
 }
 
@@ -191,8 +203,8 @@ func (w *Work) compactEngine(ctx context.Context, r *Replica, o engine.CompactOp
 	if err != nil {
 		return err
 	}
+	defer e.Release()
 	err = w.compactWithin(ctx, r, e.Compact, o)
-	e.Release()
 	r.NoteDamage(err)
 	r.RenewFigures()
 	if err != nil && ctx.Err() == nil && !errors.Is(err, engine.ErrClosed) {

@@ -108,7 +108,7 @@ var rules = []rule{
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
 	}, {
 		in: []string{"console"}, forbids: []string{ours},
-		allows:  []string{"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},
+		allows:  []string{"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/hostname", "internal/mux"},
 		instead: "the console speaks to servers through client only",
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
@@ -128,6 +128,7 @@ var rules = []rule{
 		instead: "fronts stand on replica/gate; cmd/arion/replica wires them together",
 	}, {
 		in: []string{"replica/jobs"}, forbids: []string{ours},
+		allows:  []string{"internal/panics", "internal/wait"},
 		instead: "the scheduler knows no job; the runners import it",
 	}, {
 		in: []string{"replica/restore", "replica/storage", "replica/upkeep"}, forbids: []string{"replica/host", "replica/gate"},
