@@ -9,7 +9,15 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-var errSocket = errors.New("the console does not connect to Unix sockets: name the server as HOST:PORT")
+var (
+	errSocket   = errors.New("the console does not connect to Unix sockets: name the server as HOST:PORT")
+	errStranger = errors.New("the console connects only to the servers of its cluster, which node list shows")
+)
+
+// namingServers are the commands that connect to an address from the user. The others get all addresses from the
+// cluster, and must also work for users who lack the right to list its servers.
+var namingServers = commands(`server_info, server_stat, detect_hotkey,
+	node add_disk, node remove_disk, node move_to_disk`)
 
 // dial makes the connections of commands. Some commands take the address of a server, and a remote user must not make
 // this process open a path. The addresses of the meta servers do not come from the user.
@@ -17,6 +25,49 @@ func (v *visitor) dial(ctx context.Context, network, address string) (net.Conn, 
 	if network != "tcp" && !slices.Contains(v.metas(), client.Local+address) {
 		return nil, errSocket
 	}
-	var dialer net.Dialer
-	return dialer.DialContext(ctx, network, address)
+	return v.dialer.Dial(ctx, network, address)
+}
+
+// dialMember is dial for namingServers. It keeps users from finding out which ports this machine can reach.
+func (v *visitor) dialMember(ctx context.Context, network, address string) (net.Conn, error) {
+	if network != "tcp" || slices.Contains(v.metas(), address) {
+		return v.dial(ctx, network, address)
+	}
+	cluster, err := v.ask(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := cluster.ListNodes(ctx)
+	members := cluster.MetaServers(ctx)
+	for _, n := range nodes {
+		members = append(members, n.Addr)
+	}
+	if member := memberAt(ctx, members, address); member != "" {
+		return v.dial(ctx, network, member)
+	}
+	return nil, errors.Join(errStranger, err)
+}
+
+// memberAt returns the member that an address stands for, or "". Either may have a host name or an IP address.
+func memberAt(ctx context.Context, members []string, address string) string {
+	if slices.Contains(members, address) {
+		return address
+	}
+	wanted := resolve(ctx, address)
+	for _, member := range members {
+		if slices.ContainsFunc(resolve(ctx, member), func(a string) bool { return slices.Contains(wanted, a) }) {
+			return member
+		}
+	}
+	return ""
+}
+
+// resolve returns the numeric forms of an address. One that is malformed or unknown has none.
+func resolve(ctx context.Context, address string) (numeric []string) {
+	host, port, _ := net.SplitHostPort(address)
+	ips, _ := net.DefaultResolver.LookupHost(ctx, host)
+	for _, ip := range ips {
+		numeric = append(numeric, net.JoinHostPort(ip, port))
+	}
+	return numeric
 }

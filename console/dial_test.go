@@ -1,7 +1,11 @@
 package console
 
 import (
+	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,4 +37,34 @@ func TestConsoleMayBeGivenTheSocketOfAMetaServer(t *testing.T) {
 	conn, err := v.dial(t.Context(), "unix", "admin.sock")
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())
+}
+
+func TestCommandsConnectOnlyToTheCluster(t *testing.T) {
+	var connections atomic.Int32
+	stranger := httptest.NewUnstartedServer(nil)
+	stranger.Config.ConnState = func(net.Conn, http.ConnState) { connections.Add(1) }
+	stranger.Start()
+	defer stranger.Close()
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, line := range []string{
+		"server_info -l %s", "server_stat --node=%s", "detect_hotkey -a 1 -p 0 -t read -c query -d %s",
+		"node add_disk %s disk", "node remove_disk %s disk", "node move_to_disk %s 1.0 disk", "node disk %s",
+	} {
+		answer := s.run(fmt.Sprintf(line, stranger.Listener.Addr()), new(""))
+		require.NotEqual(t, command.ExitOK, answer.Exit, line)
+		require.Zero(t, connections.Load(), line)
+	}
+	refused := s.run("server_info -l "+stranger.Listener.Addr().String(), nil)
+	require.Contains(t, string(refused.Result), errStranger.Error())
+	require.NotContains(t, string(s.run("server_info", nil).Result), errStranger.Error())
+}
+
+func TestMembersAreRecognisedByNameAndByNumber(t *testing.T) {
+	members := []string{"127.0.0.1:1", "localhost:2"}
+	for address, want := range map[string]string{
+		"127.0.0.1:1": members[0], "localhost:1": members[0], "127.0.0.1:2": members[1],
+		"127.0.0.1:3": "", "127.0.0.2:1": "", ":1": "", "localhost": "",
+	} {
+		require.Equal(t, want, memberAt(t.Context(), members, address), address)
+	}
 }

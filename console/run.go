@@ -78,8 +78,8 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
 	defer cancel()
-	s := v.session()
-	defer v.release(s)
+	s, release := v.sessionFor(command.Name(parse.Texts(words)))
+	defer release(s)
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
 	s.HideKeys = namingKeys[command.Name(parse.Texts(words))] && v.maySeeRecords(ctx) != nil
 	if req.Confirm == nil && command.Changes(parse.Texts(words)) {
@@ -197,10 +197,22 @@ func (v *visitor) session() *command.Session {
 	case s := <-v.sessions:
 		return s
 	default:
-		return &command.Session{
-			Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader(""),
-			ClientOptions: []client.Option{client.WithDialer(v.dial)},
-		}
+		return v.newSession(client.WithDialer(v.dial))
+	}
+}
+
+// sessionFor returns a session for a command, and the function that takes it back.
+func (v *visitor) sessionFor(verb string) (_ *command.Session, release func(*command.Session)) {
+	if namingServers[verb] {
+		return v.newSession(client.WithDialer(v.dialMember)), (*command.Session).Close
+	}
+	return v.session(), v.release
+}
+
+func (v *visitor) newSession(dialer client.Option) *command.Session {
+	return &command.Session{
+		Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader(""),
+		ClientOptions: []client.Option{dialer},
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -27,6 +28,7 @@ type visitor struct {
 	metas    func() []string
 	proof    command.Proof
 	open     opener
+	dialer   mux.Dialer
 	looks    looks
 	sessions sessions
 	closed   atomic.Bool
