@@ -30,6 +30,7 @@ var (
 	aServer  = param{"leader", "leader", "leader", "replica", "meta-leader", "meta"}
 	aGroup   = slices.Concat(aServer, param{"two-replicas", "all-replicas", "all-metas", "all"})
 	aReplica = param{"leader", "replica"}
+	aVictim  = param{"leader", "follower", "both"}
 	aFailure = param{"300ms", "8s", "for-good", "for-good"}
 	// aSnapshot is how long a replica takes to store a snapshot.
 	aSnapshot = param{"0s", "3s", "20s", "20s"}
@@ -70,7 +71,7 @@ var events = []action{
 	{"slow-apply", 2, faultOn(aReplica, param{"5ms", "400ms", "80s"}), fault(slowApply)},
 	{"slow-snapshots", 2, faultOn(param{"all-replicas"}, param{"3s", "20s"}), fault(slowSnapshots)},
 	{"outage", 8, []param{aTable, anOutage, {"leader", "leader", "follower"}, {"2s", "8s", "30s"}}, onTable((*run).outage)},
-	{"bad-sectors", 4, []param{aTable, {"leader", "follower"}, {"walks", "all"}, aFailure}, onTable((*run).badSectors)},
+	{"bad-sectors", 4, []param{aTable, aVictim, {"walks", "all"}, aFailure}, onTable((*run).badSectors)},
 	{"blackout", 2, []param{{records, records, bins}, {"100ms", "1s"}}, (*run).blackout},
 	{"fall-behind", 2, []param{aTable, aSnapshot}, onRecords((*run).fallBehind)},
 	{"pipeline", 4, []param{aTable, {"split", "split", "storm"}, {"slow-log", "slow-apply"}}, onRecords((*run).pipeline)},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
@@ -15,6 +16,9 @@ import (
 
 var errBadSector = errors.New("bad sector")
 
+// passingFault is long enough for a replica to count as damaged.
+const passingFault = 8 * time.Second
+
 // failingReads are the choices of calls that meet a bad sector. If all reads do, apply soon stops the replica.
 var failingReads = map[string][]faulty.Op{
 	"walks": {faulty.Next},
@@ -23,6 +27,7 @@ var failingReads = map[string][]faulty.Op{
 
 // badSectors makes one server's replicas of a table unreadable. It takes the table, the role of the server, a key of
 // failingReads, and for how long they fail. If that is for good, doctor must say so, and they must be replaced.
+// The role "both" is the leader, beside a follower whose fault passes.
 func (r *run) badSectors(t *table, a args) error {
 	servers, err := r.replicasOf(t)
 	if err != nil {
@@ -37,23 +42,45 @@ func (r *run) badSectors(t *table, a args) error {
 		victim = servers[1]
 	}
 	defer r.disturb()()
-	var passed atomic.Bool
-	defer passed.Store(true)
-	failure := &engine.ReadError{Err: errBadSector, Persists: func() bool { return !passed.Load() }}
-	dirs := durable.Glob(s.Config(victim).Node.Dir, fmt.Sprintf("%s/%d.*/db-*", identity.ShardsDir, info.ID))
-	r.note("  reads fail in %v", dirs)
-	for _, dir := range dirs {
-		for _, op := range failingReads[a[2]] {
-			undo := s.engine(victim).Add(faulty.Fault{Op: op, Dir: dir, Err: failure})
-			defer undo()
-		}
+	dirs, undo := r.failReads(s, victim, info.ID, failingReads[a[2]]...)
+	defer undo()
+	r.readReplicas(s, victim)
+	if a[1] == "both" {
+		_, pass := r.failReads(s, servers[1], info.ID, faulty.Next)
+		r.readReplicas(s, servers[1])
+		r.sleep(passingFault)
+		pass()
 	}
-	s.ask(r.ctx, "remote_command -l %s replica.checksum", s.Addr(victim)) // nothing else may read a follower
 	if a[3] != "for-good" {
 		r.sleep(a.duration(3))
 		return nil
 	}
 	return r.awaitReplacement(s, dirs)
+}
+
+// failReads makes calls fail in the databases that a server has of a table now, until undo is called.
+func (r *run) failReads(s *site, server string, table int32, calls ...faulty.Op) (dirs []string, undo func()) {
+	var passed atomic.Bool
+	failure := &engine.ReadError{Err: errBadSector, Persists: func() bool { return !passed.Load() }}
+	dirs = durable.Glob(s.Config(server).Node.Dir, fmt.Sprintf("%s/%d.*/db-*", identity.ShardsDir, table))
+	r.note("  reads fail in %v", dirs)
+	var faults []func()
+	for _, dir := range dirs {
+		for _, op := range calls {
+			faults = append(faults, s.engine(server).Add(faulty.Fault{Op: op, Dir: dir, Err: failure}))
+		}
+	}
+	return dirs, func() {
+		for _, remove := range faults {
+			remove()
+		}
+		passed.Store(true)
+	}
+}
+
+// readReplicas has a server meet its bad sectors. Nothing else may read a follower.
+func (r *run) readReplicas(s *site, server string) {
+	s.ask(r.ctx, "remote_command -l %s replica.checksum", s.Addr(server))
 }
 
 // awaitReplacement checks that doctor reports the bad sectors of some databases, and that these are given up.
