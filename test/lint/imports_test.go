@@ -52,7 +52,7 @@ var rules = []rule{
 		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
 	}, {
 		in: []string{"backup"}, forbids: []string{ours},
-		allows:  []string{"backup", "kv", "internal/durable", "internal/panics"},
+		allows:  []string{"backup", "kv", "internal/durable", "internal/panics", "internal/wait"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours},
