@@ -66,6 +66,8 @@ type Env struct {
 
 	// MaxBytes, unless 0, replaces the constant of that name.
 	MaxBytes int
+	// Meter may be nil. Otherwise the results count only if it is not exceeded afterwards.
+	Meter *Meter
 }
 
 func (e *Env) maxBytes() int { return cmp.Or(e.MaxBytes, MaxBytes) }
@@ -99,6 +101,7 @@ const (
 // next and the results may alias stored and ops; none of these is written to.
 func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, code uint8) {
 	r := run{scope: scope{env: env, left: maxWork}}
+	defer env.Meter.addSpent(&r.left)
 	if !r.rec.decode(stored) {
 		return nil, nil, ServerError
 	}

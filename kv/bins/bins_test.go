@@ -348,7 +348,7 @@ func TestUnsignedNumbersAreKept(t *testing.T) {
 }
 
 func TestClassesOfTheCLibrary(t *testing.T) {
-	re, _ := posix(`^\w+\sb`, 1, nil)
+	re := posix(`^\w+\sb`, 1, nil, nil)
 	require.NotNil(t, re)
 	require.True(t, re.MatchString("aa b"))
 }

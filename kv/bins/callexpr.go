@@ -77,7 +77,7 @@ func (c *compiler) template(request []byte) template {
 		// The selection is compiled here only to learn whether it uses metadata, and again for each
 		// evaluation. Its expressions begin at depth 0, so it is the budget that limits how deeply
 		// selections nest.
-		s := scope{left: *c.left}
+		s := scope{left: *c.left, env: Env{Meter: c.meter}}
 		x, _ := newSelection(&s, request)
 		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()
 		return template{{fixed: request}} // it has expressions, but these are for each element

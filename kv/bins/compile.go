@@ -2,8 +2,13 @@ package bins
 
 // compile type-checks an encoded expression and turns it into a tree of closures, which may alias
 // b. It returns false if the expression is invalid or the budget runs out.
-func compile(b []byte, left *budget) (compiled, bool) {
-	c := compiler{left: left}
+func compile(b []byte, left *budget) (compiled, bool) { return compileMetered(b, left, nil) }
+
+// compile compiles an expression of the request at hand.
+func (s *scope) compile(b []byte) (compiled, bool) { return compileMetered(b, &s.left, s.env.Meter) }
+
+func compileMetered(b []byte, left *budget, meter *Meter) (compiled, bool) {
+	c := compiler{left: left, meter: meter}
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata}, !c.bad
 }
@@ -12,6 +17,7 @@ func compile(b []byte, left *budget) (compiled, bool) {
 // that the individual functions need not propagate it.
 type compiler struct {
 	left      *budget
+	meter     *Meter
 	bad       bool
 	depth     int
 	visible   []variable // the innermost last

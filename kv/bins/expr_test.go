@@ -148,7 +148,7 @@ func TestRegularExpressions(t *testing.T) {
 		requireExpressions(t, nil, list(exRegex, c.flags, plain(c.pattern), c.match), true, list(exRegex, c.flags, plain(c.pattern), c.other), false)
 	}
 	for _, pattern := range []string{`[`, `[^`, `a\`, `[[:`, `\(`, "\xff", strings.Repeat("a", maxPattern+1)} {
-		re, _ := posix(pattern, basic, nil)
+		re := posix(pattern, basic, nil, nil)
 		require.Nil(t, re, pattern)
 	}
 }

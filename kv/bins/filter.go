@@ -6,8 +6,13 @@ type Filter struct{ when compiled }
 
 // NewFilter compiles an encoded expression, which the Filter may alias. The code is Parameter if it
 // is malformed or not boolean, and the request must then be refused before any record is read.
-func NewFilter(expression []byte) (*Filter, uint8) {
-	c, valid := compile(expression, new(maxWork))
+func NewFilter(expression []byte) (*Filter, uint8) { return NewMeteredFilter(expression, nil) }
+
+// NewMeteredFilter is NewFilter for a write that has a Meter.
+func NewMeteredFilter(expression []byte, meter *Meter) (*Filter, uint8) {
+	left := maxWork
+	c, valid := compileMetered(expression, &left, meter)
+	meter.addSpent(&left)
 	if !valid || c.is != typeBool && c.is != typeUnknown {
 		return nil, Parameter
 	}
@@ -18,6 +23,7 @@ func NewFilter(expression []byte) (*Filter, uint8) {
 // record does not match. Each call has a full budget of its own.
 func (f *Filter) Match(stored []byte, env Env) bool {
 	s := scope{env: env, left: maxWork}
+	defer env.Meter.addSpent(&s.left)
 	return s.rec.decode(stored) && f.when.run(&s).isTrue()
 }
 
@@ -40,7 +46,7 @@ func (r *run) expRead(op *Op) (value, uint8) {
 func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
 	h := next(op.Value)
 	a := arguments{rest: op.Value[h.size:], left: h.count, bad: h.kind != kindList}
-	c, valid := compile(a.any(), &r.left)
+	c, valid := r.compile(a.any())
 	flags = a.integerOr(0)
 	if a.bad || !valid {
 		return unknown, 0, Parameter

@@ -18,29 +18,37 @@ func matches(c *compiler, a *arguments) expression {
 	if a.bad {
 		return c.wrong()
 	}
-	re, steps := posix(pattern, flags, c.left)
+	re := posix(pattern, flags, c.left, c.meter)
 	if re == nil {
 		return c.wrong()
 	}
 	return expression{typeBool, func(s *scope) operand {
 		o := text.eval(s)
-		if o.is == typeUnknown || !s.left.spend((len(o.data)+1)*steps) {
+		if o.is == typeUnknown || !s.left.spend(re.worstSteps(len(o.data))) {
 			return unknown
 		}
-		return boolOperand(re.Match(o.data))
+		return boolOperand(s.env.Meter.match(re, o.data))
 	}}
 }
+
+// matcher is a compiled pattern.
+type matcher struct {
+	*regexp.Regexp
+	parsed *regex.Parsed
+}
+
+// worstSteps is the most instructions that one search of a text can run.
+func (m *matcher) worstSteps(textLen int) int { return (textLen + 1) * len(m.parsed.Program.Inst) }
 
 // maxPattern is the length of the longest pattern. A pattern that repeats much can be
 // compiled to many more steps than it has letters.
 const maxPattern = regex.MaxLen
 
-// posix compiles a pattern with regcomp-style flags. steps is the size of the program, which bounds
-// the work per byte of text. re is nil if the pattern is invalid or too costly.
-func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps int) {
+// posix compiles a pattern with regcomp-style flags. re is nil if the pattern is invalid or too costly.
+func posix(pattern string, flags int64, left *budget, meter *Meter) (re *matcher) {
 	const extended, ignoreCase, byLine = 1, 2, 8
 	if len(pattern) > maxPattern {
-		return nil, 0
+		return nil
 	}
 	if flags&extended == 0 {
 		pattern = basicToExtended(pattern)
@@ -52,10 +60,10 @@ func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps 
 	if flags&ignoreCase != 0 {
 		syntaxFlags |= syntax.FoldCase
 	}
-	if re, steps = compileRegexp(pattern, syntaxFlags, left); re != nil {
-		return re, steps
+	if re := compileRegexp(pattern, syntaxFlags, left, meter); re != nil {
+		return re
 	}
-	return compileRegexp(pattern, syntaxFlags|syntax.PerlX, left) // the C library also knows \w, \s and \b
+	return compileRegexp(pattern, syntaxFlags|syntax.PerlX, left, meter) // the C library also knows \w, \s and \b
 }
 
 // wideClass finds character classes that may cover much of Unicode. They are charged extra, because
@@ -64,23 +72,28 @@ var wideClass = regexp.MustCompile(`\[:?\^|\\[DPSWp]|-(\\x\{|[^\x00-\x{7ff}])`)
 
 // compileRegexp compiles a pattern and charges the work to left.
 // re is nil if the pattern is invalid or the budget runs out.
-func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp.Regexp, steps int) {
+func compileRegexp(pattern string, flags syntax.Flags, left *budget, meter *Meter) (re *matcher) {
 	if len(pattern) > maxPattern || !left.spend(perElement*len(pattern)+perWideClass*len(wideClass.FindAllStringIndex(pattern, -1))) {
-		return nil, 0
+		return nil
 	}
-	parsed, err := regex.Parse(pattern, flags)
-	if err != nil {
-		return nil, 0
+	if meter.Exceeded() {
+		return nil
+	}
+	var work regex.Work
+	parsed, err := regex.ParseMetered(pattern, flags, &work)
+	if !meter.addPattern(work) || err != nil {
+		return nil
 	}
 	for _, step := range parsed.Program.Inst {
 		if !left.spend(4*perElement + 4*perNewByte*len(step.Rune)) {
-			return nil, 0
+			return nil
 		}
 	}
-	if re, err = parsed.Compile(); err != nil {
-		return nil, 0
+	compiled, err := parsed.Compile()
+	if err != nil {
+		return nil
 	}
-	return re, len(parsed.Program.Inst)
+	return &matcher{compiled, parsed}
 }
 
 // basicToExtended translates a POSIX basic regular expression to extended syntax. In basic syntax,

@@ -50,7 +50,7 @@ func newSelection(s *scope, request []byte) (x selection, valid bool) {
 	x.s = s
 	valid = x.steps(a.collection(kindList, a.any()).values)
 	if x.flags = a.integer(); x.flags&selectChange != 0 {
-		c, isOne := compile(a.any(), &s.left)
+		c, isOne := s.compile(a.any())
 		x.change, valid = &c, valid && isOne
 	}
 	return x, valid && !a.bad
@@ -116,7 +116,7 @@ func (x *selection) branch(kind head, to []byte) (b branch, valid bool) {
 	case kind.kind != kindInteger:
 		return b, false
 	case b.kind&^stepAnd == stepChildren:
-		when, valid := compile(to, &x.s.left)
+		when, valid := x.s.compile(to)
 		b.when = &when
 		return b, valid && (when.is == typeBool || when.is == typeUnknown)
 	}

@@ -2,7 +2,6 @@ package bins
 
 import (
 	"encoding/base64"
-	"regexp"
 	"regexp/syntax"
 	"strconv"
 	"strings"
@@ -17,16 +16,17 @@ import (
 // textCall is the state of one text operation. The first failure sticks in code (see require), and
 // the operation's return value is then ignored.
 type textCall struct {
-	text string
-	args *arguments
-	left *budget
-	code uint8
+	text  string
+	args  *arguments
+	left  *budget
+	meter *Meter
+	code  uint8
 }
 
 // callText carries out an operation on text.
 func callText(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
 	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
-		c := textCall{text: string(v.data), args: &q.args, left: &s.left}
+		c := textCall{text: string(v.data), args: &q.args, left: &s.left, meter: s.env.Meter}
 		switch {
 		case v.particle != ParticleNone && !v.isText():
 			c.code = BinType
@@ -216,12 +216,12 @@ func (c *textCall) fromBase64() value {
 
 func (c *textCall) matches() value {
 	re, search := c.regexp(c.args.text(), c.args.integerOr(0))
-	return boolean(re != nil && c.spend(search) && re.MatchString(c.text))
+	return boolean(re != nil && c.spend(search) && c.meter.match(re, []byte(c.text)))
 }
 
 // regexp compiles a pattern in Perl's syntax as Go has it, and tells the most that one search of
 // the text can cost. It returns nil if the operation has failed.
-func (c *textCall) regexp(pattern string, flags int64) (re *regexp.Regexp, search int) {
+func (c *textCall) regexp(pattern string, flags int64) (re *matcher, search int) {
 	options := syntax.Perl
 	// Bits 0 to 2 select case-insensitive, multi-line and dot-matches-newline mode. They are
 	// toggled because syntax.Perl includes OneLine, which multi-line mode must clear.
@@ -230,11 +230,11 @@ func (c *textCall) regexp(pattern string, flags int64) (re *regexp.Regexp, searc
 			options ^= option
 		}
 	}
-	re, steps := compileRegexp(pattern, options, c.left)
+	re = compileRegexp(pattern, options, c.left, c.meter)
 	if !c.require(re != nil, Parameter) {
 		return nil, 0
 	}
-	return re, (len(c.text) + 1) * steps
+	return re, re.worstSteps(len(c.text))
 }
 
 // asText writes a number, a bool or bytes as text.

@@ -137,6 +137,9 @@ func (c *textCall) replaceMatches() string {
 		// operation instead of being left unreplaced.
 		most += int(*c.left) / each
 	}
+	if !c.require(c.meter.mayFind(re, c.text, most), Parameter) {
+		return ""
+	}
 	var out []byte
 	template, done := goTemplate(with), 0
 	frozen := regex.Template(template)

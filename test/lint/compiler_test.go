@@ -27,12 +27,14 @@ var reviewedImports = []string{
 	"kv/unicode15/regex/rewrite.go regexp",
 	"kv/unicode15/regex/rewrite.go regexp/syntax",
 	"kv/unicode15/regex/rewrite.go unicode",
+	"kv/unicode15/regex/print.go regexp/syntax",
+	"kv/unicode15/regex/search.go regexp/syntax",
+	"kv/unicode15/regex/work.go regexp/syntax",
 
 	// These have fixed patterns without classes of Unicode, or get their patterns from kv/unicode15/regex.
 	"auth/cert/issue.go regexp",
 	"kv/bins/regex.go regexp",
 	"kv/bins/regex.go regexp/syntax",
-	"kv/bins/text.go regexp",
 	"kv/bins/text.go regexp/syntax",
 	"kv/bins/textchange.go regexp",
 	"kv/object/number.go regexp",

@@ -23,6 +23,7 @@ type Now struct {
 	Sec        uint32 // the same in seconds, as expiry counts
 	DefaultTTL uint32 // of the table, in seconds; 0 = none
 	Drops      *kv.Drops
+	Meter      *bins.Meter // a new one for each write, or nil
 }
 
 // After is the record after a write. It is to be stored unless Keep says that nothing
@@ -52,6 +53,9 @@ func Write(w *kv.Operate, before *kv.Record, now Now) (After, kv.Operated, error
 		r = writing{Operate: w}
 	}
 	after, out := r.write(now)
+	if now.Meter.Exceeded() {
+		out.Code = bins.Parameter
+	}
 	// A refused write reports the generation and expiry of the record. A refused delete does not.
 	if out.Code != bins.OK && w.Mode&kv.RemoveRecord != 0 {
 		return After{Keep: true}, kv.Operated{Code: out.Code}, nil
@@ -128,7 +132,7 @@ func (w *writing) check(now Now) uint8 {
 		if len(w.Filter) == 0 {
 			return true
 		}
-		f, code := bins.NewFilter(w.Filter)
+		f, code := bins.NewMeteredFilter(w.Filter, now.Meter)
 		return code == bins.OK && f.Match(w.old.Bins, w.env(now))
 	})
 }
@@ -142,7 +146,7 @@ func (w *writing) env(now Now) bins.Env {
 	}
 	env := r.env(w.Key, &w.rec, now.MS)
 	env.Level0, env.Level1 = !w.Level1, !w.Level2
-	env.MaxBytes = int(w.MaxRecord)
+	env.MaxBytes, env.Meter = int(w.MaxRecord), now.Meter
 	return env
 }
 

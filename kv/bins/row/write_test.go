@@ -107,3 +107,15 @@ func TestMetadataDuringAWrite(t *testing.T) {
 		})
 	}
 }
+
+// An unfinished search must not pass for a filter that is false, or for a negated one that is true.
+func TestWriteFailsWhenItsPatternsExceedTheMeter(t *testing.T) {
+	const noMatch = "\x92\x12\x94\x07\x03\xa8[\x00-\U0010ffff]\xa1\x03"
+	metered := now
+	metered.Meter = new(bins.Meter)
+	for writes := 0; !metered.Meter.Exceeded(); writes++ { // they share the meter, so that each is cheap
+		require.Less(t, writes, 1000)
+		_, out := write(t, kv.Operate{Filter: []byte(noMatch)}, existing(1), metered)
+		require.Equal(t, map[bool]uint8{false: bins.OK, true: bins.Parameter}[metered.Meter.Exceeded()], out.Code)
+	}
+}

@@ -28,24 +28,34 @@ var beyondASCII = regexp.MustCompile(`[^\x00-\x7f]|\\[pPx0-7]`)
 
 // Parse parses a pattern. The flags include UnicodeGroups only together with PerlX and ClassNL, and never Literal.
 func Parse(source string, flags syntax.Flags) (*Parsed, error) {
+	return ParseMetered(source, flags, new(Work))
+}
+
+// ParseMetered is Parse, and adds the price of parsing and compiling to work, also if the pattern is invalid.
+func ParseMetered(source string, flags syntax.Flags, work *Work) (*Parsed, error) {
 	if len(source) > MaxLen {
 		return nil, &syntax.Error{Code: syntax.ErrLarge, Expr: source}
 	}
-	parse := syntax.Parse
-	if beyondASCII.MatchString(source) {
-		parse = parseRewritten
-	}
-	tree, err := parse(source, flags)
+	work.addSource(source, flags)
+	tree, err := parse(source, flags, work)
 	if err != nil {
 		return nil, err
 	}
 	program, err := syntax.Compile(tree.Simplify())
-	return &Parsed{Program: program, tree: tree}, err
+	if err != nil {
+		return nil, err
+	}
+	*work += Work(perInstruction * len(program.Inst))
+	return &Parsed{Program: program, tree: tree}, nil
 }
 
-func parseRewritten(source string, flags syntax.Flags) (*syntax.Regexp, error) {
+func parse(source string, flags syntax.Flags, work *Work) (*syntax.Regexp, error) {
+	if !beyondASCII.MatchString(source) {
+		return syntax.Parse(source, flags)
+	}
 	w := rewriter{rest: source, flags: flags, disguise: disguiseFor(source)}
 	rewritten, exactCase := w.rewrite()
+	*work += w.work + Work(perRewrittenByte*len(source))
 	if w.err != nil {
 		return nil, w.err
 	}
@@ -78,7 +88,31 @@ func height(tree *syntax.Regexp) (levels int) {
 }
 
 // Compile returns the matcher. Its method Expand must get its templates from Template.
-func (p *Parsed) Compile() (*regexp.Regexp, error) { return regexp.Compile(p.tree.String()) }
+func (p *Parsed) Compile() (*regexp.Regexp, error) {
+	source := sourceOf(p.tree)
+	if p.hasSlowAnalysis() {
+		// An empty group in front prevents the analysis. Only the deepest patterns have no room for it.
+		if re, err := regexp.Compile("(?:)" + source); err == nil {
+			return re, nil
+		}
+	}
+	return regexp.Compile(source)
+}
+
+// hasSlowAnalysis reports whether package regexp might take long to find out whether one pass can match the pattern.
+// It tries that for anchored patterns, in a time that grows with the cube of their branches.
+func (p *Parsed) hasSlowAnalysis() bool {
+	const fewBranches = 12
+	branches := 0
+	for i := range p.Program.Inst {
+		if p.Program.Inst[i].Op == syntax.InstAlt {
+			branches++
+		}
+	}
+	return branches > fewBranches && p.anchored()
+}
+
+func (p *Parsed) anchored() bool { return p.Program.StartCond()&syntax.EmptyBeginText != 0 }
 
 // Template rewrites a template of Regexp.Expand so that the letters of Unicode 15.0 decide where its names end.
 func Template(template string) string {

@@ -29,6 +29,7 @@ type rewriter struct {
 	flags    syntax.Flags   // at the start of rest; only FoldCase is kept up to date
 	outer    []syntax.Flags // of the enclosing groups
 	disguise disguise
+	work     Work // on classes
 	err      error
 }
 
@@ -108,6 +109,7 @@ func (w *rewriter) named() unicode15.Set {
 	if !known {
 		w.err = &syntax.Error{Code: syntax.ErrInvalidCharRange, Expr: token}
 	}
+	w.work += Work(perNamedBound * len(set))
 	if negated != (token[1] == 'P') {
 		set = set.Complement()
 	}
@@ -131,11 +133,16 @@ func (w *rewriter) bracket() string {
 		}
 	}
 	w.rest = strings.TrimPrefix(w.rest, "]")
+	width := casedWidth(ranges) // the disguise differs between compilers
 	ranges = w.disguise.exchangeSet(ranges)
 	if len(named) == 0 && start == "[" && w.ignoresCase() {
 		if class := w.folded(asciiClasses, ranges); class != "" {
+			w.work += Work(perTableLetter * min(width, tableLetters))
 			return class
 		}
+	}
+	if w.ignoresCase() {
+		w.work += Work(perFoldedLetter * width)
 	}
 	items := asciiClasses + spell(ranges)
 	if len(named) == 0 {
@@ -193,14 +200,18 @@ func single(r rune) unicode15.Set { return unicode15.Set{r, r + 1} }
 
 // exactly returns a class to which the parser adds no other cases.
 func (w *rewriter) exactly(set unicode15.Set) string {
-	class := "[" + spell(set) + "]"
-	if len(set) == 0 {
-		class = `[^\s\S]`
-	}
 	if w.ignoresCase() {
-		return "(?-i)" + class + "(?i)"
+		return "(?-i)" + classOf(set) + "(?i)"
 	}
-	return class
+	return classOf(set)
+}
+
+// classOf returns a set as a class.
+func classOf(set unicode15.Set) string {
+	if len(set) == 0 {
+		return `[^\s\S]`
+	}
+	return "[" + spell(set) + "]"
 }
 
 // spell returns a set as the items of a class.
