@@ -183,10 +183,10 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	if err := a.setDuplications(ctx, &d.Table, d.stored(d.To)); err != nil || !d.To.NoCopy {
 		return err
 	}
-	if err := a.until(ctx, "waiting until all shards send", func(ctx context.Context) bool {
+	if err := a.until(ctx, "waiting until all shards send", func(ctx context.Context) (bool, error) {
 		reports, err := a.duplicationReports(ctx)
 		sum := ops.SumDuplications(reports)[d.To.ID]
-		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows
+		return sum.Whole && sum.State == ops.DuplicationFollows, err
 	}); err != nil {
 		return &Failure{Kind: ErrNotSending, What: "the duplication is added, but not all shards send yet", Cause: err,
 			Advice: "dup ls says why; let no client write here before it says follows"}

@@ -157,9 +157,9 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 		return err
 	}
 	await := func(what string, done func(NodeState) bool) error {
-		return a.until(ctx, what, func(ctx context.Context) bool {
+		return a.until(ctx, what, func(ctx context.Context) (bool, error) {
 			now, err := a.NodeState(ctx, node)
-			return err == nil && done(now)
+			return err == nil && done(now), err
 		})
 	}
 	resume, err := a.relieve(ctx, node)
@@ -168,9 +168,9 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 		err = await("leaders move off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
 	}
 	if err == nil {
-		err = a.until(ctx, "waiting until every shard can spare "+node, func(ctx context.Context) bool {
+		err = a.until(ctx, "waiting until every shard can spare "+node, func(ctx context.Context) (bool, error) {
 			drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
-			return err == nil && !slices.ContainsFunc(drains, isNeeded)
+			return !slices.ContainsFunc(drains, isNeeded), err
 		})
 	}
 	if err == nil {
@@ -204,7 +204,7 @@ func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err er
 // WaitHealthy waits until every shard of every table has all its replicas caught up, for at most half an hour.
 func (a *Admin) WaitHealthy(ctx context.Context) error {
 	told := false
-	return a.until(ctx, "waiting until every shard is whole", func(ctx context.Context) bool {
+	return a.until(ctx, "waiting until every shard is whole", func(ctx context.Context) (bool, error) {
 		tables, err := a.ListTables(ctx, StatusAvailable)
 		if err != nil && !told {
 			a.say("the meta servers do not answer: %v", err)
@@ -213,6 +213,6 @@ func (a *Admin) WaitHealthy(ctx context.Context) error {
 		return err == nil && !slices.ContainsFunc(tables, func(t Table) bool {
 			r, err := a.QueryServing(ctx, t.Name)
 			return err != nil || !r.Healthy()
-		})
+		}), err
 	})
 }

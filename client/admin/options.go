@@ -3,8 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/arionkv/arion/client"
 )
 
 // Options adjust how an Admin works.
@@ -44,17 +47,30 @@ func (a *Admin) say(format string, args ...any) {
 	}
 }
 
+// lastingRefusal is how long polls must be refused for a right to count as missing. A server that has just started
+// refuses everybody until it has the rules.
+const lastingRefusal = 5 * time.Second
+
 // until polls done until it returns true, for at most conditionWait. Each poll is one step. A poll
-// that fails counts as false, since servers restart during these waits. what is reported once, if
-// there is any waiting, and begins the error.
-func (a *Admin) until(ctx context.Context, what string, done func(context.Context) bool) error {
+// that fails counts as false, since servers restart during these waits, but a missing right ends the wait.
+// what is reported once, if there is any waiting, and begins the error.
+func (a *Admin) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, conditionWait)
 	defer cancel()
+	var refusedSince time.Time
 	for said := false; ; said = true {
 		one, stop := context.WithTimeout(ctx, a.timeout())
-		ok := done(one)
+		ok, err := done(one)
 		stop()
-		if ok {
+		switch {
+		case !errors.Is(err, client.ErrDenied):
+			refusedSince = time.Time{}
+		case refusedSince.IsZero():
+			refusedSince = time.Now()
+		case time.Since(refusedSince) >= lastingRefusal:
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		if ok && err == nil {
 			return nil
 		}
 		if !said {

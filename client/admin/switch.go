@@ -18,7 +18,7 @@ import (
 // denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it,
 // and their writes fail. Switch sets and removes exactly this value, and takes any other for an
 // operator's decision.
-const denyWrites = "standby*write"
+const denyWrites = setting.StandbyDenial
 
 // sureAfter is how long all shards must report continuously that they are drained. It allows time
 // for the setting that denies writes to reach every server, so that a newly elected leader denies
@@ -101,6 +101,9 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 	if err := h.switchOver(ctx); err != nil {
 		return nil, h.stopped(err)
 	}
+	if err := a.step(ctx, h.confirmDenial); err != nil {
+		a.say("the switch is finished, but you may still be able to lift its denial without the right control: %v", err)
+	}
 	if h.unproven {
 		a.say("servers of an earlier release do not tell which table they have sent to: if %q was renamed or replaced there, compare the two", d.To.Table)
 	}
@@ -134,8 +137,12 @@ func (h *handover) stopped(err error) error {
 		return &Failure{Kind: ErrCannotTakeOver, What: "the switch has stopped, and nothing was changed: " + err.Error(), Cause: err,
 			Advice: "dup ls shows how far the other cluster is behind"}
 	}
+	giveUp := "envs del " + setting.DenyClients + " --table " + word(h.from.Name) + " gives it up"
+	if errors.Is(err, client.ErrDenied) {
+		giveUp += "; both may need a user who has the missing right"
+	}
 	return &Failure{Kind: ErrHalfSwitched, What: fmt.Sprintf("the switch is not finished, and table %q may deny writes: %v", h.from.Name, err), Cause: err,
-		Advice: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + word(h.from.Name) + " gives it up"}
+		Advice: "dup switch again goes on; " + giveUp}
 }
 
 // checkSending fails if the duplication has been removed from t, paused or filtered, so that not all writes would arrive.
@@ -314,19 +321,23 @@ func (h *handover) sameTables(ctx context.Context) (Table, error) {
 // await polls the reports of the shards until done is true of their sum. whole says that every shard
 // has reported, and about the table that is to take over: until a sender notices that the name has
 // changed hands there, its progress is that of another. The wait fails if that happens again, or if the
-// duplication is paused or removed.
+// duplication is paused or removed, or if the caller lacks a right.
 func (h *handover) await(ctx context.Context, what string, done func(sum ops.DuplicationSummary, whole bool) bool) error {
 	var obstacle error
-	err := h.here.until(ctx, what, func(ctx context.Context) bool {
+	err := h.here.until(ctx, what, func(ctx context.Context) (bool, error) {
 		if t, err := h.sameTables(ctx); err == nil {
 			obstacle = h.checkSending(t)
 		} else if errors.Is(err, client.ErrTableReplaced) {
 			obstacle = err
 		}
 		if obstacle != nil {
-			return true
+			return true, nil
 		}
 		reports, err := h.here.duplicationReports(ctx)
+		if errors.Is(err, client.ErrDenied) { // the servers do not say which right it is
+			err = &Failure{Kind: client.ErrDenied, Cause: err, Advice: "grant USER viewer '*' gives it",
+				What: "the switch has stopped: it needs the right list on this cluster to follow the shards"}
+		}
 		reports = slices.DeleteFunc(reports, func(r ops.Duplication) bool { return r.ID != h.to.ID })
 		sum := ops.SumDuplications(reports)[h.to.ID]
 		h.unproven = !h.to.ToPegasus() && (h.number == 0 || slices.ContainsFunc(reports, func(r ops.Duplication) bool { return r.Into == 0 }))
@@ -335,7 +346,7 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 			h.trouble = sum.Error
 			h.here.say("a shard reports: %s", sum.Error)
 		}
-		return done(sum, err == nil && sum.Whole && !astray)
+		return done(sum, err == nil && sum.Whole && !astray), err
 	})
 	return cmp.Or(err, obstacle)
 }

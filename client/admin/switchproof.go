@@ -76,3 +76,12 @@ func (h *handover) allowWrites(ctx context.Context) error {
 	}
 	return err
 }
+
+// confirmDenial sets the denial of a finished switch once more. Until then, its caller may lift it in spite of
+// meta.protect_controls.
+func (h *handover) confirmDenial(ctx context.Context) error {
+	if who, err := h.here.WhoAmI(ctx); err == nil && !who.Checked {
+		return nil
+	}
+	return h.here.replaceEnv(ctx, h.from.Name, &h.from.ID, setting.DenyClients, denyWrites, denyWrites)
+}

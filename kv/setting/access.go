@@ -112,3 +112,6 @@ func (t Throttle) weaker(was Throttle) bool {
 func (l Limit) weaker(was Limit) bool {
 	return was.PerSec > 0 && (l.PerSec == 0 || l.PerSec > was.PerSec || l.Pause < was.Pause)
 }
+
+// StandbyDenial is the value of DenyClients that a switch gives the table which it turns into a standby.
+const StandbyDenial = "standby*write"

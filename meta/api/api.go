@@ -86,12 +86,15 @@ type Service struct {
 	drops       singleflight.Group // by table
 	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond
 
-	turn      *semaphore.Weighted // see commitInTurn; it guards unsettled
+	turn      *semaphore.Weighted // see commitInTurn; it guards this block
 	unsettled bool                // the outcome of the last turn is unknown
+	switchers map[int32]switcher  // by table id
 }
 
 // New returns the API of one meta server.
-func New(o Options) *Service { return &Service{Options: o, turn: semaphore.NewWeighted(1)} }
+func New(o Options) *Service {
+	return &Service{Options: o, turn: semaphore.NewWeighted(1), switchers: map[int32]switcher{}}
+}
 
 var (
 	// ErrNotLeader means that this server does not lead, and that nothing was changed.

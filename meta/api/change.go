@@ -50,6 +50,7 @@ func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.
 	s.unsettled = errors.Is(err, ErrOutcomeUnknown)
 	if err == nil || s.unsettled {
 		for _, d := range differences {
+			s.noteSwitch(ctx, c, d)
 			if len(d.Settings()) > 0 {
 				s.audit(ctx, d, err)
 			}
@@ -86,6 +87,7 @@ func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Com
 	differences := next.Differences(state)
 	for _, d := range differences {
 		change := rights.Change{Difference: d, Policy: s.Policy, State: state, Guard: s.Guard, Who: auth.CallerOf(ctx)}
+		change.OwnsDenial = s.ownsDenial(ctx, d.After.ID)
 		if err := change.Check(); err != nil {
 			s.audit(ctx, d, err)
 			return nil, fault.Wrap(fault.Denied, err)

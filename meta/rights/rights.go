@@ -31,6 +31,8 @@ type Change struct {
 	State *catalog.State // before the command
 	Guard *auth.Guard
 	Who   *auth.Caller
+	// OwnsDenial says that the caller's unfinished switch has set the table's denial.
+	OwnsDenial bool
 }
 
 // Check returns nil, or an acl.ErrRefused that names the missing right and what needs it.
@@ -76,6 +78,9 @@ func (c *Change) demand(want acl.Rights, table, why string) error {
 // checkControl follows the records. A swap weakens a control if it takes them to a name that lacks it.
 func (c *Change) checkControl(s *setting.Setting) error {
 	if !c.ProtectControls || !s.Weakened(c.FormerSettings(), c.After.Envs) {
+		return nil
+	}
+	if c.OwnsDenial && s.Name == setting.DenyClients {
 		return nil
 	}
 	why := fmt.Sprintf("this weakens %s for the records of %q, and meta.protect_controls is on", s.Name, c.Before.Name)

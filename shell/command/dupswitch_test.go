@@ -89,3 +89,12 @@ func TestDeletingSettingsNamesWhatEnds(t *testing.T) {
 		require.NotContains(t, s.ok(`envs set changes.keep 5 bins.indexes '[{"name":"by_age","bin":"age","type":"numeric"}]' --dry-run`), "ends")
 	})
 }
+
+func TestSwitchNamesTheRightThatItLacks(t *testing.T) {
+	onTwoSites(t, "instead of waiting", func(t *testing.T, s *twoSites) {
+		s.readyToSwitch()
+		s.refuse(frame.RPCListNodes, "ERR_ACL_DENY")
+		require.Contains(t, s.ends(ExitRefused, "dup switch temp"), "needs the right list")
+		require.False(t, s.standsBy(s.here))
+	})
+}

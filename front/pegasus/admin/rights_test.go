@@ -321,3 +321,37 @@ func TestRedisNumberOfAnotherTenant(t *testing.T) {
 	ann.Must(&catalog.DropTable{Name: "payroll"})
 	refused("can still be recalled", ann.recall(former, ""))
 }
+
+func TestOnlyTheDenialOfOnesUnfinishedSwitchCanBeLifted(t *testing.T) {
+	const denial, standby = setting.DenyClients, setting.StandbyDenial
+	ann := newTenant(t, ownsShops)
+	ann.Policy.ProtectControls = true
+	begin := []string{denial, standby, ""}
+	for name, c := range map[string]struct {
+		given  string
+		sets   [][]string // the name, the value, and perhaps the expected value
+		lifted bool
+	}{
+		"begun":               {sets: [][]string{begin}, lifted: true},
+		"another setting":     {sets: [][]string{begin, {"default_ttl", "5"}}, lifted: true},
+		"finished":            {sets: [][]string{begin, {denial, standby, standby}}},
+		"set again":           {sets: [][]string{begin, {denial, standby}}},
+		"tightened":           {sets: [][]string{begin, {denial, "standby*all"}}},
+		"set by hand":         {sets: [][]string{{denial, standby}}},
+		"a standby before":    {given: standby, sets: [][]string{{denial, standby, standby}}},
+		"over another denial": {given: "timeout*write", sets: [][]string{{denial, standby, "timeout*write"}}},
+	} {
+		table := "shop" + strings.ReplaceAll(name, " ", "_")
+		ann.given(table, envs{setting.DuplicateTo: duplication, setting.AuditName: "all", denial: c.given})
+		for _, set := range c.sets {
+			require.NoError(t, ann.set(table, set[0], set[1], set[2:]...), name)
+		}
+		require.ErrorContains(t, ann.unset(table, setting.AuditName), "protect_controls", name)
+		err := ann.unset(table, denial)
+		if c.lifted {
+			require.NoError(t, err, name)
+		} else {
+			require.ErrorContains(t, err, "protect_controls", name)
+		}
+	}
+}
