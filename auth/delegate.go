@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strconv"
 	"strings"
 )
 
@@ -15,6 +16,10 @@ const (
 	identityNode   = 1 << iota
 	identityBarred // has no rights, whatever its name
 )
+
+// numberMark begins the number of a caller's user. It is sent in the place of the first group, because earlier releases
+// pass over a group that has no grants.
+const numberMark = "#"
 
 // AppendIdentity appends what another server needs to find the caller's rights and quota: a byte of
 // flags, and then the address, the name, the hash of the token and the groups, each ended by a zero
@@ -35,6 +40,9 @@ func (c *Caller) AppendIdentity(dst []byte) []byte {
 	}
 	dst = append(c.from.AppendTo(append(dst, flags)), 0)
 	dst = appendName(appendName(dst, c.name), c.token)
+	if c.number != nil {
+		dst = append(strconv.AppendUint(append(dst, numberMark...), *c.number, 10), 0)
+	}
 	for _, group := range c.groups {
 		dst = appendName(dst, group)
 	}
@@ -83,6 +91,13 @@ func parseIdentity(text string) (*Caller, error) {
 		return nil, errIdentity
 	}
 	c := &Caller{node: flags&identityNode != 0, barred: flags&identityBarred != 0, name: names[1], token: names[2], groups: names[3:]}
+	if len(c.groups) > 0 && strings.HasPrefix(c.groups[0], numberMark) {
+		number, err := strconv.ParseUint(c.groups[0][len(numberMark):], 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", errIdentity, err)
+		}
+		c.number, c.groups = &number, c.groups[1:]
+	}
 	if names[0] != "" {
 		var err error
 		if c.from, err = netip.ParseAddr(names[0]); err != nil {

@@ -3,10 +3,12 @@ package auth
 import (
 	"cmp"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
 )
 
@@ -38,14 +40,21 @@ func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string
 		turns <- struct{}{}
 	}
 	defer func() { <-turns }()
-	if hash := cmp.Or(g.rules().PasswordOf(user), secrets.NobodysHash); secrets.Matches(hash, credential()) {
-		return &Caller{name: user, from: address, password: hash}, nil
+	if c := g.claiming(user, address); secrets.Matches(cmp.Or(c.password, secrets.NobodysHash), credential()) {
+		return c, nil
 	}
 	g.wrong.put(address, time.Now(), maxWrong)
 	if slow {
 		time.Sleep(wrongPause)
 	}
 	return nil, secrets.ErrUnproven
+}
+
+// claiming returns the caller that the present password of a user would prove.
+func (g *Guard) claiming(user string, from netip.Addr) *Caller {
+	rules := g.rules()
+	number, _ := acl.NumberOf(rules, user)
+	return &Caller{name: user, from: from, password: rules.PasswordOf(user), number: &number}
 }
 
 // An address uses the slow queue for wrongLife after a failure, and each failure there holds that

@@ -39,7 +39,7 @@ func (g *Guard) seal(end []byte, c *Caller) []byte {
 // Session proves a user by a session that began with a password. A certificate has to be shown on each
 // connection, see Own.
 func (g *Guard) Session(user string, session []byte, from net.Addr) (*Caller, error) {
-	c := &Caller{name: user, from: addressOf(from), password: g.rules().PasswordOf(user)}
+	c := g.claiming(user, addressOf(from))
 	if c.password == "" || !g.Own(c, session) {
 		return nil, secrets.ErrUnproven
 	}

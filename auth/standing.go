@@ -15,7 +15,7 @@ type standing struct {
 	acl.Effective
 	rules  *acl.Rules
 	meter  *quota.Meter // nil: no rate is limited
-	lapsed bool         // the caller's token was dropped or has expired
+	lapsed bool         // see Guard.Lapsed
 }
 
 // standingOf returns the caller's current rights. The cached result is used until the rules are
@@ -44,6 +44,9 @@ func (c *Caller) standingUnder(r *acl.Rules) *standing {
 	}
 	s.lapsed = c.expired.Load() || c.token != "" && !slices.Contains(r.Users[c.name].Tokens, c.token) ||
 		c.provider != nil && *c.provider != r.OIDC
+	if number, exists := acl.NumberOf(r, c.name); exists && c.number != nil && *c.number != number {
+		s.lapsed = true
+	}
 	if !s.lapsed {
 		s.Effective = r.Effective(s.User, c.groups, c.from)
 	}

@@ -79,3 +79,42 @@ func TestMembersOfAGroupShareItsGrantsButNotItsQuota(t *testing.T) {
 		require.False(t, g.Meter(who).Take(false, 0, now))
 	}
 }
+
+func TestLoginEndsWithItsUser(t *testing.T) {
+	create := []acl.Change{grantOf("ada", "reader", "t"), password("ada", "secret")}
+	for _, number := range []uint64{0, 1} { // 0 is a user of an earlier release
+		var rules *acl.Rules
+		change := func(steps ...acl.Change) {
+			next, err := acl.WithNumbered(rules, acl.Change{Do: acl.DoAll, Steps: steps}, number)
+			require.NoError(t, err)
+			rules, err = acl.ParseRules(next.Text())
+			require.NoError(t, err)
+			number++
+		}
+		g := guardOf(&rules)
+		logIn := func() []*Caller {
+			direct, err := g.Credential("ada", "secret", nil)
+			require.NoError(t, err)
+			resumed, err := g.Session("ada", g.NewSession(direct), nil)
+			require.NoError(t, err)
+			forwarded, err := new(Delegates).Caller(direct.AppendIdentity(nil))
+			require.NoError(t, err)
+			return []*Caller{direct, resumed, forwarded}
+		}
+		change(create...)
+		earlier := logIn()
+		change(acl.Change{Do: acl.DoPassword, User: "ada", Hash: "another"}, grantOf("bob", "reader", "t"))
+		for _, c := range earlier {
+			require.NoError(t, g.May(c, acl.Read, "t"))
+		}
+		change(slices.Concat([]acl.Change{{Do: acl.DoDropUser, User: "ada"}}, create)...)
+		for _, c := range earlier {
+			require.ErrorIs(t, g.May(c, acl.Read, "t"), acl.ErrRefused)
+			require.True(t, g.Lapsed(c))
+		}
+		byCertificate := &Caller{name: "ada"}
+		for _, c := range append(logIn(), byCertificate) {
+			require.NoError(t, g.May(c, acl.Read, "t"))
+		}
+	}
+}

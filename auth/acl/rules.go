@@ -31,6 +31,15 @@ type Rules struct {
 	Users map[string]User `json:"users,omitempty"`
 	Roles map[string]Role `json:"roles,omitempty"` // beside those built in
 	OIDC  Provider        `json:"oidc,omitzero"`
+
+	// numbers are by user; see NumberOf. Only Text writes them, so clients neither see nor choose them.
+	numbers map[string]uint64
+}
+
+// storedRules is the form of Text.
+type storedRules struct {
+	*Rules
+	Numbers map[string]uint64 `json:"numbers,omitempty"`
 }
 
 // User is a person or a program.
@@ -112,8 +121,10 @@ const (
 
 // ParseRules reads what Text writes. An empty text gives rules that grant nothing.
 func ParseRules(text string) (*Rules, error) {
-	r := &Rules{}
-	return r, strict(text, r)
+	stored := storedRules{Rules: &Rules{}}
+	err := strict(text, &stored)
+	stored.numbers = stored.Numbers
+	return stored.Rules, err
 }
 
 // ParseChange reads what Text writes. Unknown fields are an error, because ignoring one, such as a
@@ -144,7 +155,7 @@ func (r *Rules) Text() string {
 	if r == nil || len(r.Users)+len(r.Roles) == 0 && r.OIDC == (Provider{}) {
 		return ""
 	}
-	return mustText(r)
+	return mustText(storedRules{r, r.numbers})
 }
 
 // Shown returns a copy for display, in which a password hash is replaced by "set" and each token
@@ -181,36 +192,53 @@ func mustText(v any) string {
 // With gives the rules after a change, or says why it makes no sense.
 //
 // r is not modified. After an error the returned rules may be half changed and must be discarded.
-func (r *Rules) With(c Change) (*Rules, error) {
+func (r *Rules) With(c Change) (*Rules, error) { return WithNumbered(r, c, 0) }
+
+// WithNumbered is r.With, and gives a number to the users that the change creates. 0 stands for none.
+func WithNumbered(r *Rules, c Change, number uint64) (*Rules, error) {
 	next := &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r != nil {
 		maps.Copy(next.Users, r.Users)
 		maps.Copy(next.Roles, r.Roles)
-		next.OIDC = r.OIDC
+		next.OIDC, next.numbers = r.OIDC, maps.Clone(r.numbers)
 	}
-	return next, next.apply(c)
+	err := next.apply(c, number)
+	if len(next.numbers) == 0 {
+		next.numbers = nil // as ParseRules gives it
+	}
+	return next, err
+}
+
+// NumberOf returns what tells a user from earlier users of the same name. It is 0 for a user who was created before
+// release.UserNumbers.
+func NumberOf(r *Rules, user string) (number uint64, exists bool) {
+	if r == nil {
+		return 0, false
+	}
+	_, exists = r.Users[user]
+	return r.numbers[user], exists
 }
 
 // apply modifies r in place, and so must only be called on the private copy that With makes.
 // Discarding that copy after an error is what makes DoAll atomic.
-func (r *Rules) apply(c Change) error {
+func (r *Rules) apply(c Change, number uint64) error {
 	switch c.Do {
 	case DoCreateRole, DoSetRole, DoDropRole, DoRoleFrom, DoQuota, DoAddPrivileges, DoDropPrivileges:
 		return r.changeRole(c)
 	case DoAdd:
-		return r.add(c.Rules)
+		return r.add(c.Rules, number)
 	case DoProvider:
 		r.OIDC = c.OIDC
 		return c.OIDC.validate()
 	case DoAll:
 		for _, step := range c.Steps {
-			if err := r.apply(step); err != nil {
+			if err := r.apply(step, number); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return r.changeUser(c)
+	return r.changeUser(c, number)
 }
 
 // checkUser says why a change cannot be about the user that it names.
@@ -234,15 +262,22 @@ func (r *Rules) checkUser(c Change) error {
 
 // changeUser applies a change to one user. A missing user is created implicitly, unless checkUser
 // requires it to exist.
-func (r *Rules) changeUser(c Change) error {
+func (r *Rules) changeUser(c Change, number uint64) error {
 	if err := r.checkUser(c); err != nil {
 		return err
 	}
 	if c.Do == DoDropUser {
 		delete(r.Users, c.User)
+		delete(r.numbers, c.User)
 		return nil
 	}
-	u := r.Users[c.User]
+	u, exists := r.Users[c.User]
+	if !exists && number != 0 {
+		if r.numbers == nil {
+			r.numbers = map[string]uint64{}
+		}
+		r.numbers[c.User] = number
+	}
 	if err := r.change(&u, c); err != nil {
 		return err
 	}
@@ -258,7 +293,7 @@ func (r *Rules) changeUser(c Change) error {
 // add imports the roles and users of others whose names are unused. It replays them as ordinary
 // changes, so that they are validated, and adds the roles first because grants refer to them. If a
 // role's name is taken, imported users get the existing role.
-func (r *Rules) add(others *Rules) error {
+func (r *Rules) add(others *Rules, number uint64) error {
 	free, _ := r.Free(others)
 	for _, name := range slices.Sorted(maps.Keys(free.Roles)) {
 		role := free.Roles[name]
@@ -278,7 +313,7 @@ func (r *Rules) add(others *Rules) error {
 		}
 		for _, c := range changes {
 			c.User = name
-			if err := r.changeUser(c); err != nil {
+			if err := r.changeUser(c, number); err != nil {
 				return fmt.Errorf("user %s: %w", name, err)
 			}
 		}

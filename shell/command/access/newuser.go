@@ -18,6 +18,10 @@ import (
 // doubts returns the warnings about a change that is about to be made. What the caller may not see
 // gives none.
 func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
+	if change.Do == acl.DoDropUser && !acl.ValidExternal(change.User) && change.User != acl.Anonymous {
+		return []string{"a certificate or Kerberos principal for " + change.User +
+			" stays valid, and gets the rights of any later user of that name"}
+	}
 	if !slices.Contains([]string{acl.DoGrant, acl.DoPassword, acl.DoAddToken, acl.DoFrom}, change.Do) {
 		return nil
 	}
