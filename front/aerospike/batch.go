@@ -83,9 +83,14 @@ func (s *session) checkFilter(filter []byte) uint8 {
 }
 
 // independent returns the length of the longest prefix of commands that may run concurrently. Reads
-// bypass the log, so the prefix must not have both a read and a write of the same record.
+// bypass the log, so the prefix must not have both a read and a write of the same record. The shard may postpone
+// the writes behind costly patterns, and later writes could overtake them. So two writes of a record then wait too.
 func independent(commands []*command) int {
-	if !slices.ContainsFunc(commands, func(c *command) bool { return c.writes() != commands[0].writes() }) {
+	mayBePostponed := slices.ContainsFunc(commands, func(c *command) bool {
+		return c.writes() && (c.filter != nil || slices.ContainsFunc(c.ops, bins.MayHavePatterns))
+	})
+	mixed := slices.ContainsFunc(commands, func(c *command) bool { return c.writes() != commands[0].writes() })
+	if !mixed && !mayBePostponed {
 		return len(commands)
 	}
 	writes := map[[aerospike.DigestLen]byte]bool{}
@@ -94,7 +99,7 @@ func independent(commands []*command) int {
 			continue
 		}
 		digest := [aerospike.DigestLen]byte(c.digest)
-		if earlier, ok := writes[digest]; ok && earlier != c.writes() {
+		if earlier, ok := writes[digest]; ok && (earlier != c.writes() || (earlier && mayBePostponed)) {
 			return i
 		}
 		writes[digest] = c.writes()

@@ -22,13 +22,17 @@ import (
 )
 
 func TestIndependent(t *testing.T) {
-	// A letter is a record; a capital writes it.
-	for rows, want := range map[string]int{"aaa": 3, "AAA": 3, "AbC": 3, "Aba": 2, "aAa": 1} {
+	// A letter is a record; a capital writes it. F has a filter.
+	prefixes := map[string]int{"aaa": 3, "AAA": 3, "AbC": 3, "Aba": 2, "aAa": 1, "FAA": 2, "Faa": 3, "fAA": 3}
+	for rows, want := range prefixes {
 		var commands []*command
 		for _, letter := range rows {
 			c := &command{digest: bytes.Repeat([]byte{byte(unicode.ToLower(letter))}, aerospike.DigestLen)}
 			if unicode.IsUpper(letter) {
 				c.request.Info2 = aerospike.Info2Write
+			}
+			if unicode.ToLower(letter) == 'f' {
+				c.filter = new(bins.Filter)
 			}
 			commands = append(commands, c)
 		}
