@@ -12,8 +12,8 @@ import (
 // within one log entry, and each sees the effects of those before it. A step that is refused does
 // not affect the others; its outcome says why.
 //
-// If MaxRemoved stops a step, that step is the last to have an outcome. The caller continues with a
-// new Update of Step.Rest and the steps that follow.
+// If MaxRemoved or the leader's allowance of memory stops a step, that step is the last to have an outcome. The caller
+// continues with a new Update of Step.Rest and the steps that follow.
 type Update struct {
 	Partition uint16 // its first slot
 	Once      Once
@@ -106,12 +106,13 @@ type IndexKey struct{ Index, Key []byte }
 // StepOutcome is what became of a Step.
 type StepOutcome struct {
 	// Status is OK; NotFound, if there was nothing to delete; Unmet, if the record has
-	// another version; NoOwner, if there is no such session; or Invalid.
+	// another version; NoOwner, if there is no such session; or Invalid. It is Incomplete if the update has ended in
+	// front of this put or delete, which never happens to the first step.
 	Status Status
 	Stamps Stamps // of a record that was put
 	// WriteTimeMS is that of the record.
 	WriteTimeMS uint64
-	// Key is that of a record that was appended. For other acts it is set only if MaxRemoved has
+	// Key is that of a record that was appended. For other acts it is set only if a limit has
 	// ended the update at this step; for an ActRemoveRange it is then where to continue.
 	Key     []byte
 	Session int64 // that was opened
@@ -125,9 +126,12 @@ type StepOutcome struct {
 // therefore be separated by boundaries. The limit decides outcomes, so all replicas must have the same.
 const MaxRemoved = 10_000
 
-// Rest returns the step that continues s if out shows that s stopped at MaxRemoved. The caller
+// Rest returns the step that continues s if out shows that s stopped at a limit. The caller
 // submits it in a new Update, so a deletion of that size is not atomic.
 func (s *Step) Rest(out *StepOutcome) (rest Step, more bool) {
+	if out.Status == Incomplete {
+		return *s, true
+	}
 	if len(out.Key) == 0 || s.Act != ActRemoveRange && s.Act != ActCloseSession && s.Act != ActBoundary {
 		return Step{}, false
 	}

@@ -79,7 +79,7 @@ func (s *service) free(c *shardRequest) {
 }
 
 // update executes c.write and leaves one outcome per step in c.out.Steps. If a step stops at
-// kv.MaxRemoved, the remainder is submitted as a further update with a new idempotency token. An
+// a limit, the remainder is submitted as a further update with a new idempotency token. An
 // error after the first update is reported as in doubt, because part of the write has been applied.
 func (s *service) update(ctx context.Context, c *shardRequest) error {
 	steps := c.write.Steps

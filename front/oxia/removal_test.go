@@ -48,3 +48,16 @@ func TestSessionsThatExpireTogetherEndSeparately(t *testing.T) {
 	require.Equal(t, []string{"a"}, keysOf(receive(t, notifications)))
 	require.Equal(t, []string{"b", "c"}, keysOf(receive(t, notifications)))
 }
+
+func TestRequestContinuesWithTheStepThatDidNotFit(t *testing.T) {
+	t.Parallel()
+	leader := &scripted{outcomes: [][]kv.StepOutcome{{{}, {Status: kv.Incomplete}}, {{Status: kv.Unmet}, {}}}}
+	got, err := leader.follower(t).answerTogether("root", puts("a", "b", "c"))
+	require.NoError(t, err)
+	require.Len(t, got[0].Puts, 3)
+	require.Equal(t, statuses[kv.Unmet], got[0].Puts[1].Status)
+	leader.mu.Lock()
+	defer leader.mu.Unlock()
+	require.Len(t, leader.got[1].Steps, 2)
+	require.Equal(t, ordered("b"), leader.got[1].Steps[0].Key)
+}

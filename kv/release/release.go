@@ -115,10 +115,18 @@ const (
 	HiddenParameters Feature = 11
 	// CheckedChanges has every meta leader authorize what a call changes in a table.
 	CheckedChanges Feature = 11
+	// Allowances has each log entry say how much a request may change at once. Larger work is divided.
+	Allowances Feature = 12
+	// MeteredPatterns limits the time for the patterns of a write to model bins, and the work of its log entry.
+	MeteredPatterns Feature = 12
+	// CompletedPages ends the doubt about the transactions of a duplication's divided page once all of it has arrived.
+	CompletedPages Feature = 12
+	// UserNumbers tells a new user from a dropped one of the same name.
+	UserNumbers Feature = 12
 )
 
 // Latest is the highest level of this build.
-const Latest = 11
+const Latest = 12
 
 // In reports whether a cluster at a level has the feature.
 func (f Feature) In(level int32) bool { return level >= int32(f) }

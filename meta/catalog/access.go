@@ -3,6 +3,7 @@ package catalog
 import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // ChangeAccess edits users, roles or grants. The log carries the edit and not the resulting rules,
@@ -18,7 +19,11 @@ func (c *ChangeAccess) fields(f *codec) {
 func (c *ChangeAccess) ReleaseLevel() int32 { return c.Change.ReleaseLevel() }
 
 func (c *ChangeAccess) apply(s *State) Result {
-	rules, err := s.rules.With(c.Change)
+	var number uint64
+	if release.UserNumbers.In(s.Settings.ReleaseLevel) {
+		number = s.Index
+	}
+	rules, err := acl.WithNumbered(s.rules, c.Change, number)
 	if err != nil {
 		return refuse(fault.Invalid, "%v", err)
 	}

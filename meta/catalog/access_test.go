@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/release"
 )
 
 func TestRulesSurviveLogAndSnapshot(t *testing.T) {
@@ -26,4 +27,21 @@ func TestRulesSurviveLogAndSnapshot(t *testing.T) {
 
 	_, err = Restore(bytes.Replace(second.Snapshot(), []byte(`"bob"`), []byte(`"bob?`), 1))
 	require.ErrorIs(t, err, ErrMalformed)
+}
+
+// Earlier servers and clients refuse rules with a member that they do not know.
+func TestUsersGetNumbersOnlyAtTheirLevel(t *testing.T) {
+	create := &ChangeAccess{acl.Change{Do: acl.DoCreateUser, User: "ann"}}
+	s := after(t, after(t, New(), &RaiseRelease{Level: release.UserNumbers.Level() - 1}), create)
+	const unnumbered = `{"users":{"ann":{}}}`
+	require.Equal(t, unnumbered, s.Rules().Text())
+
+	s = after(t, s, &RaiseRelease{Level: release.UserNumbers.Level()})
+	s = after(t, after(t, s, &ChangeAccess{acl.Change{Do: acl.DoDropUser, User: "ann"}}), create)
+	restored, err := Restore(s.Snapshot())
+	require.NoError(t, err)
+	number, _ := acl.NumberOf(restored.Rules(), "ann")
+	require.Equal(t, s.Index, number)
+	require.Equal(t, unnumbered, s.Rules().Shown().Text())
+	require.Contains(t, acl.Change{Do: acl.DoAdd, Rules: s.Rules()}.Text(), unnumbered)
 }

@@ -26,11 +26,13 @@
 package apply
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
 	"github.com/arionkv/arion/internal/invariant"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
@@ -92,6 +94,7 @@ type Applier struct {
 
 	runCharge  int // see growRun
 	onLargeRun func()
+	onHugeRun  func()
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
@@ -159,6 +162,10 @@ type op struct {
 	details command.Details // that the feed gets
 	old     oldBytes
 	indexed indexCost // of the changes so far
+	// allowance is as in command.Header, and spent is what all updates of the entry have used; see allowance.go.
+	allowance, spent int
+	meter            meter
+	binsWork         bins.Meter // of the write at hand
 	// rolledSec is when the hash key that is being rolled forward was locked, or 0.
 	rolledSec uint32
 	// judgedMS is the time by which the write at hand has judged exact expiries, or 0 if it goes by seconds.
@@ -212,6 +219,7 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	*o = op{
 		Applier: a, storage: storage, batch: batch, version: a.state.Version(), follow: e.Follow, level: e.Level, previous: previous,
 		stampMS: stamp, nowSec: record.SecondsAt(stamp), defaultTTL: e.DefaultTTL,
+		allowance: cmp.Or(int(e.Allowance), command.MinAllowance), meter: meter{before: stagedBytes(batch)},
 	}
 	o.beginChanges()
 	o.endDeletes(e.Kind)
@@ -226,6 +234,9 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	}
 	if err == nil {
 		err = o.endChanges()
+	}
+	if invariant.On && err == nil {
+		err = o.checkCeiling(e.Kind)
 	}
 	if err != nil {
 		return outcomes, fmt.Errorf("apply %v: %v in entry %d: %w", a.Identity, e.Kind, index, err)

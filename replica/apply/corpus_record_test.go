@@ -45,6 +45,7 @@ func TestRecordCorpus(t *testing.T) {
 	record("random-lazy-details", true, lazyDetailLogs)
 	record("random-indexes", true, indexLogs)
 	record("random-index-budgets", false, indexBudgetLogs)
+	record("random-allowances", false, allowanceLogs)
 	record("batches", false, func(*testing.T) [][][]byte { return [][][]byte{batchLog(quietly), batchLog(withFeed)} })
 	for _, l := range limitCases() {
 		record("limit-"+l.name, false, l.bothSides)
@@ -101,7 +102,7 @@ func randomLogs(t *testing.T, write func(*history) kv.Write) (logs [][][]byte) {
 func atLatestLevel(t *testing.T, encoded []byte) []byte {
 	e, err := command.Decode(encoded)
 	require.NoError(t, err)
-	e.Level = release.Latest
+	e.Level, e.Allowance = release.Latest, uint32(len(encoded)%3*200) // the usual allowance, or a tiny one
 	return append(command.AppendHeader(nil, e.Header), e.Body...)
 }
 

@@ -171,4 +171,7 @@ func TestNumbersBeyondTheCorpus(t *testing.T) {
 	require.EqualValues(t, 128, workPerRecord)
 	require.EqualValues(t, 8, parsedPerByte)
 	require.EqualValues(t, 32, maxCostlyKeys)
+	require.EqualValues(t, 64<<20, command.MinAllowance)
+	require.EqualValues(t, 8, sharedAllowance)
+	require.EqualValues(t, 32, workPerMadeByte)
 }

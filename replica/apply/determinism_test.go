@@ -197,6 +197,9 @@ func TestReplicasAgreeWhateverTheyHaveCached(t *testing.T) {
 					var want []kv.Outcome
 					for i := range 1 + h.IntN(8) {
 						run = append(run, h.next(plain, write))
+						if seed%2 == 1 {
+							run[i] = atLatestLevel(t, run[i])
+						}
 						want = append(want, plain.run(run[i])...)
 					}
 					require.Equal(t, texts(want), texts(cached.run(run...)), "seed %d", seed)

@@ -9,10 +9,10 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -109,7 +109,7 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		if !w.Track.On {
 			return nil
 		}
-		return o.raiseNote(txn.UnmarkedNote(w.Table, w.Slots), w.LatestMS(), txn.KeepSenderSec) // the marks come last
+		return o.trackDivided(w)
 	}
 	if err == nil && w.Track.On {
 		err = o.trackArrived(w)
@@ -295,7 +295,8 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 // before the copy began, or its version is at most Copied.Known. Other records have yet to reach
 // the sender, and stay.
 //
-// After maxCleared records or many index entries it stops and sets out.Next to the key at which to continue.
+// After maxCleared records, many index entries or many bytes of keys, it stops and sets out.Next to the key at which to
+// continue.
 func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	var copied [][]byte // in order
 	if err := w.Each(func(_ uint64, c *feed.Change) error {
@@ -306,10 +307,11 @@ func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	}
 	slices.SortFunc(copied, bytes.Compare)
 	o.advance(w.Copied.BeganMS)
-	looked := 0
+	looked, keyBytes := 0, 0
 	return o.walk(w.Copied.From, w.Copied.To, false, func(k []byte, rec found) (more bool, err error) {
 		looked++
-		if looked > maxCleared || (looked > 1 && o.indexedBeyond(entryIndexBytes)) {
+		enoughKeys := keyBytes > maxMade && o.has(release.Allowances)
+		if looked > maxCleared || enoughKeys || (looked > 1 && o.indexedBeyond(entryIndexBytes)) {
 			out.Next = bytes.Clone(k)
 			return false, nil
 		}
@@ -321,6 +323,7 @@ func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 			return true, nil
 		}
 		k = o.run.clone(k)
+		keyBytes += len(k)
 		// The delete is dated just before the copy, so that it loses against whatever the sender
 		// has written since.
 		h := record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: w.Copied.BeganMS - 1, Origin: record.Origin{Table: w.Table}}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -78,7 +79,9 @@ func (o *op) build(w *kv.Index, after *kv.IndexState) error {
 			return false, nil
 		}
 		begun = true
+		staged := stagedBytes(o.batch)
 		o.enter(&w.Def, stored, rec.value, rec.Expire)
+		o.meter.exempt(stagedBytes(o.batch) - staged)
 		return true, nil
 	})
 }
@@ -111,32 +114,60 @@ func (o *op) reindex(c *change) {
 		rec, _, err := o.lookup(c.key)
 		before, o.changes.err = rec.value, errors.Join(o.changes.err, err)
 	}
+	staged := stagedBytes(o.batch)
 	for i := range all.All {
 		x := &all.All[i].Index
-		o.eachEntry(x, c.key, before, o.batch.Delete)
+		o.eachEntry(x, c.key, before, 0, o.batch.Delete)
 		o.enter(x, c.key, c.value, c.header.Expire)
 	}
+	o.meter.exempt(stagedBytes(o.batch) - staged)
 }
 
 // enter adds a record to an index.
 func (o *op) enter(x *bins.Index, stored, value []byte, expire uint32) {
 	h := o.header(expire)
-	o.eachEntry(x, stored, value, func(entry []byte) { o.batch.PutHeader(entry, h, nil) })
+	o.eachEntry(x, stored, value, h.Len(), func(entry []byte) { o.batch.PutHeader(entry, h, nil) })
 }
 
-// eachEntry calls do with the key of every entry that a record has in index x. The keys count
-// towards the log entry's memory budget.
-func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte)) {
+// eachEntry calls do with the key of every entry that a record has in index x. The key is valid during the call, which
+// may stage it with valueLen bytes. Equal entries come once, but all count towards the log entry's memory budget.
+func (o *op) eachEntry(x *bins.Index, stored, value []byte, valueLen int, do func(entry []byte)) {
 	r, err := row.Decode(value)
 	if err != nil || x.Set != "" && string(r.Set) != x.Set {
 		return // no record or another set; damage is reported by those who read the record
 	}
-	id := x.ID()
-	x.Entries(r.Bins, func(v [bins.IndexValueLen]byte, _ []byte) bool {
-		entry := AppendIndexEntry(nil, id, v[:], stored)
-		o.made += len(entry)
-		o.chargeIndexes(indexCost{bytes: overhead + len(entry)})
+	var buffer [4]uint64
+	values, count := distinctValues(buffer[:0], x, r.Bins)
+	entry := AppendIndexEntry(nil, x.ID(), make([]byte, bins.IndexValueLen), stored)
+	o.made += count * len(entry)
+	o.chargeIndexes(indexCost{bytes: count * (overhead + len(entry))})
+	o.batch.Grow(len(values) * (len(entry) + valueLen + batchFraming))
+	for _, v := range values {
+		binary.BigEndian.PutUint64(entry[len(entry)-len(stored)-bins.IndexValueLen:], v)
 		do(entry)
+	}
+}
+
+// batchFraming is room for the kind and the lengths that a batch adds to a short row.
+const batchFraming = 4
+
+// distinctValues appends the values of a record's entries to an empty list, in order and each once. count includes the
+// repeated ones.
+func distinctValues(values []uint64, x *bins.Index, record []byte) (_ []uint64, count int) {
+	compactAt := 1 << 10
+	compact := func() {
+		slices.Sort(values)
+		values = slices.Compact(values)
+		compactAt = max(compactAt, 2*len(values))
+	}
+	x.Entries(record, func(v [bins.IndexValueLen]byte, _ []byte) bool {
+		count++
+		values = append(values, binary.BigEndian.Uint64(v[:]))
+		if len(values) == compactAt {
+			compact()
+		}
 		return true
 	})
+	compact()
+	return values, count
 }

@@ -18,6 +18,8 @@ const (
 	// maxMade is how many bytes of values an entry may write and return, and of keys delete,
 	// before further such writes are postponed.
 	maxMade = 8 << 20
+	// workPerMadeByte lets the work of a bins.Meter count towards maxMade, which a quarter of a second then uses up.
+	workPerMadeByte = 32
 	// maxTxnRead bounds the values that one Txn gets or gives a new expiry.
 	maxTxnRead = 2 * setting.LargestValue
 	// maxTxnRemoved bounds the keys in the ranges that one Txn removes, in bytes.

@@ -5,6 +5,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // operate carries out the operations of a request on a record of named values.
@@ -48,7 +49,12 @@ func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (r
 		before = &kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
 	}
 	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.state.Drops}
+	if o.has(release.MeteredPatterns) {
+		o.binsWork = bins.Meter{}
+		now.Meter = &o.binsWork
+	}
 	after, operated, err := row.Write(w, before, now)
+	o.made += now.Meter.Work() / workPerMadeByte
 	if err != nil {
 		return after, corrupt("record", w.Key, err)
 	}

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -26,13 +27,15 @@ type update struct {
 	// removed counts the records that range deletions and closing sessions have deleted. It may
 	// rise to maxRemoved within the current request.
 	removed, maxRemoved int
+	// spentByOthers is op.spent when the current request began.
+	spentByOthers int
 }
 
 // update applies the steps of w in order. Each step has its own status, and one that fails does not
 // undo or stop the others. The update ends early, with out.Steps shorter than w.Steps, where
-// kv.MaxRemoved says so and at the first kv.ActBoundary behind an invalid step.
+// kv.MaxRemoved or the allowance says so, and at the first kv.ActBoundary behind an invalid step.
 func (o *op) update(w *kv.Update, out *kv.Outcome) error {
-	u := update{op: o, partition: w.Partition, maxRemoved: kv.MaxRemoved}
+	u := update{op: o, partition: w.Partition, maxRemoved: kv.MaxRemoved, spentByOthers: o.spent}
 	if w.Once != (kv.Once{}) {
 		if done, err := u.done(w.Once, out); done || err != nil {
 			return err
@@ -99,7 +102,11 @@ func (u *update) once(o kv.Once) []byte {
 
 // row builds a stored key that lives until the run ends.
 func (u *update) row(r key.Row, rest ...[]byte) []byte {
-	return u.run.keep(func(b []byte) []byte {
+	size := key.RowPrefixLen
+	for _, part := range rest {
+		size += len(part)
+	}
+	return u.run.keepSized(size, func(b []byte) []byte {
 		b = key.AppendRow(b, u.partition, r)
 		for _, part := range rest {
 			b = append(b, part...)
@@ -164,8 +171,8 @@ func (u *update) step(s *kv.Step, out *kv.StepOutcome) error {
 		u.version = max(u.version, uint64(s.Version))
 	case kv.ActBoundary:
 		// Each request has a limit of its own, so that its neighbors cannot make it non-atomic.
-		u.maxRemoved = u.removed + kv.MaxRemoved
-		if u.removed >= kv.MaxRemoved {
+		u.maxRemoved, u.spentByOthers = u.removed+kv.MaxRemoved, u.spent
+		if u.removed >= kv.MaxRemoved || u.hasEnoughRequests() {
 			out.Key = key.AppendOrdered(nil, "") // any key says that the update ends here
 		}
 	}
@@ -216,9 +223,18 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 		return nil
 	}
 	st := kv.Stamps{Version: s.Version, CreatedMS: u.stampMS, Session: s.Session, Identity: s.Identity, Indexes: s.Indexes}
+	cost := rowBytes(&st, k)
+	if exists {
+		cost += rowBytes(&old, k)
+	}
+	if !u.reserve(cost) {
+		out.Status = kv.Incomplete
+		return nil
+	}
+	u.batch.Grow(cost * u.copies())
 	if exists {
 		st.Modifications, st.CreatedMS = old.Modifications+1, old.CreatedMS
-		u.untie(&old, k)
+		u.eraseAll(u.appendTies(nil, &old, k))
 	}
 	if s.Version == kv.Drawn {
 		st.Version = u.draw()
@@ -227,7 +243,9 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 		st.Modifications = s.Modifications
 	}
 	u.put(stored, u.run.keep(func(b []byte) []byte { return append(st.AppendTo(b), s.Value...) }), 0)
-	u.tie(&st, k)
+	for _, tie := range u.appendTies(nil, &st, k) {
+		u.put(tie, nil, 0)
+	}
 	event := kv.Event{What: kv.Created, Version: st.Version, Key: stored[key.RowPrefixLen:]}
 	if st.Modifications != 0 { // the protocol goes by the count, even if that is overridden
 		event.What = kv.Modified
@@ -238,31 +256,42 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 	return nil
 }
 
-// tie writes the rows that refer to record k: its secondary index entries and, if it belongs to a
-// session, the row by which closeSession finds it. untie removes them.
-func (u *update) tie(st *kv.Stamps, k []byte) {
+// appendTies appends the keys of the rows that refer to record k: its secondary index entries and, if it belongs to a
+// session, the row by which closeSession finds it.
+func (u *update) appendTies(rows [][]byte, st *kv.Stamps, k []byte) [][]byte {
 	for _, x := range st.Indexes {
-		u.put(u.indexed(x, k), nil, 0)
+		rows = append(rows, u.indexed(x, k))
 	}
 	if st.Session != kv.NoSession {
-		u.put(u.row(key.RowOwned, number(st.Session), k), nil, 0)
+		rows = append(rows, u.row(key.RowOwned, number(st.Session), k))
 	}
+	return rows
 }
 
-func (u *update) untie(st *kv.Stamps, k []byte) {
-	for _, x := range st.Indexes {
-		u.erase(u.indexed(x, k))
-	}
-	if st.Session != kv.NoSession {
-		u.erase(u.row(key.RowOwned, number(st.Session), k))
-	}
-}
+// rowFraming is room for what a key or a batch adds to its parts.
+const rowFraming = 16
 
 func (u *update) indexed(x kv.IndexKey, k []byte) []byte {
-	return u.run.keep(func(b []byte) []byte {
+	return u.run.keepSized(rowFraming+len(x.Index)+len(x.Key)+len(k), func(b []byte) []byte {
 		return append(key.AppendIndex(b, u.partition, string(x.Index), x.Key), k...)
 	})
 }
+
+// eraseAll deletes rows. It first makes room for all of them, since growing by steps would copy the batch many times.
+func (u *update) eraseAll(rows [][]byte) {
+	size := 0
+	for _, k := range rows {
+		size += rowFraming + len(k)
+	}
+	u.batch.Grow(size * u.copies())
+	u.run.writes = slices.Grow(u.run.writes, len(rows)+rowsOfUpdate)
+	for _, k := range rows {
+		u.erase(k)
+	}
+}
+
+// rowsOfUpdate is room for the rows with which an update ends, such as its counters and its outcome.
+const rowsOfUpdate = 8
 
 // remove deletes one record. A missing record gives Unmet if the step expects a particular version,
 // and NotFound otherwise.
@@ -276,32 +305,36 @@ func (u *update) remove(s *kv.Step, out *kv.StepOutcome) error {
 		out.Status = kv.NotFound
 	case !expected(s.If, &st, exists):
 		out.Status = kv.Unmet
+	case !u.reserve(rowBytes(&st, s.Key)):
+		out.Status = kv.Incomplete
 	default:
-		u.discard(stored, &st)
+		u.eraseAll(u.appendRows(nil, &st, stored))
 		u.note(kv.Event{What: kv.Removed, Key: stored[key.RowPrefixLen:]})
 	}
 	return nil
 }
 
-// discard deletes a record together with its index entries and ownership row. It emits no event.
-func (u *update) discard(stored []byte, st *kv.Stamps) {
-	u.untie(st, stored[key.RowPrefixLen:])
-	u.erase(stored)
+// appendRows appends the keys of a record and of all rows that refer to it.
+func (u *update) appendRows(rows [][]byte, st *kv.Stamps, stored []byte) [][]byte {
+	return append(u.appendTies(rows, st, stored[key.RowPrefixLen:]), stored)
 }
 
-// removeRange deletes the records in [s.Key, s.End). If the request reaches kv.MaxRemoved, out.Key
+// removeRange deletes the records in [s.Key, s.End). If the request reaches a limit, out.Key
 // is the first that remains. It emits one event for the whole range.
 func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
+	var rows [][]byte // deleted only after the walk, which would have to sort each delete into the overlay
+	defer func() { u.eraseAll(rows) }()
 	discard := func(k []byte, rec found) (bool, error) {
-		if u.removed++; u.removed > u.maxRemoved {
-			out.Key = bytes.Clone(k[key.RowPrefixLen:])
-			return false, nil
-		}
 		st, _, err := kv.CutStamps(rec.value)
 		if err != nil {
 			return false, corrupt("record", k, err)
 		}
-		u.discard(u.run.clone(k), &st)
+		u.removed++
+		if u.removed > u.maxRemoved || !u.reserve(rowBytes(&st, k[key.RowPrefixLen:])) {
+			out.Key = bytes.Clone(k[key.RowPrefixLen:])
+			return false, nil
+		}
+		rows = u.appendRows(rows, &st, u.run.clone(k))
 		return true, nil
 	}
 	u.note(kv.Event{What: kv.RemovedRange, Key: s.Key, End: s.End})
@@ -318,7 +351,7 @@ func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 // closeSession ends a session and deletes what it owns: the records whose last put named
 // it.
 //
-// If the request reaches kv.MaxRemoved, it sets out.Key and leaves the session open, so that the
+// If the request reaches a limit, it sets out.Key and leaves the session open, so that the
 // step can be repeated for the rest.
 func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 	session := u.row(key.RowSession, number(id))
@@ -326,6 +359,7 @@ func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 		out.Status = kv.NotFound
 		return err
 	}
+	var rows [][]byte
 	err := u.walk(u.row(key.RowOwned, number(id)), u.row(key.RowOwned, number(id+1)), false, func(owned []byte, _ found) (bool, error) {
 		if u.removed++; u.removed > u.maxRemoved {
 			out.Key = bytes.Clone(owned[key.RowPrefixLen+8:])
@@ -336,10 +370,15 @@ func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 		if err != nil || !exists {
 			return err == nil, err
 		}
-		u.discard(stored, &st)
+		if k := stored[key.RowPrefixLen:]; !u.reserve(rowBytes(&st, k)) {
+			out.Key = bytes.Clone(k)
+			return false, nil
+		}
+		rows = u.appendRows(rows, &st, stored)
 		u.note(kv.Event{What: kv.Removed, Key: stored[key.RowPrefixLen:]})
 		return true, nil
 	})
+	u.eraseAll(rows)
 	if len(out.Key) == 0 {
 		u.erase(session)
 	}

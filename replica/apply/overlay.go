@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"slices"
+
 	"github.com/google/btree"
 
 	"github.com/arionkv/arion/internal/keyindex"
@@ -73,9 +75,18 @@ func (v *overlay) keep(build func([]byte) []byte) []byte {
 	return v.arena[n:len(v.arena):len(v.arena)]
 }
 
+// keepSized is keep for a result of about size bytes. A large one gets its own array, because an arena that has grown
+// keeps both of its arrays alive.
+func (v *overlay) keepSized(size int, build func([]byte) []byte) []byte {
+	if size > maxIdleArena-arenaFull {
+		return slices.Clip(build(make([]byte, 0, size)))
+	}
+	return v.keep(build)
+}
+
 // clone returns a copy of b that lives until the run ends.
 func (v *overlay) clone(b []byte) []byte {
-	return v.keep(func(dst []byte) []byte { return append(dst, b...) })
+	return v.keepSized(len(b), func(dst []byte) []byte { return append(dst, b...) })
 }
 
 func (v *overlay) add(p pending) { v.writes = keyindex.Append(v.writes, p) }

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 )
 
@@ -15,7 +16,7 @@ func LoadPass(r Reader) (command.Pass, error) { return loadRow(r, sweepKey, comm
 
 // sweep carries out a step of a pass: decisions that the leader has made about
 // single versions of records. It judges nothing itself but whether the record
-// still is that version. If the records have many index entries, it ends early, and stores where.
+// still is that version. If the records have many index entries or large values, it ends early, and stores where.
 func (o *op) sweep(body []byte) error {
 	s, err := command.DecodeSweep(body)
 	if err != nil {
@@ -26,7 +27,7 @@ func (o *op) sweep(body []byte) error {
 		return err // of a former leader, and overtaken
 	}
 	for _, c := range s.Changes {
-		if o.indexedBeyond(o.limits.stepWork()) {
+		if o.indexedBeyond(o.limits.stepWork()) || (o.putBytes > maxMade && o.has(release.Allowances)) {
 			s.Next, s.Swept = s.Expect, 0
 			s.Next.From = c.Key
 			break

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // NoteRow holds what a duplication has told about the transactions of its sender. The name of a note
@@ -31,6 +32,28 @@ func (o *op) trackUnmarked(w *kv.Duplicate) error {
 	return err
 }
 
+// trackDivided notes that a part of w is applied without its marks, which come last.
+func (o *op) trackDivided(w *kv.Duplicate) error {
+	name := txn.UnmarkedNote(w.Table, w.Slots)
+	if o.has(release.CompletedPages) {
+		name = txn.DividedNote(w.Table, w.Page)
+	}
+	return o.raiseNote(name, w.LatestMS(), txn.KeepSenderSec)
+}
+
+// trackCompleted deletes the note of trackDivided, if w has one of its own.
+func (o *op) trackCompleted(w *kv.Duplicate) error {
+	if !o.has(release.CompletedPages) || len(w.Page) == 0 {
+		return nil
+	}
+	note := NoteRow.Key(txn.DividedNote(w.Table, w.Page))
+	_, divided, err := o.lookup(note)
+	if divided {
+		o.deleteRow(note)
+	}
+	return err
+}
+
 // trackArrived notes the marks, the receipts and the progress of w, once all its changes are applied.
 func (o *op) trackArrived(w *kv.Duplicate) error {
 	transacts := false
@@ -44,7 +67,7 @@ func (o *op) trackArrived(w *kv.Duplicate) error {
 		return nil
 	})
 	if err == nil {
-		err = o.takeReceipts(w, transacts)
+		err = cmp.Or(o.takeReceipts(w, transacts), o.trackCompleted(w))
 	}
 	if t := &w.Track; err == nil && t.SettledMS > 0 && o.hasEarlierPages(t) {
 		return o.raiseNote(txn.SettledNote(w.Table, t.Slots), t.SettledMS, txn.KeepSettledSec)

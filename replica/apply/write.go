@@ -36,7 +36,7 @@ func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outc
 		unlocks := isStep && s.Unlocks()
 		return kv.Outcome{Waits: !unlocks, Postponed: unlocks}, nil
 	}
-	if o.made > maxMade && amplifies(w) {
+	if (o.made > maxMade && amplifies(w)) || o.hasEnoughRequests() {
 		return kv.Outcome{Postponed: true}, nil
 	}
 	if free, err := o.allFree(riders); !free {

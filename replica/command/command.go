@@ -8,6 +8,8 @@
 //	 1                  leader's clock,      seconds, 0 = none   follow + 2 × level
 //	                    unix milliseconds
 //
+// From release.Allowances on, the allowance stands between the flags and the body, as a u32 BE.
+//
 // The body of KindWrites is one or more writes of package kv:
 //
 //	┌───────────────┬─────────┐
@@ -72,7 +74,15 @@ type Header struct {
 	// Level is the release level that the leader knew, as release.Named gives it. Apply gives the entry the meaning of
 	// that level. A new leader may not have heard of the new level yet, so the level can go back within a log.
 	Level int32
+	// Allowance is how many bytes of rows one request to an ordered table may change at once. The leader derives it from
+	// its memory. 0 stands for MinAllowance. It is left out below its release level.
+	Allowance uint32
 }
+
+// MinAllowance is the lowest allowance that a leader gives. One request may add as many bytes of keys.
+const MinAllowance = 64 << 20
+
+const allowanceLen = 4
 
 // AppendHeader starts an entry in dst. The body must follow; that of KindWrites by
 // AppendWrite.
@@ -87,7 +97,11 @@ func AppendHeader(dst []byte, h Header) []byte {
 	if h.Follow {
 		flags |= 1
 	}
-	return append(dst, flags)
+	dst = append(dst, flags)
+	if release.Allowances.In(h.Level) {
+		dst = binary.BigEndian.AppendUint32(dst, h.Allowance)
+	}
+	return dst
 }
 
 // AppendWrite appends a write to an entry of KindWrites. Decode refuses one that is
@@ -199,6 +213,12 @@ func Decode(b []byte) (Entry, error) {
 	}
 	if release.ChangeDetails.In(e.Level) {
 		e.Kind, e.Details = e.Kind&^Kind(allDetails), Details(e.Kind)&allDetails
+	}
+	if release.Allowances.In(e.Level) {
+		if len(e.Body) < allowanceLen {
+			return Entry{}, fmt.Errorf("%w: header of %d bytes", ErrCorrupt, len(b))
+		}
+		e.Allowance, e.Body = binary.BigEndian.Uint32(e.Body), e.Body[allowanceLen:]
 	}
 	return e, e.check()
 }

@@ -178,6 +178,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	e, m.applier = deferred.Over(gaps.Over(e), st.Deferred, st.Wipes()), applier
 	m.applier.Remember(m.known)
 	m.applier.OnLargeRun(m.largeRun.begin)
+	m.applier.OnHugeRun(m.largeRun.beginHuge)
 	m.recent.reset()
 	m.noteForCopies(st)
 	m.setClock(e, st)

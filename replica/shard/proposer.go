@@ -483,7 +483,7 @@ func (r *proposer) encode(f *flight, now time.Time, details command.Details) []b
 	kind, stampMS := f.writes[0].kind, r.p.o.Clock.UnixMS(now)
 	b = command.AppendHeader(b, command.Header{
 		Kind: kind, StampMS: stampMS, DefaultTTL: r.p.defaultTTL.Load(), Follow: r.p.follow.Load(), Level: release.Named(r.p.releaseLevel.Load()),
-		Details: details,
+		Details: details, Allowance: allowance(),
 	})
 	if kind != command.KindWrites {
 		return append(b, f.writes[0].body...)

@@ -3,6 +3,8 @@ package txn
 import (
 	"encoding/binary"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -13,10 +15,11 @@ import (
 //
 //	'a' │ sender u64 │ slots, 2 × u32                              Supply
 //	'b' │ sender u64 │ slots, 2 × u32                              kv.Track.UnmarkedMS
+//	'b' │ sender u64 │ hash of a page u64, top bit set             kv.Duplicate.LatestMS
 //	's' │ sender u64 │ slots, 2 × u32                              kv.Track.SettledMS
 //	't' │ deadline u32 │ sender u64 │ id u64 │ step u8 │ stored key   feed.Txn.Records
 //
-// The first three are too short for a compaction to take their end for a stored key.
+// The first four are too short for a compaction to take their end for a stored key.
 const (
 	supplyNote   = 'a'
 	unmarkedNote = 'b'
@@ -39,6 +42,13 @@ const (
 
 // UnmarkedNote names the time up to which changes of a table may have come without their marks.
 func UnmarkedNote(sender uint64, s key.Slots) []byte { return progressNote(unmarkedNote, sender, s) }
+
+// DividedNote is an UnmarkedNote that concerns one page, and lasts until the rest of that page has arrived. Readers do
+// not tell the two apart. The top bit keeps its name from being the name of any slots.
+func DividedNote(sender uint64, page []byte) []byte {
+	be := binary.BigEndian
+	return be.AppendUint64(be.AppendUint64([]byte{unmarkedNote}, sender), xxhash.Sum64(page)|1<<63)
+}
 
 // SettledNote names the time before which all locks in some slots of a table have had their effect here.
 func SettledNote(sender uint64, s key.Slots) []byte { return progressNote(settledNote, sender, s) }
