@@ -26,7 +26,7 @@ import (
 var errDifferent = errors.New("the records differ")
 
 // alwaysRestored are the fixtures on which make test runs all checks: the oldest and the newest.
-var alwaysRestored = []string{"0b606ae2/killed", "439ec194/killed"}
+var alwaysRestored = []string{"0b606ae2/killed", "c89c4c08/killed"}
 
 // TestStoredDataOpens gives this build everything that released builds have stored, and compares every record.
 func TestStoredDataOpens(t *testing.T) {
