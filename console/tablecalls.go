@@ -11,8 +11,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/command/tables"
 )
 
 type tableDefinition struct {
@@ -54,7 +54,7 @@ func (c *tableCall) createTable(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	for name, value := range d.Settings {
-		d.Settings[name] = tables.NormaliseEnv(name, value)
+		d.Settings[name] = duration.InSetting(name, value)
 	}
 	c.settings = settingsAmong(slices.Collect(maps.Keys(d.Settings)))
 	options := admin.CreateOptions{Partitions: d.Partitions, Replicas: d.Replicas, Envs: d.Settings}

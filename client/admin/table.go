@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -101,6 +102,10 @@ type CreateOptions struct {
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
 	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
 	given := o
+	o.Envs = maps.Clone(o.Envs)
+	for env, value := range o.Envs {
+		o.Envs[env] = inUnits(env, value)
+	}
 	o.Partitions, o.Replicas = cmp.Or(o.Partitions, DefaultPartitions), cmp.Or(o.Replicas, 3)
 	if o.Model != "" {
 		if other := o.Envs[setting.ModelName]; other != "" && other != o.Model {
@@ -164,11 +169,19 @@ func (o CreateOptions) Differences(t Table) (all []string) {
 		if s := setting.Find(name); !set && s != nil {
 			value = s.Default
 		}
-		if !sameValue(name, value, o.Envs[name]) && name != setting.ModelName {
+		if !sameValue(name, value, inUnits(name, o.Envs[name])) && name != setting.ModelName {
 			all = append(all, fmt.Sprintf("%s=%q instead of %q", name, value, o.Envs[name]))
 		}
 	}
 	return all
+}
+
+// inUnits converts a duration such as 7d for a setting that takes a number. What the servers accept stays as it is.
+func inUnits(name, value string) string {
+	if setting.Check(name, value) == nil {
+		return value
+	}
+	return duration.InSetting(name, value)
 }
 
 // sameValue reports whether two texts mean the same for a setting, as 1MB and 1048576 do.
@@ -412,12 +425,12 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 }
 
 // SetEnvs changes the given settings of a table atomically and leaves the others alone. They are
-// listed in docs/reference/table-settings.md.
+// listed in docs/reference/table-settings.md. As in CreateTable, a time may have a unit, such as 7d.
 func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]string) error {
 	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys = slices.Sorted(maps.Keys(envs))
 	for _, k := range arg.Keys {
-		arg.Values = append(arg.Values, envs[k])
+		arg.Values = append(arg.Values, inUnits(k, envs[k]))
 	}
 	_, err := a.updateEnvs(ctx, "set-envs", arg)
 	return err
@@ -426,7 +439,7 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 // ReplaceEnv is a compare-and-set of one table setting: it stores value only if the setting still
 // equals old, where "" means unset for both. It also succeeds if the setting already equals value.
 func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
-	return a.replaceEnv(ctx, table, nil, key, old, value)
+	return a.replaceEnv(ctx, table, nil, key, inUnits(key, old), inUnits(key, value))
 }
 
 // replaceEnvOf is ReplaceEnv for the table t and the value that it had when it was read.

@@ -4,10 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -45,31 +44,13 @@ func unknownEnv(name string) error {
 	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
 }
 
-// NormaliseEnv converts a duration with a unit, such as 7d, to the number that the servers expect for a table's
-// setting. Any other value is returned as it is.
-func NormaliseEnv(name, value string) string {
-	s := setting.Find(name)
-	switch {
-	case s == nil:
-	case name == setting.DefaultTTLName:
-		if ttl, err := cli.Seconds(name, value); err == nil {
-			return strconv.Itoa(int(ttl.Seconds()))
-		}
-	case strings.HasPrefix(s.Form, "seconds,"):
-		return cli.InUnits(value, time.Second)
-	case strings.HasPrefix(s.Form, "milliseconds"):
-		return cli.InUnits(value, time.Millisecond)
-	}
-	return value
-}
-
-// checkEnvs validates table settings before they are sent. It also modifies envs; see NormaliseEnv.
+// checkEnvs validates table settings before they are sent. It also modifies envs; see duration.InSetting.
 func checkEnvs(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
 		if setting.Find(name) == nil {
 			return unknownEnv(name)
 		}
-		envs[name] = NormaliseEnv(name, envs[name])
+		envs[name] = duration.InSetting(name, envs[name])
 		if err := setting.Check(name, envs[name]); err != nil {
 			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " explains it"}
 		}
