@@ -19,14 +19,14 @@ import (
 
 // setTermsLocked puts the terms of the next attempt behind the request, if the cluster knows terms.
 func (c *pendingCall) setTermsLocked(now wheel.Time) {
-	if !release.WriteIDs.In(c.snap.Level) {
+	if !release.WriteIDs.In(c.snap.Level) && !c.snap.Simulated {
 		c.t.route.Recheck(c.snap)
 		if c.termsAt == 0 { // otherwise a meta server is behind: levels never go back
 			return
 		}
 	}
 	switch {
-	case !c.op.write || c.op.ownID:
+	case !c.op.write || c.op.ownID || c.snap.Simulated:
 	case c.maybe:
 		c.terms.ID.Retry = true
 	default:

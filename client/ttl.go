@@ -48,6 +48,11 @@ func (p prepared[T]) living(ttls kv.TTLs) prepared[T] {
 // Now returns the cluster's time, by which records expire. It asks a meta server only if the table's routing is not
 // known yet. With Apache Pegasus and older servers it is this machine's time.
 func (t *Table) Now(ctx context.Context) (time.Time, error) {
+	if known := t.route.Current(); known != nil && known.Simulated { // a test may have moved the clock
+		if r, err := t.c.QueryRouting(ctx, t.name); err == nil && r.NowUnixMs != nil {
+			t.route.SetClock(*r.NowUnixMs)
+		}
+	}
 	if _, err := t.routing(ctx); err != nil {
 		return time.Time{}, err
 	}

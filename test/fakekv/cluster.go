@@ -40,6 +40,7 @@ type Cluster struct {
 	count   map[string]int
 	applied map[string]int
 	offset  time.Duration
+	elapsed time.Duration // the part of offset that TTLs count from
 	level   int32
 	http    func(*Node, http.ResponseWriter, *http.Request)
 	bins    map[string]*kv.Record // of tables of model bins, by digest
@@ -223,17 +224,6 @@ func (c *Cluster) Split(tableName string) {
 	c.nextID++
 	c.byID[t.id] = t
 	t.term++
-}
-
-// Advance moves the clock by which records expire.
-func (c *Cluster) Advance(d time.Duration) {
-	c.mu.Lock()
-	c.offset += d
-	c.mu.Unlock()
-}
-
-func (c *Cluster) nowLocked() uint32 {
-	return uint32(time.Now().Add(c.offset).Unix() - epoch)
 }
 
 // Count gives how many calls of a name arrived, "GET" or "RPC_RRDB_RRDB_GET";

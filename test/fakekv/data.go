@@ -16,6 +16,7 @@ type request struct {
 	t    *table
 	h    *frame.Header
 	args []byte
+	ttls kv.TTLs
 	now  uint32
 	// refusal is the error if the call returns no result.
 	refusal code.Code
@@ -82,7 +83,8 @@ func (n *Node) data(h *frame.Header, args []byte) result {
 	if p.leader != n && !(h.Backup && contains(p.followers, n)) {
 		return refuse(code.InvalidState)
 	}
-	r := &request{n: n, t: t, h: h, args: args, now: n.c.nowLocked(), refusal: code.InvalidParameters}
+	args, ttls := cutTTLs(args)
+	r := &request{n: n, t: t, h: h, args: args, ttls: ttls, now: n.c.nowLocked(), refusal: code.InvalidParameters}
 	n.c.beginLocked(t)
 	body := call(r)
 	if body == nil {
@@ -171,7 +173,7 @@ func (r *request) put() frame.Message {
 	if !r.into(&q) || r.tooLarge(q.Value.Len()) {
 		return nil
 	}
-	r.t.store.put(q.Key.Bytes(), q.Value.Bytes(), r.moment().OrDefault(uint32(q.ExpireTsSeconds)))
+	r.t.store.put(q.Key.Bytes(), q.Value.Bytes(), r.expiryOf(q.ExpireTsSeconds))
 	return r.updated(0)
 }
 
@@ -200,7 +202,7 @@ func (r *request) multiPut() frame.Message {
 		return r.updated(code.StatusInvalidArgument)
 	}
 	for _, kv := range q.Kvs {
-		r.t.store.put(key.Append(nil, q.HashKey.Bytes(), kv.Key.Bytes()), kv.Value.Bytes(), r.moment().OrDefault(uint32(q.ExpireTsSeconds)))
+		r.t.store.put(key.Append(nil, q.HashKey.Bytes(), kv.Key.Bytes()), kv.Value.Bytes(), r.expiryOf(q.ExpireTsSeconds))
 	}
 	return r.updated(0)
 }

@@ -17,7 +17,7 @@
 //     delays them, answers with an error, a given reply or raw bytes, keeps silent,
 //     or cuts the connection, before or after carrying the call out;
 //   - what else servers tell: an Action's Answer, and ServeHTTP for /metrics;
-//   - time: Advance moves the clock that records expire by.
+//   - time: Elapse lets it pass, so that records expire.
 //
 // It counts calls (Count), and what was carried out (Applied), so a test can tell
 // an answer that was lost from a call that never ran.

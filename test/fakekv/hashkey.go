@@ -26,6 +26,7 @@ func (r *request) Open(p *kv.Part) eval.Base { return hashKey{r: r, name: p.Hash
 
 // evaluator returns the evaluator for w. A write of Arion's own client gets the marks that a server gives it.
 func (r *request) evaluator(name []byte, w kv.Write) *eval.Evaluator {
+	r.beginTTLs(w)
 	if r.h.Reroutes {
 		kv.UseOwnRules(w, release.Latest)
 	}

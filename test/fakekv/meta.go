@@ -85,6 +85,9 @@ func (c *Cluster) queryConfig(args []byte) frame.Message {
 		return out
 	}
 	out.AppID, out.PartitionCount, out.IsStateful = t.id, int32(len(t.parts)), true
+	if q.WantsNumber != nil {
+		out.NowUnixMs = new(c.ttlClockLocked().UnixMilli())
+	}
 	for i, p := range t.parts {
 		pc := &admin.PartitionConfiguration{Pid: &base.Gpid{AppID: t.id, PartitionIndex: int32(i)}, Ballot: t.term,
 			MaxReplicaCount: t.replicas, Primary: address(p.leader), Secondaries: []*base.RPCAddress{}, LastDrops: []*base.RPCAddress{}}

@@ -265,7 +265,8 @@ func (c *conn) open() bool {
 
 func (c *conn) act(h *frame.Header, args []byte, a *Action) {
 	if a.Answer != nil {
-		if body := a.Answer(c.n, args); body != nil {
+		plain, _ := cutTTLs(args)
+		if body := a.Answer(c.n, plain); body != nil {
 			c.reply(h, result{err: "ERR_OK", body: body})
 		} else {
 			c.reply(h, c.n.handle(h, args))

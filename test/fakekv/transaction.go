@@ -34,6 +34,7 @@ func (r *request) transact() frame.Message {
 	if slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return r.tooLarge(putBytes(p.Do)) }) {
 		return rejection(fmt.Errorf("%w: the values for one hash key exceed the table's %s", kv.ErrTooLarge, setting.MaxValueSize))
 	}
+	r.beginTTLs(&kv.KeyStep{Parts: t.Parts})
 	if t.ID == "" || !t.Writes() {
 		return answer(r.runAll(t.Parts))
 	}

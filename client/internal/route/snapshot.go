@@ -36,6 +36,9 @@ type Snapshot struct {
 	Level int32
 	// SealKey encrypts page tokens; nil if the meta server does not tell it.
 	SealKey []byte
+	// Simulated says that the cluster tells its time without a release level, as only package fakekv does. It counts
+	// TTLs by that time, which may jump, and knows no write ids.
+	Simulated bool
 }
 
 // Pick places a partition hash.
@@ -49,6 +52,7 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 	}
 	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount), Model: q.GetModel()}
 	s.SealKey = bytes.Clone(q.SealKey)
+	s.Simulated = q.NowUnixMs != nil && q.ReleaseLevel == nil
 	if q.TableNumber != nil {
 		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
 	}
