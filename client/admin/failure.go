@@ -88,12 +88,15 @@ func misuse(what, advice string) error {
 // unfinished corrects an error that came after something was changed. A timeout or a busy server would
 // tell the caller that nothing was applied. Errors that state an outcome, and nil, stay as they are.
 func unfinished(err error, what, advice string) error {
+	if isCanceled(err) || errors.Is(err, client.ErrClosed) { // the caller's own doing is no Failure
+		return fmt.Errorf("%w: %w", failure(ErrUnfinished, "%s", what), err)
+	}
 	transient := slices.ContainsFunc([]error{
 		context.DeadlineExceeded, client.ErrTimeout, client.ErrUnavailable, ErrNotReady, ErrBusy, ErrFrozen, ErrUnfinished,
 	}, func(kind error) bool { return errors.Is(err, kind) })
 	_, answered := errors.AsType[*Refusal](err)
 	denied := errors.Is(err, client.ErrDenied) // which would say that nothing was done
-	if !denied && !IsUnknownOutcome(err) && (answered || !transient) || isCanceled(err) {
+	if !denied && !IsUnknownOutcome(err) && (answered || !transient) {
 		return err
 	}
 	return &Failure{Kind: ErrUnfinished, What: what, Why: err.Error(), Advice: advice, Cause: err}

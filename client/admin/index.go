@@ -51,11 +51,7 @@ func (a *Admin) CreateIndex(ctx context.Context, table string, x Index) error {
 	if err := a.StartIndex(ctx, table, x); err != nil {
 		return err
 	}
-	err := a.WaitIndex(ctx, table, x.Name)
-	if errors.Is(err, client.ErrDenied) {
-		return afterJobStart(JobIndex, IndexJob(table, x.Name).Object, err)
-	}
-	return err
+	return afterJobStart(JobIndex, IndexJob(table, x.Name).Object, a.WaitIndex(ctx, table, x.Name))
 }
 
 // StartIndex declares an index, which the servers then build beside the table's traffic. It succeeds if the same index
@@ -118,6 +114,9 @@ func (a *Admin) editIndexes(ctx context.Context, table, name string,
 	var refused error
 	for tried := ""; ; {
 		t, err := a.GetTable(ctx, table)
+		if err != nil && IsUnknownOutcome(refused) {
+			return refused
+		}
 		if err != nil {
 			return err
 		}

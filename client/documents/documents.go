@@ -107,21 +107,31 @@ func (t *Table) commit(ctx context.Context, hashKey []byte, list ...client.Mutat
 // DropFields makes fields vanish from all documents, in an instant. Those written afterwards
 // stay, and so does the primary key.
 func (t *Table) DropFields(ctx context.Context, names ...string) error {
-	for _, name := range names {
-		if name == t.primary {
-			continue
-		}
-		if err := t.t.Wipe(ctx, client.Wipe{SortKey: []byte(name)}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return t.drop(ctx, names, nil)
 }
 
 // DropPrefixes is DropFields for all fields whose names begin so.
 func (t *Table) DropPrefixes(ctx context.Context, prefixes ...string) error {
+	return t.drop(ctx, nil, prefixes)
+}
+
+// drop makes one wipe after the other. As within a wipe, a failure half-way has an unknown outcome.
+func (t *Table) drop(ctx context.Context, names, prefixes []string) error {
+	var wipes []client.Wipe
+	for _, name := range names {
+		if name != t.primary {
+			wipes = append(wipes, client.Wipe{SortKey: []byte(name)})
+		}
+	}
 	for _, prefix := range prefixes {
-		if err := t.t.Wipe(ctx, client.Wipe{Prefix: []byte(prefix), Spare: []byte(t.primary)}); err != nil {
+		wipes = append(wipes, client.Wipe{Prefix: []byte(prefix), Spare: []byte(t.primary)})
+	}
+	for i, w := range wipes {
+		err := t.t.Wipe(ctx, w)
+		if e, ok := errors.AsType[*client.Error](err); ok && i > 0 {
+			e.Unknown = true
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -135,10 +145,7 @@ func (t *Table) DropLikeIKV(ctx context.Context, names, prefixes []string) error
 		return t.t.Wipe(ctx, client.Wipe{All: true, Spare: []byte(t.primary)})
 	}
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
-	if err := t.DropFields(ctx, names...); err != nil {
-		return err
-	}
-	return t.DropPrefixes(ctx, prefixes...)
+	return t.drop(ctx, names, prefixes)
 }
 
 // DropAll makes all documents vanish, in an instant.
