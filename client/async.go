@@ -8,40 +8,76 @@ import (
 
 // Async runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
 // any function that takes a context, such as one that makes several calls. Cancel ends the context of f.
+//
+// The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
+// and from the first of them on, their client's Drain waits for f.
 func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
-	return spawn(ctx, nil, f)
+	s := new(spawned[T])
+	s.d.chain.foreign = true
+	return s.start(ctx, f)
 }
 
-func spawn[T any](ctx context.Context, exec *executor, f func(context.Context) (T, error)) *Deferred[T] {
-	ctx, stop := context.WithCancel(ctx)
-	d := &Deferred[T]{chain: chain{exec: exec, source: stopper(stop)}}
+// spawned is a function on a goroutine of its own, with its Deferred and its context in one allocation.
+type spawned[T any] struct {
+	d    Deferred[T]
+	task task
+}
+
+func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
+	ch := &s.d.chain
+	stop := s.task.start(ctx, ch)
+	intended := ch.writes.Load()
 	go func() {
-		v, err := guard(f, ctx)
-		stop()
-		d.fire(v, err)
+		s.d.resolveWith(func() (T, error) {
+			defer stop()
+			v, err := f(&s.task)
+			ch.writes.Add(-intended)
+			if ch.foreign {
+				err = ch.errorOfWhole(err)
+			}
+			return v, err
+		}).run()
 	}()
-	return d
+	return &s.d
 }
 
-// inBackground is Async for an operation that takes several calls. Like a single call, it first waits until
-// the client has room, which keeps a fast caller from piling up goroutines.
+// inBackground is Async for a read that takes several calls.
 func inBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
-	if t.c.cfg.overload == Block && t.c.limit.Acquire(ctx, 1) == nil { // if ctx has ended, f reports it
-		t.c.limit.Release(1)
+	return admitted[T](ctx, t.c).start(ctx, f)
+}
+
+// writeInBackground is inBackground for a write. It counts as one while it runs, even before its first request.
+func writeInBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
+	s := admitted[T](ctx, t.c)
+	s.d.chain.writes.Store(1)
+	return s.start(ctx, f)
+}
+
+// admitted waits until the client has room, like a single call. That keeps a fast caller from piling up goroutines.
+func admitted[T any](ctx context.Context, c *Client) *spawned[T] {
+	s := new(spawned[T])
+	s.d.chain.exec = c.exec
+	s.d.chain.join(c)
+	if c.cfg.overload == Block && c.limit.Acquire(ctx, 1) == nil { // if ctx has ended, the function reports it
+		c.limit.Release(1)
 	}
-	return spawn(ctx, t.c.exec, f)
+	return s
 }
 
 // ExpireAsync is Expire without waiting.
 func (t *Table) ExpireAsync(ctx context.Context, hashKey, sortKey []byte, ttl time.Duration) *Deferred[struct{}] {
 	hashKey, sortKey = clone(hashKey), clone(sortKey)
-	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) { return nothing{}, t.Expire(ctx, hashKey, sortKey, ttl) })
+	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+		return nothing{}, t.Expire(ctx, hashKey, sortKey, ttl)
+	})
 }
 
 // WipeAsync is Wipe without waiting.
 func (t *Table) WipeAsync(ctx context.Context, w Wipe) *Deferred[struct{}] {
 	w.SortKey, w.Prefix, w.Spare = slices.Clone(w.SortKey), slices.Clone(w.Prefix), slices.Clone(w.Spare)
-	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) { return nothing{}, t.Wipe(ctx, w) })
+	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+		return nothing{}, t.Wipe(ctx, w)
+	})
 }
 
 // GetAsync is Get without waiting.
@@ -67,22 +103,30 @@ func (o *Ordered) LastAsync(ctx context.Context, below string) *Deferred[Ordered
 // PutAsync is Put without waiting.
 func (o *Ordered) PutAsync(ctx context.Context, k string, value []byte, options ...WriteOption) *Deferred[int64] {
 	value, options = slices.Clone(value), slices.Clone(options)
-	return inBackground(ctx, o.t, func(ctx context.Context) (int64, error) { return o.Put(ctx, k, value, options...) })
+	return writeInBackground(ctx, o.t, func(ctx context.Context) (int64, error) {
+		return o.Put(ctx, k, value, options...)
+	})
 }
 
 // AppendAsync is Append without waiting. Concurrent calls draw their keys in any order.
 func (o *Ordered) AppendAsync(ctx context.Context, prefix string, value []byte, deltas []uint64, options ...WriteOption) *Deferred[string] {
 	value, deltas, options = slices.Clone(value), slices.Clone(deltas), slices.Clone(options)
-	return inBackground(ctx, o.t, func(ctx context.Context) (string, error) { return o.Append(ctx, prefix, value, deltas, options...) })
+	return writeInBackground(ctx, o.t, func(ctx context.Context) (string, error) {
+		return o.Append(ctx, prefix, value, deltas, options...)
+	})
 }
 
 // DeleteAsync is Delete without waiting.
 func (o *Ordered) DeleteAsync(ctx context.Context, k string, options ...WriteOption) *Deferred[struct{}] {
 	options = slices.Clone(options)
-	return inBackground(ctx, o.t, func(ctx context.Context) (nothing, error) { return nothing{}, o.Delete(ctx, k, options...) })
+	return writeInBackground(ctx, o.t, func(ctx context.Context) (nothing, error) {
+		return nothing{}, o.Delete(ctx, k, options...)
+	})
 }
 
 // DeleteRangeAsync is DeleteRange without waiting.
 func (o *Ordered) DeleteRangeAsync(ctx context.Context, from, to string) *Deferred[struct{}] {
-	return inBackground(ctx, o.t, func(ctx context.Context) (nothing, error) { return nothing{}, o.DeleteRange(ctx, from, to) })
+	return writeInBackground(ctx, o.t, func(ctx context.Context) (nothing, error) {
+		return nothing{}, o.DeleteRange(ctx, from, to)
+	})
 }

@@ -66,7 +66,7 @@ type CheckResult struct {
 	Exist bool
 }
 
-// Put is a write of one record; TTL 0 is none.
+// Put is a write of one record; TTL 0 is the table's default TTL, or else none.
 type Put struct {
 	SortKey, Value []byte
 	TTL            time.Duration
@@ -83,7 +83,7 @@ type Mutation struct {
 	written []byte    // see expr.Update.AsWritten
 }
 
-// PutMutation writes a record; ttl 0 is none.
+// PutMutation writes a record; ttl 0 is the table's default TTL, or else none.
 func PutMutation(sortKey, value []byte, ttl time.Duration) Mutation {
 	return Mutation{put: Put{sortKey, value, ttl}, kind: kv.KindPut}
 }
@@ -101,7 +101,7 @@ func (t *Table) CheckAndSet(ctx context.Context, hashKey []byte, c Check, p Put)
 
 // CheckAndSetAsync is CheckAndSet without waiting.
 func (t *Table) CheckAndSetAsync(ctx context.Context, hashKey []byte, c Check, p Put) *Deferred[CheckResult] {
-	return t.checkAndSet(&opCheckAndSet, hashKey, c, p).async(ctx)
+	return t.checkAndSet(&opCheckAndSet, hashKey, c, p).async(ctx, t.c)
 }
 
 func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepared[CheckResult] {
@@ -160,7 +160,7 @@ func (t *Table) CheckAndMutate(ctx context.Context, hashKey []byte, c Check, mut
 
 // CheckAndMutateAsync is CheckAndMutate without waiting.
 func (t *Table) CheckAndMutateAsync(ctx context.Context, hashKey []byte, c Check, mutations []Mutation) *Deferred[CheckResult] {
-	return t.checkAndMutate(hashKey, c, mutations).async(ctx)
+	return t.checkAndMutate(hashKey, c, mutations).async(ctx, t.c)
 }
 
 func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) prepared[CheckResult] {
@@ -217,7 +217,7 @@ func (t *Table) CompareExchange(ctx context.Context, hashKey, sortKey, expected,
 
 // CompareExchangeAsync is CompareExchange without waiting.
 func (t *Table) CompareExchangeAsync(ctx context.Context, hashKey, sortKey, expected, desired []byte, ttl time.Duration) *Deferred[ExchangeResult] {
-	return Then(t.compareExchange(hashKey, sortKey, expected, desired, ttl).async(ctx), exchangeOf)
+	return Then(t.compareExchange(hashKey, sortKey, expected, desired, ttl).async(ctx, t.c), exchangeOf)
 }
 
 func (t *Table) compareExchange(hashKey, sortKey, expected, desired []byte, ttl time.Duration) prepared[CheckResult] {

@@ -30,7 +30,7 @@ var opBatchGet = opSpec{name: "batch-get", class: classRead, hedge: true}
 // Key names a record of a table.
 type Key struct{ HashKey, SortKey []byte }
 
-// Entry is a record of a table, to be written; TTL 0 is none.
+// Entry is a record of a table, to be written; TTL 0 is the table's default TTL, or else none.
 type Entry struct {
 	HashKey, SortKey, Value []byte
 	TTL                     time.Duration
@@ -110,7 +110,7 @@ func cloneKeys(keys []Key) []Key {
 type batch[T any] struct {
 	t     *Table
 	op    string
-	ctx   context.Context
+	ctx   task
 	stop  context.CancelFunc
 	d     *Deferred[[]T]
 	out   []T
@@ -124,8 +124,9 @@ type batch[T any] struct {
 // all parts. errOf says whether an item counts as failed.
 func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf func(*T) error) *batch[T] {
 	b := &batch[T]{t: t, op: op, out: out, errOf: errOf}
-	b.ctx, b.stop = context.WithCancel(ctx)
-	b.d = &Deferred[[]T]{chain: chain{exec: t.c.exec, source: stopper(b.stop)}}
+	b.d = &Deferred[[]T]{chain: chain{exec: t.c.exec}}
+	b.stop = b.ctx.start(ctx, &b.d.chain)
+	b.ctx.join(t.c)
 	b.open.Add(1)
 	return b
 }
@@ -196,7 +197,7 @@ func (g *batchGet) send(indexes []int, by startedBy) {
 // releases one reference to the batch.
 func (g *batchGet) sendWhenRouted(indexes []int) {
 	defer g.end()
-	if _, err := g.t.routingForRead(g.ctx); err != nil {
+	if _, err := g.t.routingForRead(&g.ctx); err != nil {
 		g.deliver(indexes, nil, err)
 		return
 	}
@@ -217,7 +218,7 @@ func (g *batchGet) sendGroup(snap *route.Snapshot, group []int, by startedBy) {
 	// Keys that share a partition now may not after a split.
 	p.op.c.sameCount = snap.Count
 	g.open.Add(1)
-	p.startPart(g.ctx, by, func(found map[string][]byte, err error) {
+	p.startPart(&g.ctx, by, func(found map[string][]byte, err error) {
 		defer g.end()
 		if errors.Is(err, errRecount) {
 			g.send(group, byClient)
@@ -267,7 +268,7 @@ func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 // batch ends with what became of each.
 //
 // At most 500 records form one atomic step; a larger group is split. Records with an empty hash key
-// are written one by one.
+// are written one by one. A step beyond the table's limit on values is ErrTooLarge; see WithMaxBatchBytes.
 func (t *Table) BatchSet(ctx context.Context, entries []Entry) ([]error, error) {
 	return waitOrCancel(ctx, t.BatchSetAsync(ctx, entries))
 }
@@ -283,17 +284,20 @@ func (t *Table) BatchSetAsync(ctx context.Context, entries []Entry) *Deferred[[]
 	groups := groupBy(len(entries), func(i int) (group, bool) {
 		return group{string(entries[i].HashKey), entries[i].TTL}, len(entries[i].HashKey) > 0
 	})
+	groups = divideGroups(groups, t.c.cfg.batchBytes, func(i int) int {
+		return len(entries[i].SortKey) + len(entries[i].Value)
+	})
 	for _, indexes := range groups {
 		first := entries[indexes[0]]
 		if len(indexes) == 1 {
-			t.set(first.HashKey, first.SortKey, first.Value, first.TTL).startPart(b.ctx, byCaller, b.part(indexes))
+			t.set(first.HashKey, first.SortKey, first.Value, first.TTL).startPart(&b.ctx, byCaller, b.part(indexes))
 			continue
 		}
 		records := make([]Record, len(indexes))
 		for n, i := range indexes {
 			records[n] = Record{entries[i].SortKey, entries[i].Value}
 		}
-		t.multiSet(first.HashKey, records, first.TTL).startPart(b.ctx, byCaller, b.part(indexes))
+		t.multiSet(first.HashKey, records, first.TTL).startPart(&b.ctx, byCaller, b.part(indexes))
 	}
 	b.end()
 	return b.d
@@ -313,14 +317,14 @@ func (t *Table) BatchDelAsync(ctx context.Context, keys []Key) *Deferred[[]error
 	})
 	for _, indexes := range groups {
 		if first := keys[indexes[0]]; len(indexes) == 1 {
-			t.del(first.HashKey, first.SortKey).startPart(b.ctx, byCaller, b.part(indexes))
+			t.del(first.HashKey, first.SortKey).startPart(&b.ctx, byCaller, b.part(indexes))
 			continue
 		}
 		sortKeys := make([][]byte, len(indexes))
 		for n, i := range indexes {
 			sortKeys[n] = keys[i].SortKey
 		}
-		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(b.ctx, byCaller, b.part(indexes))
+		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(&b.ctx, byCaller, b.part(indexes))
 	}
 	b.end()
 	return b.d
@@ -348,6 +352,25 @@ func groupBy[K comparable](n int, of func(int) (k K, together bool)) [][]int {
 		groups = append(groups, []int{i})
 	}
 	return groups
+}
+
+// divideGroups cuts groups so that each has at most maxBytes, or else one record. With 0 they stay whole.
+func divideGroups(groups [][]int, maxBytes int, sizeOf func(int) int) (divided [][]int) {
+	if maxBytes == 0 {
+		return groups
+	}
+	for _, group := range groups {
+		from, bytes := 0, 0
+		for n, i := range group {
+			if n > from && bytes+sizeOf(i) > maxBytes {
+				divided = append(divided, group[from:n])
+				from, bytes = n, 0
+			}
+			bytes += sizeOf(i)
+		}
+		divided = append(divided, group[from:])
+	}
+	return divided
 }
 
 type writeBatch struct{ *batch[error] }

@@ -196,3 +196,16 @@ func TestCompoundCallsFinishWithRoomForOneCall(t *testing.T) {
 		require.EqualValues(t, 250, must(s.tab.DelRange(t.Context(), b("h"), client.Range{})))
 	}, client.WithMaxInFlight(1, 1, client.Block), client.WithCallbackWorkers(0))
 }
+
+func TestBatchesAreDividedByBytesOnlyOnRequest(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		var entries []client.Entry
+		for i := range 300 {
+			entries = append(entries, client.Entry{HashKey: b("h"), SortKey: fmt.Append(nil, i), Value: make([]byte, 4000)})
+		}
+		require.ErrorIs(t, errOf(s.tab.BatchSet(t.Context(), entries)), client.ErrTooLarge)
+		must(s.open(t, client.WithMaxBatchBytes(1<<20)).BatchSet(t.Context(), entries))
+		require.Equal(t, 2, s.Applied("MULTI_PUT"))
+		require.EqualValues(t, 300, must(s.tab.SortKeyCount(t.Context(), b("h"))))
+	})
+}

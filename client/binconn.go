@@ -269,6 +269,9 @@ func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool
 	if err := b.connected(ctx); err != nil {
 		return err
 	}
+	if write {
+		taskOf(ctx).countWrites(1)
+	}
 	nc := b.nc
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	defer func() {

@@ -181,6 +181,9 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 		var byServer map[int]error
 		stored := map[uint32]uint32{}
 		byServer, err = b.batchWith(ctx, "restore", rows, func(index uint32, answer *aerospike.Message) { stored[index] = answer.TTL })
+		if round > 0 {
+			err = afterWrites(err)
+		}
 		maps.Copy(refused, byServer)
 		rows = misdated(rows, records, stored)
 	}

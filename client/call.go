@@ -208,7 +208,7 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	}
 	c.size = int64(len(c.frame))
 	err := ctx.Err()
-	if err == nil && cl.closed.Load() {
+	if err == nil && cl.isClosed() {
 		err = ErrClosed
 	}
 	now := c.start

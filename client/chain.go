@@ -1,11 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // chain is all of a Deferred except its value. It has no type parameter, because Go compiles the methods of a generic
@@ -29,12 +32,28 @@ type chain struct {
 	done chan struct{}
 
 	exec *executor
-	// source is what this Deferred waits for, and gets its cancellation. It is nil for NewDeferred.
+	// source is what this Deferred waits for, and gets its cancellation. It is nil if there is no such thing.
 	source canceler
-}
+	// below is the chain with which run continues after this one. It belongs to whoever runs the callbacks.
+	below *chain
 
-// canceler stops what will fire a Deferred; it fires it, unless that has happened.
-type canceler interface{ cancel(cause error) }
+	// owner is the client of the first call behind this Deferred, if there was any.
+	owner   *Client
+	counted bool // the owner's Drain waits for this chain
+	// handled says that err will not go unnoticed: it is returned to a caller, or another Deferred has it.
+	handled bool
+	unread  *unreadFailure
+
+	// The rest lets a survey tell what has happened so far.
+	foreign  bool // a function of the application brings the first result
+	starting bool // an asynchronous step runs, and may have made a call that is not yet the source
+	// writes is positive if a write behind this Deferred is in flight, or has or may have taken effect.
+	writes atomic.Int64
+	ctx    context.Context // of the latest call; may be nil
+	// arrived and arrivedErr describe the latest result before the callbacks got it.
+	arrived    time.Time
+	arrivedErr error
+}
 
 // callback is a step of a chain.
 type callback struct {
@@ -46,7 +65,8 @@ type callback struct {
 // invoker is a Deferred of any type.
 type invoker interface {
 	// invoke replaces the result with what a callback makes of it. If the callback is asynchronous, invoke returns
-	// the chain to wait for, and the callback that brings the result back from there.
+	// the chain to wait for, and the callback that brings the result back from there. A chain without such a callback
+	// has received the result, and is ready to run.
 	invoke(c callback) (inner *chain, back callback)
 }
 
@@ -58,41 +78,90 @@ const (
 	onBoth                           // func(T, error) (T, error)
 	onValueAsync                     // func(T) *Deferred[T]
 	resumeOuter                      // the *Deferred[T] that waits for this one
+	onErrorAsync                     // func(error) *Deferred[T]
+	observer                         // func(T, error) *chain; see Deferred.observe
 )
+
+func (c callback) isAsync() bool { return c.kind == onValueAsync || c.kind == onErrorAsync }
 
 // sees reports whether a callback of this kind runs for a result with err.
 func (k callbackKind) sees(err error) bool {
 	switch k {
 	case onValue, onValueAsync:
 		return err == nil
-	case onError:
+	case onError, onErrorAsync:
 		return err != nil
 	default:
 		return true
 	}
 }
 
-var errNoDeferred = errors.New("chained callback returned no Deferred")
+var (
+	errNoDeferred = errors.New("chained callback returned no Deferred")
+	errGoexit     = errors.New("callback has ended its goroutine by runtime.Goexit")
+)
 
 // add queues a callback, unless its function is nil. If the result is available and no goroutine is running the chain,
 // the calling goroutine runs it.
 func (ch *chain) add(c callback) {
-	if reflect.ValueOf(c.target).IsNil() {
-		return
+	if !reflect.ValueOf(c.target).IsNil() {
+		ch.enqueue(c).run()
 	}
+}
+
+// enqueue queues a callback. It returns the chain if the caller has to run it, and otherwise nil.
+func (ch *chain) enqueue(c callback) (ready *chain) {
 	ch.mu.Lock()
+	defer ch.mu.Unlock()
 	if ch.first.deferred == nil {
 		ch.first = c
 	} else {
 		ch.more = append(ch.more, c)
 	}
 	if !ch.settledLocked() {
-		ch.mu.Unlock()
-		return
+		return nil
 	}
 	ch.busy = true
-	ch.mu.Unlock()
-	ch.run()
+	ch.unwatchLocked()
+	ch.joinLocked(nil)
+	return ch
+}
+
+// join gives the chain an owner, unless it has one, and makes that client's Drain wait until the chain has settled.
+func (ch *chain) join(c *Client) {
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	ch.joinLocked(c)
+}
+
+func (ch *chain) joinLocked(c *Client) {
+	ch.owner = cmp.Or(ch.owner, c)
+	if ch.owner != nil && !ch.counted && !ch.settledLocked() {
+		ch.counted = true
+		ch.owner.work.begin()
+	}
+}
+
+// inherit takes over what another chain knows about the calls behind its result.
+func (ch *chain) inherit(from *chain) {
+	from.mu.Lock()
+	owner, ctx := from.owner, from.ctx
+	from.mu.Unlock()
+	ch.writes.Add(min(from.writes.Load(), 1))
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	ch.joinLocked(owner)
+	if ctx != nil {
+		ch.ctx = ctx
+	}
+}
+
+// errorOfWhole returns what the failure of one call means for this chain.
+func (ch *chain) errorOfWhole(err error) error {
+	if ch.writes.Load() > 0 {
+		return afterWrites(err)
+	}
+	return err
 }
 
 // lockIfUnfired reports whether the first result is still to come. If so, fireAndUnlock must follow.
@@ -105,32 +174,71 @@ func (ch *chain) lockIfUnfired() bool {
 	return true
 }
 
-func (ch *chain) fireAndUnlock(err error) {
-	ch.err, ch.fired = err, true
-	if ch.first.deferred == nil {
+// fireAndUnlock returns the chain if it has callbacks and no worker takes them. The caller then has to run it.
+func (ch *chain) fireAndUnlock(err error) (ready *chain) {
+	ch.fired, ch.busy = true, ch.first.deferred != nil
+	ch.arriveLocked(err)
+	if !ch.busy {
 		ch.settleLocked()
 		ch.mu.Unlock()
-		return
+		return nil
 	}
-	ch.busy = true
+	ch.joinLocked(nil)
 	ch.mu.Unlock()
-	ch.exec.submit(ch)
+	queued := ch.exec.offer(ch)
+	if queued {
+		return nil
+	}
+	return ch
 }
 
-// run executes the queued callbacks without holding mu during any of them. The caller must have set
-// busy, which excludes other runners. If a callback returns another Deferred, run returns with busy
-// still set, and resume continues the chain when that one fires.
-func (ch *chain) run() {
-	for c := ch.next(); c.deferred != nil; c = ch.next() {
-		if !c.kind.sees(ch.err) {
-			continue
-		}
-		inner, back := ch.invoke(c)
-		if inner != nil {
-			ch.follow(inner, back)
-			return
-		}
+// arriveLocked takes the result of the source.
+func (ch *chain) arriveLocked(err error) {
+	ch.err, ch.arrivedErr = err, err
+	ch.source = nil
+	if ch.busy {
+		ch.arrived = time.Now()
 	}
+}
+
+// run executes the queued callbacks without holding mu during any of them. The caller must have set busy, which
+// excludes other runners. A chain that waits for another Deferred stays busy. A nil chain has nothing to run.
+//
+// A callback may make another chain ready. Such chains form a stack that is linked by below, so that no length or
+// nesting of chains grows the goroutine's own stack.
+func (ch *chain) run() {
+	top := ch
+	defer func() {
+		if top != nil { // a callback has called runtime.Goexit
+			go top.run()
+		}
+	}()
+	for top != nil {
+		top = top.step()
+	}
+}
+
+// step runs one callback, and returns the new top of the stack.
+func (ch *chain) step() (top *chain) {
+	below := ch.below
+	c := ch.next()
+	if c.deferred == nil {
+		return below
+	}
+	if !c.kind.sees(ch.err) {
+		return ch
+	}
+	ch.handled = c.kind == observer || c.kind == resumeOuter
+	top = ch
+	other, back := ch.invoke(c)
+	if back.deferred != nil {
+		top, other = below, ch.follow(other, back)
+	}
+	if other == nil {
+		return top
+	}
+	other.below = top
+	return other
 }
 
 // next takes a callback from the queue. If there is none, it settles the chain.
@@ -138,8 +246,9 @@ func (ch *chain) next() callback {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	c := ch.first
+	ch.starting = c.isAsync() && c.kind.sees(ch.err)
 	if c.deferred == nil {
-		ch.busy = false
+		ch.busy, ch.below = false, nil
 		ch.settleLocked()
 		return c
 	}
@@ -154,40 +263,53 @@ func (ch *chain) next() callback {
 }
 
 func (ch *chain) invoke(c callback) (inner *chain, back callback) {
-	defer catchPanic(&ch.err)
+	defer ch.catchPanic(&ch.err)
 	return c.deferred.invoke(c)
 }
 
-// catchPanic turns a panic into a *PanicError. It must be deferred.
-func catchPanic(err *error) {
+// catchPanic turns a panic into a *PanicError, and logs it. It must be deferred.
+func (ch *chain) catchPanic(err *error) {
 	p := recover()
-	if p != nil {
-		*err = &PanicError{Value: p, Stack: debug.Stack()}
+	if p == nil {
+		return
+	}
+	stack := debug.Stack()
+	*err = &PanicError{Value: p, Stack: stack}
+	ch.mu.Lock()
+	owner := ch.owner
+	ch.mu.Unlock()
+	if owner != nil {
+		owner.cfg.hooks.logf(LevelWarn, "panic in callback", "panic", p, "stack", string(stack))
 	}
 }
 
-// follow makes the chain wait for another one, which also gets its cancellation.
-func (ch *chain) follow(inner *chain, back callback) {
+// follow makes the chain wait for another one, which also gets its cancellation. The result is as for enqueue.
+func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	ch.mu.Lock()
-	ch.source = inner
+	ch.source, ch.starting = inner, false
 	cancelled := ch.cancelled
 	ch.mu.Unlock()
 	if cancelled {
 		inner.cancel(nil)
 	}
-	inner.add(back)
+	ch.below = nil
+	return inner.enqueue(back)
 }
 
-// resume goes on after a chained Deferred.
-func (ch *chain) resume(err error) {
+// resume takes the error of a chained Deferred. The caller has to run the chain.
+func (ch *chain) resume(inner *chain) {
+	ch.inherit(inner)
+	err := ch.errorOfWhole(inner.err)
 	ch.mu.Lock()
-	ch.err, ch.source = err, nil
-	ch.mu.Unlock()
-	ch.run()
+	defer ch.mu.Unlock()
+	ch.arriveLocked(err)
 }
 
 // settleLocked tells everyone who waits.
 func (ch *chain) settleLocked() {
+	if ch.err != nil && ch.owner != nil && !ch.handled {
+		ch.unread = ch.owner.unhandled.watch(ch)
+	}
 	for w := ch.waiters; w != nil; {
 		next := w.next
 		w.next = nil
@@ -199,106 +321,18 @@ func (ch *chain) settleLocked() {
 		close(ch.done)
 		ch.done = nil
 	}
+	if ch.counted {
+		ch.counted = false
+		ch.owner.work.end()
+	}
+}
+
+func (ch *chain) unwatchLocked() {
+	if ch.unread != nil {
+		ch.unread.cleanup.Stop()
+		ch.owner.unhandled.forget(ch.unread)
+		ch.unread = nil
+	}
 }
 
 func (ch *chain) settledLocked() bool { return ch.fired && !ch.busy }
-
-// whenSettled returns a channel that is closed once the chain has settled.
-func (ch *chain) whenSettled() <-chan struct{} {
-	ch.mu.Lock()
-	defer ch.mu.Unlock()
-	if ch.settledLocked() {
-		return alreadyDone
-	}
-	if ch.done == nil {
-		ch.done = make(chan struct{})
-	}
-	return ch.done
-}
-
-var alreadyDone = func() chan struct{} {
-	c := make(chan struct{})
-	close(c)
-	return c
-}()
-
-// lockIfSettled reports whether the result can be read. If so, unlock must follow.
-func (ch *chain) lockIfSettled() bool {
-	ch.mu.Lock()
-	if !ch.settledLocked() {
-		ch.mu.Unlock()
-		return false
-	}
-	return true
-}
-
-// lockWhenSettled is like lockIfSettled, but waits until ctx ends.
-func (ch *chain) lockWhenSettled(ctx context.Context) bool {
-	ch.mu.Lock()
-	for !ch.settledLocked() {
-		w := waiters.Get().(*waiter)
-		w.next, ch.waiters = ch.waiters, w
-		ch.mu.Unlock()
-		select {
-		case <-w.wake:
-			waiters.Put(w)
-		case <-ctx.Done():
-			ch.leave(w)
-			return false
-		}
-		ch.mu.Lock()
-	}
-	return true
-}
-
-// unlock releases the lock, and returns the result's error.
-func (ch *chain) unlock() error {
-	defer ch.mu.Unlock()
-	return ch.err
-}
-
-// leave unregisters a waiter whose context has ended. If it was signalled concurrently, the signal
-// is drained so that the waiter returns to the pool with an empty channel.
-func (ch *chain) leave(w *waiter) {
-	ch.mu.Lock()
-	found := false
-	for p := &ch.waiters; *p != nil; p = &(*p).next {
-		if *p == w {
-			*p, w.next = w.next, nil
-			found = true
-			break
-		}
-	}
-	ch.mu.Unlock()
-	if !found {
-		<-w.wake
-	}
-	waiters.Put(w)
-}
-
-func (ch *chain) cancel(cause error) {
-	ch.mu.Lock()
-	source := ch.source
-	idle := ch.settledLocked()
-	ch.cancelled = !idle
-	ch.mu.Unlock()
-	if idle {
-		return
-	}
-	if source != nil {
-		source.cancel(cause)
-		return
-	}
-	first := ch.lockIfUnfired()
-	if first {
-		ch.fireAndUnlock(&Error{Op: "deferred", Partition: -1, Kind: ErrCanceled, Cause: cause})
-	}
-}
-
-// waiter is a goroutine in Wait; pooled so that waiting costs no allocation.
-type waiter struct {
-	wake chan struct{}
-	next *waiter
-}
-
-var waiters = sync.Pool{New: func() any { return &waiter{wake: make(chan struct{}, 1)} }}

@@ -335,7 +335,7 @@ func feedFilter(text string, args []any, departures bool) (*expr.Filter, error) 
 // run starts the followers; see follower.resumed.
 func (c *Changes) run(ctx context.Context, resumed bool) {
 	c.out = make(chan *changesPage)
-	c.ctx, c.cancel = context.WithCancel(ctx)
+	c.ctx, c.cancel = c.t.c.untilDrain(ctx)
 	for _, f := range c.at {
 		c.start(&follower{c: c, followed: f, resumed: resumed})
 	}
@@ -408,18 +408,25 @@ func (c *Changes) Next() (Change, error) {
 			c.now = nil
 			return Change{}, nil
 		}
-		select {
-		case p := <-c.out:
-			c.now, c.done = p, p.err
-			if p.err == nil && len(p.changes) == 0 {
-				c.deliver(p.next)
-				c.done = c.checkpoint()
-			}
-		case <-c.ctx.Done():
-			c.done = c.ctx.Err()
+		c.now, c.done = c.nextPage()
+		if c.done == nil && len(c.now.changes) == 0 {
+			c.deliver(c.now.next)
+			c.done = c.checkpoint()
 		}
 	}
 	return Change{}, c.done
+}
+
+// nextPage waits for a follower. The end of the feed takes precedence over a page that is ready.
+func (c *Changes) nextPage() (*changesPage, error) {
+	select {
+	case p := <-c.out:
+		if c.ctx.Err() == nil {
+			return p, p.err
+		}
+	case <-c.ctx.Done():
+	}
+	return nil, c.t.endOfFeed(c.ctx)
 }
 
 func (c *Changes) checkpoint() error {

@@ -41,9 +41,14 @@ type Client struct {
 	pool  *mux.Pool
 	metas *route.Metas
 
+	work      workCounter
+	unhandled unhandledFailures
+	feeds     context.Context // ends when Drain begins
+	endFeeds  context.CancelFunc
+
 	ctx    context.Context // of routing queries
 	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	wg     goroutines
 	closed atomic.Bool
 	// pegasus is set once a server has rejected Arion's scan RPC as unsupported. From then on, all
 	// scanners of this client use the RPC of Apache Pegasus.
@@ -114,7 +119,10 @@ func newClient(cfg config, metas []string) *Client {
 	c := &Client{ids: kv.NewIDSource(), cfg: cfg, wheel: wheel.New(), limit: limit.New(int64(cfg.maxCalls), cfg.maxBytes),
 		exec: newExecutor(cfg.workers), tables: map[string]*Table{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.feeds, c.endFeeds = context.WithCancel(context.Background())
+	c.work.sealed = make(chan struct{})
 	h := &c.cfg.hooks
+	c.unhandled.hooks = h
 	greet := c.cfg.login
 	if cfg.prove == nil {
 		greet = nil
@@ -178,7 +186,7 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 
 // Close fails every call that is still waiting with ErrClosed and ends all
 // connections. It may be called more than once. Callbacks of the calls it fails
-// may still run when it returns.
+// may still run when it returns. Drain finishes the calls instead.
 func (c *Client) Close() error {
 	if c.closed.Swap(true) {
 		return nil
@@ -225,7 +233,8 @@ type Message = frame.Message
 func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, repeatable bool, outcome func() error) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
-	if c.closed.Load() {
+	defer c.work.begin().end()
+	if c.isClosed() {
 		return ErrClosed
 	}
 	return c.metas.Call(ctx, rpc, arg, reply, repeatable, outcome)
@@ -243,7 +252,8 @@ func (c *Client) KnownMetaServers() []string { return c.metas.Known() }
 func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
-	if c.closed.Load() {
+	defer c.work.begin().end()
+	if c.isClosed() {
 		return nil, ErrClosed
 	}
 	return c.metas.Query(ctx, table)
@@ -253,7 +263,8 @@ func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCf
 func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Message) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
-	if c.closed.Load() {
+	defer c.work.begin().end()
+	if c.isClosed() {
 		return ErrClosed
 	}
 	request := wire.AppendRequest(nil, rpc, arg)

@@ -53,6 +53,7 @@ const (
 // changes of about the last second come again; Change.ID tells them. The context of handle ends when the worker
 // loses its share.
 func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(context.Context, Change) error) error {
+	defer t.c.work.begin().end()
 	o.Start = cmp.Or(o.Start, StartNow)
 	if err := o.Start.Check(); err != nil {
 		return invalid(opGroup.name, t.name, "%w", err)
@@ -66,7 +67,7 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	}
 	w := &worker{t: t, o: o, filter: filter, handle: handle, name: cmp.Or(o.Worker, "worker") + "-" + rand.Text()[:10]}
 	defer w.leave(ctx)
-	for ctx.Err() == nil {
+	for t.endOfFeed(ctx) == nil {
 		err := w.claim(ctx)
 		if transient(err) {
 			wait.Sleep(ctx, changesRetry)
@@ -80,7 +81,7 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 			return err
 		}
 	}
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), t.endOfFeed(ctx))
 }
 
 type worker struct {
@@ -148,7 +149,7 @@ func (w *worker) leave(ctx context.Context) {
 func (w *worker) shift(ctx context.Context) error {
 	owning, lose := context.WithCancel(ctx)
 	defer lose()
-	reading, finish := context.WithCancel(owning)
+	reading, finish := w.t.c.untilDrain(owning)
 	defer finish()
 	beating, stop := context.WithCancel(context.WithoutCancel(ctx)) // the share stays here for as long as handle runs
 	defer stop()

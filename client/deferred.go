@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // ErrPending is given by Result while there is none.
@@ -32,6 +33,14 @@ var ErrPending = errors.New("result is not there yet")
 // # Panics
 //
 // A panic in a callback becomes a *PanicError, the error seen by the next errback.
+// It is also logged. runtime.Goexit, which testing.T.Fatal calls, fails the Deferred too.
+//
+// # Errors
+//
+// The error of a chain is about the whole chain. If a call times out, is cancelled or
+// finds the servers busy after an earlier call has written, IsUnknownOutcome is true.
+// An error that no errback handles and nobody reads goes to the client's Logger and
+// UnhandledHook.
 //
 // # Cancel
 //
@@ -61,8 +70,15 @@ func (e *PanicError) Unwrap() error {
 // NewDeferred makes a Deferred for others to wait on; fire gives it its result.
 // Only the first call of fire counts.
 func NewDeferred[T any]() (d *Deferred[T], fire func(T, error)) {
-	d = &Deferred[T]{}
-	return d, func(v T, err error) { d.fire(v, err) }
+	return NewDeferredWithCancel[T](nil)
+}
+
+// NewDeferredWithCancel is NewDeferred for work that can be stopped. The first Cancel before the result calls cancel,
+// which may fire the Deferred with a result of its own. Otherwise the Deferred then fails with ErrCanceled.
+func NewDeferredWithCancel[T any](cancel func()) (d *Deferred[T], fire func(T, error)) {
+	own := &ownDeferred[T]{canceller: cancel}
+	own.d.chain.source = own
+	return &own.d, own.d.fire
 }
 
 // Succeed makes a Deferred that has fired with v.
@@ -70,6 +86,13 @@ func Succeed[T any](v T) *Deferred[T] { return &Deferred[T]{value: v, chain: cha
 
 // Fail makes a Deferred that has fired with err.
 func Fail[T any](err error) *Deferred[T] { return &Deferred[T]{chain: chain{err: err, fired: true}} }
+
+// rejected is Fail for a call with bad arguments, whose client reports the error if nobody reads it.
+func rejected[T any](c *Client, err error) *Deferred[T] {
+	d := &Deferred[T]{chain: chain{owner: c}}
+	d.fire(d.value, err)
+	return d
+}
 
 // AddCallback adds a step for a value.
 func (d *Deferred[T]) AddCallback(f func(T) (T, error)) *Deferred[T] {
@@ -97,20 +120,71 @@ func (d *Deferred[T]) Chain(f func(T) *Deferred[T]) *Deferred[T] {
 	return d
 }
 
+// ChainErrback is Chain for an error, such as a retry or a read of another record.
+func (d *Deferred[T]) ChainErrback(f func(error) *Deferred[T]) *Deferred[T] {
+	d.chain.add(callback{d, onErrorAsync, f})
+	return d
+}
+
+// AddTimeout cancels the Deferred unless the steps that were added so far have finished within timeout. Errbacks
+// among them see ErrCanceled. If they pass it on, later steps and Wait see ErrTimeout, of which IsUnknownOutcome is
+// true if the chain may have written. A callback that is running is not interrupted.
+func (d *Deferred[T]) AddTimeout(timeout time.Duration) *Deferred[T] {
+	t := &chainTimeout{chain: &d.chain}
+	t.timer = time.AfterFunc(timeout, t.expire)
+	return d.AddBoth(func(v T, err error) (T, error) { return v, t.reach(err) })
+}
+
+// observe adds a step that hands the result on to another Deferred, and leaves it as it is. f returns what the resolve
+// of that Deferred has returned.
+func (d *Deferred[T]) observe(f func(T, error) *chain) { d.chain.add(callback{d, observer, f}) }
+
 // fire sets the result; the first one counts.
-func (d *Deferred[T]) fire(v T, err error) {
+func (d *Deferred[T]) fire(v T, err error) { d.resolve(v, err).run() }
+
+// resolve is fire, but returns the chain instead of running callbacks on this goroutine. It returns nil if there is
+// nothing to run.
+func (d *Deferred[T]) resolve(v T, err error) (ready *chain) {
 	first := d.chain.lockIfUnfired()
-	if first {
-		d.value = v
-		d.chain.fireAndUnlock(err)
+	if !first {
+		return nil
 	}
+	d.value = v
+	return d.chain.fireAndUnlock(err)
+}
+
+// resolveWith resolves d with the result of f, which may panic or end its goroutine like any callback.
+func (d *Deferred[T]) resolveWith(f func() (T, error)) (ready *chain) {
+	var v T
+	var err error
+	exited := true
+	defer func() {
+		if exited {
+			go d.resolve(v, errGoexit).run()
+		}
+	}()
+	func() {
+		defer d.chain.catchPanic(&err)
+		v, err = f()
+	}()
+	exited = false
+	return d.resolve(v, err)
 }
 
 // invoke implements invoker.
 func (d *Deferred[T]) invoke(c callback) (*chain, callback) {
-	var zero T
 	v, err := d.value, d.chain.err
-	d.value = zero // in case the callback panics
+	switch c.kind {
+	case observer:
+		return c.target.(func(T, error) *chain)(v, err), callback{}
+	case resumeOuter:
+		outer := c.target.(*Deferred[T])
+		outer.value = v
+		outer.chain.resume(&d.chain)
+		return &outer.chain, callback{}
+	}
+	var zero T
+	d.value, d.chain.err = zero, errGoexit // in case the callback does not return
 	switch c.kind {
 	case onValue:
 		d.value, d.chain.err = c.target.(func(T) (T, error))(v)
@@ -119,17 +193,20 @@ func (d *Deferred[T]) invoke(c callback) (*chain, callback) {
 	case onBoth:
 		d.value, d.chain.err = c.target.(func(T, error) (T, error))(v, err)
 	case onValueAsync:
-		inner := c.target.(func(T) *Deferred[T])(v)
-		if inner != nil {
-			return &inner.chain, callback{inner, resumeOuter, d}
-		}
-		d.chain.err = errNoDeferred
-	case resumeOuter:
-		outer := c.target.(*Deferred[T])
-		d.value, outer.value = v, v
-		outer.chain.resume(err)
+		return d.await(c.target.(func(T) *Deferred[T])(v))
+	case onErrorAsync:
+		return d.await(c.target.(func(error) *Deferred[T])(err))
 	}
 	return nil, callback{}
+}
+
+// await returns the results of invoke for a callback that has returned inner.
+func (d *Deferred[T]) await(inner *Deferred[T]) (*chain, callback) {
+	if inner == nil {
+		d.chain.err = errNoDeferred
+		return nil, callback{}
+	}
+	return &inner.chain, callback{inner, resumeOuter, d}
 }
 
 // Done is closed when the result is there and the callbacks added so far have
@@ -149,14 +226,19 @@ func (d *Deferred[T]) Result() (T, error) {
 }
 
 // Wait blocks until the result is there and the callbacks added so far have run.
-// When ctx ends first it returns the context's error and the call goes on; use
-// Cancel to give it up. A callback must not Wait for something that needs a
-// callback worker to become true.
+// A callback must not Wait for something that needs a callback worker to become true.
+//
+// If only ctx ends, Wait returns the context's error and the call goes on; use Cancel
+// to give it up. If the call's own context has ended too, Wait returns the call's
+// result, whose error tells whether a write may have taken effect. It then gives
+// callbacks 50 ms at most, and after that returns such an error without them.
 func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 	settled := d.chain.lockWhenSettled(ctx)
 	if !settled {
-		var zero T
-		return zero, ctx.Err()
+		if err := d.chain.lockOrExplain(ctx); err != nil {
+			var zero T
+			return zero, err
+		}
 	}
 	v := d.value
 	return v, d.chain.unlock()
@@ -170,10 +252,11 @@ func (d *Deferred[T]) Cancel() { d.chain.cancel(nil) }
 // returning ctx.Err(), because the call may have succeeded in the meantime and only its own error
 // tells whether a write may have taken effect.
 func waitOrCancel[T any](ctx context.Context, d *Deferred[T]) (T, error) {
-	v, err := d.Wait(ctx)
-	if err != nil && err == ctx.Err() {
-		d.chain.cancel(err)
+	settled := d.chain.lockWhenSettled(ctx)
+	if !settled {
+		d.chain.cancel(ctx.Err())
 		return d.Wait(context.Background())
 	}
-	return v, err
+	v := d.value
+	return v, d.chain.unlock()
 }

@@ -28,7 +28,7 @@ func (t *Table) BatchDelIf(ctx context.Context, keys []Key, checks ...Check) (Bu
 
 // BatchDelIfAsync is BatchDelIf without waiting.
 func (t *Table) BatchDelIfAsync(ctx context.Context, keys []Key, checks ...Check) *Deferred[BulkResult] {
-	return inBackground(ctx, t, t.batchDelIf(keys, checks))
+	return writeInBackground(ctx, t, t.batchDelIf(keys, checks))
 }
 
 func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
@@ -45,6 +45,7 @@ func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 	}
 	w := &guardedWriter{t: t.Pinned(), spec: &opBatchDelIf}
 	return func(ctx context.Context) (BulkResult, error) {
+		defer t.c.work.begin().end()
 		var tally query.Tally
 		err := tally.WriteEach(ctx, own, func(ctx context.Context, k query.Key) (query.Outcome, error) {
 			return w.write(ctx, query.GuardedWrite(k, nil, conditions...))

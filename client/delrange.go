@@ -22,9 +22,9 @@ func (t *Table) DelRange(ctx context.Context, hashKey []byte, r Range) (int64, e
 func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Deferred[int64] {
 	d, err := t.newRangeDelete(hashKey, r)
 	if err != nil {
-		return Fail[int64](err)
+		return rejected[int64](t.c, err)
 	}
-	return inBackground(ctx, t, d.counted)
+	return writeInBackground(ctx, t, d.counted)
 }
 
 // ClearRange deletes a range of the records of a hash key in one atomic step, whose time does not grow
@@ -34,6 +34,7 @@ func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Def
 // not. So is any range on Apache Pegasus, and in a cluster below release level 4. A filter needs both its
 // type and a pattern that is not empty; without either it would select every record.
 func (t *Table) ClearRange(ctx context.Context, hashKey []byte, r Range) error {
+	defer t.c.work.begin().end()
 	d, err := t.newRangeDelete(hashKey, r)
 	if err != nil {
 		return err
@@ -46,9 +47,9 @@ func (t *Table) ClearRange(ctx context.Context, hashKey []byte, r Range) error {
 func (t *Table) ClearRangeAsync(ctx context.Context, hashKey []byte, r Range) *Deferred[struct{}] {
 	d, err := t.newRangeDelete(hashKey, r)
 	if err != nil {
-		return Fail[nothing](err)
+		return rejected[nothing](t.c, err)
 	}
-	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
 		_, err := d.clear(ctx, 0)
 		return nothing{}, err
 	})
@@ -141,6 +142,9 @@ func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
 	})
 	if n > 0 && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		err = &Error{Op: opDelRange.name, Table: d.t.name, Partition: -1, Kind: kindOfLocal(ctx.Err()), Cause: ctx.Err(), Unknown: true}
+	}
+	if n > 0 {
+		err = afterWrites(err)
 	}
 	return n, err
 }

@@ -100,6 +100,9 @@ type Error struct {
 	Cause error
 	// TransactionID is set if a Transaction that writes was sent; see Table.TransactionOutcome.
 	TransactionID string
+
+	// partial is set if the operation has other writes, which a repetition would apply again.
+	partial bool
 }
 
 // Error reads `set users/2.7 on 10.0.0.3:34801: server busy: ERR_BUSY (3 attempts)`.
@@ -156,24 +159,33 @@ func (e *Error) Unwrap() []error {
 // IsUnknownOutcome reports whether err belongs to a write that may have taken
 // effect nevertheless. Reading the record back tells; for a call that can be
 // applied twice without harm, so does calling again.
+// It is also true of a chain, or of a write of several requests, that was interrupted half-way.
 func IsUnknownOutcome(err error) bool {
-	// errors.As would stop at the first *Error, and a joined error may have several.
-	if e, ok := err.(*Error); ok && e.Unknown {
-		return true
+	return anyError(err, func(e *Error) bool { return e.Unknown })
+}
+
+// anyError reports whether an *Error in the tree of err passes a test. errors.As would stop at the first one, and a
+// joined error may have several.
+func anyError(err error, test func(*Error) bool) bool {
+	switch e := err.(type) { //nolint:errorlint // this is the unwrapping
+	case nil:
+		return false
+	case *Error:
+		return test(e) || anyError(e.Cause, test)
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return anyError(err, test) })
 	}
-	if several, ok := err.(interface{ Unwrap() []error }); ok {
-		return slices.ContainsFunc(several.Unwrap(), IsUnknownOutcome)
-	}
-	return err != nil && IsUnknownOutcome(errors.Unwrap(err))
+	return anyError(errors.Unwrap(err), test)
 }
 
 // IsRetryable reports whether the same call may succeed later, and repeating it
 // cannot apply it twice.
 func IsRetryable(err error) bool {
-	var e *Error
-	if !errors.As(err, &e) || IsUnknownOutcome(err) {
-		return false
-	}
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.isTransient() && !IsUnknownOutcome(err) && !isPartial(err)
+}
+
+func (e *Error) isTransient() bool {
 	switch e.Kind {
 	case ErrBusy, ErrOverloaded, ErrUnavailable, ErrTimeout:
 		return true

@@ -6,7 +6,7 @@ import (
 )
 
 // executor runs callbacks on a few goroutines, started when there is something
-// to run. A nil executor runs them where they are submitted.
+// to run. A nil executor has no workers.
 //
 // It keeps application code off the connection readers, where a slow callback would delay every
 // other reply. The queue is unbounded so that submitting never waits for a worker;
@@ -37,18 +37,15 @@ func newExecutor(workers int) *executor {
 	return e
 }
 
-// submit queues r. After close, once the workers have exited, it runs r inline so that no callback
-// is lost.
-func (e *executor) submit(r runner) {
+// offer queues r, unless there are no workers, as after close. The caller must then run r itself.
+func (e *executor) offer(r runner) (queued bool) {
 	if e == nil {
-		r.run()
-		return
+		return false
 	}
 	e.mu.Lock()
+	defer e.mu.Unlock()
 	if e.closed && e.workers == 0 {
-		e.mu.Unlock()
-		r.run()
-		return
+		return false
 	}
 	e.queue = append(e.queue, r)
 	e.backlog.Add(1)
@@ -60,10 +57,21 @@ func (e *executor) submit(r runner) {
 		e.workers++
 		go e.worker()
 	}
-	e.mu.Unlock()
+	return true
 }
 
 func (e *executor) worker() {
+	finished := false
+	defer func() {
+		if !finished { // a callback has called runtime.Goexit
+			go e.worker()
+		}
+	}()
+	e.serve()
+	finished = true
+}
+
+func (e *executor) serve() {
 	e.mu.Lock()
 	for {
 		for e.head == len(e.queue) {

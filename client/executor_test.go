@@ -16,11 +16,11 @@ func TestBlockedCallbackHoldsUpOneWorkerOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newExecutor(4)
 		defer e.close()
-		e.submit(runFunc(func() {}))
+		e.offer(runFunc(func() {}))
 		synctest.Wait() // one worker is idle
 		var running atomic.Int32
 		for range 6 {
-			e.submit(runFunc(func() {
+			e.offer(runFunc(func() {
 				running.Add(1)
 				<-t.Context().Done()
 			}))
@@ -34,15 +34,19 @@ func TestBlockedCallbackHoldsUpOneWorkerOnly(t *testing.T) {
 func TestExecutorLosesNothingAtClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, hold := newExecutor(1), make(chan struct{})
-		e.submit(runFunc(func() { <-hold }))
+		e.offer(runFunc(func() { <-hold }))
 		var ran []int
 		for i := range 3000 { // enough for the queue to be compacted
-			e.submit(runFunc(func() { ran = append(ran, i) }))
+			e.offer(runFunc(func() { ran = append(ran, i) }))
 		}
 		e.close()
 		close(hold)
 		synctest.Wait()
-		e.submit(runFunc(func() { ran = append(ran, 3000) }))
+		late := &Deferred[int]{chain: chain{exec: e}}
+		late.AddCallback(func(v int) (int, error) {
+			ran = append(ran, v)
+			return v, nil
+		}).fire(3000, nil)
 		require.Len(t, ran, 3001)
 		require.IsIncreasing(t, ran)
 	})

@@ -7,13 +7,14 @@ import (
 )
 
 // Expire gives a record another TTL and leaves its value as it is, whoever writes at
-// the same time; 0 takes the TTL away, or gives the table's default one. A record that
+// the same time; 0 and NoTTL give the table's default TTL, or else none. A record that
 // does not exist is ErrNotFound. The hash key
 // must not be empty.
 //
 // Servers of Apache Pegasus have no call for it: there the value travels to the client and
 // back.
 func (t *Table) Expire(ctx context.Context, hashKey, sortKey []byte, ttl time.Duration) error {
+	defer t.c.work.begin().end()
 	r, err := t.Txn(hashKey).If(Check{SortKey: sortKey, Type: ValueExist}).Then(ExpireMutation(sortKey, ttl)).Commit(ctx)
 	switch {
 	case errors.Is(err, ErrNotSupported):

@@ -270,9 +270,9 @@ func (f *follower) advance(r *changesReply) {
 	}
 }
 
-// transient reports whether a call may succeed later.
+// transient reports whether a call may succeed later. All calls of feeds and workers may be repeated.
 func transient(err error) bool {
-	return IsRetryable(err) || errors.Is(err, ErrServer) || errors.Is(err, ErrStorage)
+	return anyError(err, (*Error).isTransient) || errors.Is(err, ErrServer) || errors.Is(err, ErrStorage)
 }
 
 // take appends c to the page unless it is filtered out, belongs to other slots or was part of the

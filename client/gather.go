@@ -10,16 +10,20 @@ import (
 // Cancelling the new one cancels d.
 func Then[T, U any](d *Deferred[T], f func(T) (U, error)) *Deferred[U] {
 	u := &Deferred[U]{chain: chain{exec: d.chain.exec, source: &d.chain}}
-	d.AddBoth(func(v T, err error) (T, error) {
-		var out U
-		outErr := err
-		if err == nil {
-			out, outErr = guard(f, v)
-		}
-		u.fire(out, outErr)
-		return v, err
-	})
+	convert(d, u, f)
 	return u
+}
+
+// convert fires u with what f makes of the value of d.
+func convert[T, U any](d *Deferred[T], u *Deferred[U], f func(T) (U, error)) {
+	d.observe(func(v T, err error) *chain {
+		u.chain.inherit(&d.chain)
+		if err != nil {
+			var zero U
+			return u.resolve(zero, u.chain.errorOfWhole(err))
+		}
+		return u.resolveWith(func() (U, error) { return f(v) })
+	})
 }
 
 // ThenAsync is Then for a step that is asynchronous itself.
@@ -27,17 +31,15 @@ func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
 	// f runs in the chain of d, before later callbacks can modify the value. Only the waiting for
 	// its result, and with it the passing on of a Cancel, is left to the new chain.
 	var inner *Deferred[U]
-	started := Then(d, func(v T) (zero U, _ error) {
+	u := &Deferred[U]{chain: chain{exec: d.chain.exec, source: &d.chain}}
+	convert(d, u, func(v T) (zero U, _ error) {
+		u.chain.mu.Lock()
+		u.chain.starting = true
+		u.chain.mu.Unlock()
 		inner = f(v)
 		return zero, nil
 	})
-	return started.Chain(func(U) *Deferred[U] { return inner })
-}
-
-// guard calls f and turns a panic into a *PanicError, as for any callback.
-func guard[T, U any](f func(T) (U, error), v T) (out U, err error) {
-	defer catchPanic(&err)
-	return f(v)
+	return u.Chain(func(U) *Deferred[U] { return inner })
 }
 
 // Outcome is one result of a Gather.
@@ -49,22 +51,40 @@ type Outcome[T any] struct {
 // Gather fires when every one has fired, with all outcomes in the order given,
 // and never with an error of its own. Cancelling it cancels them all.
 func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
-	all, out := gathered[T, []Outcome[T]](ds), make([]Outcome[T], len(ds))
-	watch(ds, func(i int, v T, err error) { out[i] = Outcome[T]{v, err} }, func() { all.fire(out, nil) })
+	all, out := new(Deferred[[]Outcome[T]]), make([]Outcome[T], len(ds))
+	watch(&all.chain, ds, func(i int, v T, err error) *chain {
+		out[i] = Outcome[T]{v, err}
+		return nil
+	}, func() *chain { return all.resolve(out, nil) })
 	return all
 }
 
 // GatherValues fires with all values in the order given, or with the first error
 // as soon as one fails. The others are left running; cancel them
-// if they are not wanted.
+// if they are not wanted. As in a chain, the error takes account of their writes, and
+// of their steps that are still to run.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
-	all, out := gathered[T, []T](ds), make([]T, len(ds))
-	watch(ds, func(i int, v T, err error) {
-		if out[i] = v; err != nil {
-			all.fire(nil, err)
+	all, out := new(Deferred[[]T]), make([]T, len(ds))
+	watch(&all.chain, ds, func(i int, v T, err error) *chain {
+		out[i] = v
+		if err == nil {
+			return nil
 		}
-	}, func() { all.fire(out, nil) })
+		return all.resolve(nil, all.chain.errorAmongMembers(err))
+	}, func() *chain { return all.resolve(out, nil) })
 	return all
+}
+
+// errorAmongMembers is errorOfWhole for a gathering chain whose other members may still be running.
+func (ch *chain) errorAmongMembers(err error) error {
+	ch.mu.Lock()
+	source := ch.source
+	ch.mu.Unlock()
+	s := surveyOf(source, nil)
+	if s.wrote || (s.live && s.mayStart) {
+		ch.writes.Add(1)
+	}
+	return ch.errorOfWhole(err)
 }
 
 // GatherFirst fires with the first value, or, when every one has failed, with
@@ -74,45 +94,38 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 		return Fail[T](errors.New("nothing to gather"))
 	}
 	var zero T
-	first, errs := gathered[T, T](ds), make([]error, len(ds))
-	watch(ds, func(i int, v T, err error) {
-		if errs[i] = err; err == nil {
-			first.fire(v, nil)
+	first, errs := new(Deferred[T]), make([]error, len(ds))
+	watch(&first.chain, ds, func(i int, v T, err error) *chain {
+		if err == nil {
+			return first.resolve(v, nil)
 		}
-	}, func() { first.fire(zero, errors.Join(errs...)) })
+		errs[i] = err
+		return nil
+	}, func() *chain { return first.resolve(zero, first.chain.errorOfWhole(errors.Join(errs...))) })
 	return first
 }
 
-// watch calls each with the result of every Deferred, perhaps concurrently, and last when all
-// these calls have returned. Since the first fire of a Deferred counts, each can forestall last.
-func watch[T any](ds []*Deferred[T], each func(i int, v T, err error), last func()) {
+// watch makes a new chain wait for ds. It calls each with the result of every Deferred, perhaps concurrently, and last
+// when all these calls have returned. Both may resolve the chain, and the first result counts.
+func watch[T any](all *chain, ds []*Deferred[T], each func(i int, v T, err error) *chain, last func() *chain) {
 	if len(ds) == 0 {
 		last()
+		return
 	}
+	chains := make(members, len(ds)) // the caller may reuse its slice
+	for i, d := range ds {
+		chains[i] = &d.chain
+	}
+	all.exec, all.source = chains[0].exec, chains
 	var fired atomic.Int64
 	for i, d := range ds {
-		d.AddBoth(func(v T, err error) (T, error) {
-			each(i, v, err)
-			if fired.Add(1) == int64(len(ds)) {
-				last()
+		d.observe(func(v T, err error) *chain {
+			all.inherit(&d.chain)
+			ready := each(i, v, err)
+			if fired.Add(1) == int64(len(chains)) && ready == nil {
+				return last()
 			}
-			return v, err
+			return ready
 		})
-	}
-}
-
-func gathered[T, U any](ds []*Deferred[T]) *Deferred[U] {
-	u := &Deferred[U]{chain: chain{source: cancelAll[T](ds)}}
-	if len(ds) > 0 {
-		u.chain.exec = ds[0].chain.exec
-	}
-	return u
-}
-
-type cancelAll[T any] []*Deferred[T]
-
-func (c cancelAll[T]) cancel(cause error) {
-	for _, d := range c {
-		d.chain.cancel(cause)
 	}
 }

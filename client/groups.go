@@ -28,6 +28,7 @@ type GroupStatus = group.Status
 
 var (
 	opGroup       = opSpec{name: "group", class: classScan}
+	opCreateGroup = opSpec{name: "group", class: classScan, write: true}
 	opChangeGroup = opSpec{name: "change-group", class: classScan, write: true, once: true}
 )
 
@@ -75,6 +76,7 @@ func (t *Table) DeleteGroup(ctx context.Context, name string) error {
 }
 
 func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStart) error {
+	defer t.c.work.begin().end()
 	if err := start.Check(); err != nil {
 		return invalid(opGroup.name, t.name, "%w", err)
 	}
@@ -101,6 +103,8 @@ func (t *Table) askGroup(ctx context.Context, q group.Request) (group.Reply, err
 	op := &opGroup
 	if q.Do.Administers() {
 		op = &opChangeGroup
+	} else if q.Do.Creates() {
+		op = &opCreateGroup
 	}
 	encoded, err := json.Marshal(q)
 	if err = errors.Join(err, q.Check()); err != nil {

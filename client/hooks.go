@@ -20,8 +20,9 @@ const (
 	LevelWarn
 )
 
-// Logger receives the few lines a client writes: connections, routing, breakers;
-// never one per call. fields alternate names and values. It must not block.
+// Logger receives the few lines a client writes: connections, routing, breakers,
+// panics in callbacks, and the failures that an UnhandledHook gets.
+// fields alternate names and values. It must not block.
 type Logger interface {
 	Log(level Level, message string, fields ...any)
 }
@@ -100,6 +101,11 @@ type RouteHook interface {
 	OnRoute(table string, took time.Duration, err error)
 }
 
+// UnhandledHook is told about the error of a Deferred that no errback has handled and nobody has read. That is certain
+// only once the Deferred is unreachable, so the report comes after a garbage collection, or from Client.Drain.
+// Then, Chain and the gathering functions take an error over from the Deferreds for which they wait.
+type UnhandledHook interface{ OnUnhandled(err error) }
+
 // hooks sorts the hooks by kind once, so that a call pays for those it has.
 type hooks struct {
 	log     Logger
@@ -110,6 +116,8 @@ type hooks struct {
 	conn    []ConnHook
 	breaker []BreakerHook
 	route   []RouteHook
+
+	unhandled []UnhandledHook
 }
 
 func (h *hooks) add(hook Hook) {
@@ -122,6 +130,7 @@ func (h *hooks) add(hook Hook) {
 	collect(&h.conn, hook)
 	collect(&h.breaker, hook)
 	collect(&h.route, hook)
+	collect(&h.unhandled, hook)
 }
 
 // collect adds a hook to a list if it is of that kind.
@@ -166,5 +175,12 @@ func (h *hooks) onRoute(table string, took time.Duration, err error) {
 	h.logf(LevelDebug, "routing refreshed", "table", table, "took", took, "error", err)
 	for _, x := range h.route {
 		x.OnRoute(table, took, err)
+	}
+}
+
+func (h *hooks) onUnhandled(err error) {
+	h.logf(LevelWarn, "unhandled failure of a Deferred", "error", err)
+	for _, x := range h.unhandled {
+		x.OnUnhandled(err)
 	}
 }

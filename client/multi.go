@@ -85,7 +85,7 @@ func (t *Table) MultiGet(ctx context.Context, hashKey []byte, sortKeys [][]byte,
 
 // MultiGetAsync is MultiGet without waiting.
 func (t *Table) MultiGetAsync(ctx context.Context, hashKey []byte, sortKeys [][]byte, o MultiGetOptions) *Deferred[Records] {
-	return t.multiGet(hashKey, sortKeys, o).async(ctx)
+	return t.multiGet(hashKey, sortKeys, o).async(ctx, t.c)
 }
 
 func (t *Table) multiGet(hashKey []byte, sortKeys [][]byte, o MultiGetOptions) prepared[Records] {
@@ -109,7 +109,7 @@ func (t *Table) MultiGetRange(ctx context.Context, hashKey []byte, o RangeOption
 
 // MultiGetRangeAsync is MultiGetRange without waiting.
 func (t *Table) MultiGetRangeAsync(ctx context.Context, hashKey []byte, o RangeOptions) *Deferred[Records] {
-	return t.multiGetRange(&opMultiGetRange, hashKey, o).async(ctx)
+	return t.multiGetRange(&opMultiGetRange, hashKey, o).async(ctx, t.c)
 }
 
 func (t *Table) multiGetRange(spec *opSpec, hashKey []byte, o RangeOptions) prepared[Records] {
@@ -142,7 +142,7 @@ func (t *Table) GetSortKeys(ctx context.Context, hashKey []byte, o MultiGetOptio
 
 // GetSortKeysAsync is GetSortKeys without waiting.
 func (t *Table) GetSortKeysAsync(ctx context.Context, hashKey []byte, o MultiGetOptions) *Deferred[SortKeys] {
-	d := t.getSortKeys(hashKey, o).async(ctx)
+	d := t.getSortKeys(hashKey, o).async(ctx, t.c)
 	return Then(d, func(r Records) (SortKeys, error) { return sortKeysOf(r), nil })
 }
 
@@ -190,7 +190,7 @@ func (t *Table) MultiSet(ctx context.Context, hashKey []byte, records []Record) 
 	return t.MultiSetTTL(ctx, hashKey, records, 0)
 }
 
-// MultiSetTTL is MultiSet with a time to live for all the records; 0 is none.
+// MultiSetTTL is MultiSet with a time to live for all the records; 0 is the table's default TTL, or else none.
 func (t *Table) MultiSetTTL(ctx context.Context, hashKey []byte, records []Record, ttl time.Duration) error {
 	_, err := t.multiSet(hashKey, records, ttl).wait(ctx)
 	return err
@@ -198,12 +198,12 @@ func (t *Table) MultiSetTTL(ctx context.Context, hashKey []byte, records []Recor
 
 // MultiSetAsync is MultiSet without waiting.
 func (t *Table) MultiSetAsync(ctx context.Context, hashKey []byte, records []Record) *Deferred[struct{}] {
-	return t.multiSet(hashKey, records, 0).async(ctx)
+	return t.multiSet(hashKey, records, 0).async(ctx, t.c)
 }
 
 // MultiSetTTLAsync is MultiSetTTL without waiting.
 func (t *Table) MultiSetTTLAsync(ctx context.Context, hashKey []byte, records []Record, ttl time.Duration) *Deferred[struct{}] {
-	return t.multiSet(hashKey, records, ttl).async(ctx)
+	return t.multiSet(hashKey, records, ttl).async(ctx, t.c)
 }
 
 func (t *Table) multiSet(hashKey []byte, records []Record, ttl time.Duration) prepared[nothing] {
@@ -238,7 +238,7 @@ func (t *Table) MultiDel(ctx context.Context, hashKey []byte, sortKeys [][]byte)
 
 // MultiDelAsync is MultiDel without waiting.
 func (t *Table) MultiDelAsync(ctx context.Context, hashKey []byte, sortKeys [][]byte) *Deferred[struct{}] {
-	return t.multiDel(hashKey, sortKeys).async(ctx)
+	return t.multiDel(hashKey, sortKeys).async(ctx, t.c)
 }
 
 func (t *Table) multiDel(hashKey []byte, sortKeys [][]byte) prepared[nothing] {

@@ -21,16 +21,39 @@ type op[T any] struct {
 	// then, if set, gets the result in place of the Deferred, on the goroutine that
 	// found it. It is for calls made of several, and must not block.
 	then func(T, error)
+	// task is the innermost one on whose behalf the call is made, or nil.
+	task *task
+}
+
+// begin starts the call; see pendingCall.begin.
+func (o *op[T]) begin(ctx context.Context, watch, force bool) {
+	o.c.t.c.work.begin()
+	o.task = taskOf(ctx)
+	o.task.join(o.c.t.c)
+	o.d.chain.ctx = ctx
+	o.countWrite(1)
+	o.c.begin(ctx, watch, force)
+}
+
+func (o *op[T]) countWrite(n int64) {
+	if o.c.op.write {
+		o.d.chain.writes.Add(n)
+		o.task.countWrites(n)
+	}
 }
 
 // finish implements finisher. It decodes on the calling goroutine, while body is still valid.
 func (o *op[T]) finish(body []byte, failed *Error) {
+	defer o.c.t.c.work.end()
 	var v T
 	var err error
 	if failed != nil {
 		err = failed
 	} else {
 		v, err = o.decode(&o.c, body)
+	}
+	if err != nil && !IsUnknownOutcome(err) {
+		o.countWrite(-1)
 	}
 	if o.then != nil {
 		o.then(v, err)
@@ -43,6 +66,7 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*pendingCall, []byte) (T, error)) *op[T] {
 	o := &op[T]{decode: decode}
 	o.d.chain.exec, o.d.chain.source = t.c.exec, &o.c
+	o.d.chain.owner = t.c
 	o.c.t, o.c.op, o.c.fin, o.c.hash, o.c.fixed = t, spec, o, hash, anyPartition
 	o.c.buffer = getFrame()
 	return o
@@ -80,16 +104,17 @@ func (p prepared[T]) wait(ctx context.Context) (v T, err error) {
 	if p.err != nil {
 		return v, p.err
 	}
-	p.op.c.begin(ctx, false, false)
+	p.op.d.chain.handled = true
+	p.op.begin(ctx, false, false)
 	return waitOrCancel(ctx, &p.op.d)
 }
 
 // async starts the call; the end of ctx cancels it.
-func (p prepared[T]) async(ctx context.Context) *Deferred[T] {
+func (p prepared[T]) async(ctx context.Context, c *Client) *Deferred[T] {
 	if p.err != nil {
-		return Fail[T](p.err)
+		return rejected[T](c, p.err)
 	}
-	p.op.c.begin(ctx, true, false)
+	p.op.begin(ctx, true, false)
 	return &p.op.d
 }
 
@@ -112,7 +137,7 @@ func (p prepared[T]) startPart(ctx context.Context, by startedBy, then func(T, e
 		return
 	}
 	p.op.then = then
-	p.op.c.begin(ctx, true, by == byClient)
+	p.op.begin(ctx, true, by == byClient)
 }
 
 // errNoField: generated decoders leave a missing structure nil.
@@ -186,7 +211,8 @@ func decodeNumber(c *pendingCall, body []byte) (int64, error) {
 	return n, nil
 }
 
-// NoTTL is the time to live of a record that never expires.
+// NoTTL is what TTL returns for a record that never expires. In a write it means that the record has no TTL of its own,
+// so the table's default_ttl applies if there is one.
 const NoTTL = time.Duration(-1)
 
 // wholeSeconds rounds a positive duration up, without overflow.

@@ -69,6 +69,7 @@ type config struct {
 	maxBytes    int64
 	overload    Overload
 	workers     int
+	batchBytes  int
 	hedgeAfter  time.Duration
 
 	pingAfter, pingTimeout time.Duration
@@ -139,6 +140,10 @@ func WithConnectionsPerServer(n int) Option { return func(c *config) { c.connect
 func WithMaxInFlight(calls int, bytes int64, o Overload) Option {
 	return func(c *config) { c.maxCalls, c.maxBytes, c.overload = calls, bytes, o }
 }
+
+// WithMaxBatchBytes lets BatchSet and SetRows divide the records of a hash key into writes of at most n bytes of sort
+// keys and values. Only each of those writes is then atomic. The default, 0, divides by the number of records alone.
+func WithMaxBatchBytes(n int) Option { return func(c *config) { c.batchBytes = n } }
 
 // WithCallbackWorkers sets how many goroutines run callbacks of Deferreds; they
 // start when needed. The default is 4. With 0 callbacks run on the goroutine
@@ -218,6 +223,7 @@ func (c *config) validate() error {
 	check(c.maxCalls >= 1, "maximum of calls in flight %d: want at least 1", c.maxCalls)
 	check(c.maxBytes >= 1, "maximum of bytes in flight %d: want at least 1", c.maxBytes)
 	check(c.overload == Block || c.overload == FailFast, "overload policy %d is unknown", c.overload)
+	check(c.batchBytes >= 0, "maximum of bytes in a batch %d is negative", c.batchBytes)
 	check(c.workers >= 0, "callback workers %d is negative", c.workers)
 	check(c.hedgeAfter >= 0, "hedging delay %v is negative", c.hedgeAfter)
 	check(c.pingAfter > 0 && c.pingTimeout > 0, "keepalive %v, %v: want positive", c.pingAfter, c.pingTimeout)

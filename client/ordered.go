@@ -126,6 +126,7 @@ func (o *Ordered) Delete(ctx context.Context, k string, options ...WriteOption) 
 }
 
 func (o *Ordered) write(ctx context.Context, k string, s kv.Step, options []WriteOption) (kv.StepOutcome, error) {
+	defer o.t.c.work.begin().end()
 	if !utf8.ValidString(k) {
 		return kv.StepOutcome{}, invalid(opUpdate.name, o.t.name, "the key %q is not UTF-8", k)
 	}
@@ -148,10 +149,17 @@ func (o *Ordered) write(ctx context.Context, k string, s kv.Step, options []Writ
 // DeleteRange deletes the records with keys in [from, to). It is not atomic: after an error, part
 // of the range may have been deleted.
 func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
-	o = o.pinned()
 	step := kv.Step{Act: kv.ActRemoveRange, Key: key.AppendOrdered(nil, from), End: key.AppendOrdered(nil, to)}
+	return o.updateEverywhere(ctx, step)
+}
+
+func (o *Ordered) updateEverywhere(ctx context.Context, step kv.Step) error {
+	o = o.pinned()
 	return o.everywhere(ctx, func(p placement) error {
 		_, err := o.update(ctx, p, step)
+		if p.index > 0 {
+			return afterWrites(err)
+		}
 		return err
 	})
 }
@@ -160,11 +168,7 @@ func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
 // records with Keeping calls it, so that their versions are never assigned again. It fails with
 // ErrInvalidArgument while the cluster is below release level 2.
 func (o *Ordered) SkipVersions(ctx context.Context, next int64) error {
-	o = o.pinned()
-	return o.everywhere(ctx, func(p placement) error {
-		_, err := o.update(ctx, p, kv.Step{Act: kv.ActSkipVersions, Version: next})
-		return err
-	})
+	return o.updateEverywhere(ctx, kv.Step{Act: kv.ActSkipVersions, Version: next})
 }
 
 // placement is a partition index together with the partition count for which it is valid.
@@ -181,6 +185,7 @@ func (o *Ordered) partition(ctx context.Context, k string) (placement, error) {
 
 // everywhere calls do for each partition in turn and stops at the first error.
 func (o *Ordered) everywhere(ctx context.Context, do func(placement) error) error {
+	defer o.t.c.work.begin().end()
 	s, err := o.t.routing(ctx)
 	for i := int32(0); err == nil && i < s.Count; i++ {
 		err = do(placement{i, s.Count})
@@ -202,10 +207,12 @@ var opUpdate = opSpec{name: "update", class: classWrite, write: true}
 // That is why opUpdate may be retried after an unknown outcome. If the server completes only part
 // of the step, the remainder is sent as a new update.
 func (o *Ordered) update(ctx context.Context, p placement, s kv.Step) (kv.StepOutcome, error) {
+	defer o.t.c.work.begin().end()
 	u := kv.Update{Once: kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}}, Steps: []kv.Step{s}}
 	out, err := callPartition(ctx, o.t, &opUpdate, p, frame.RPCArionUpdate, &arion.UpdateRequest{Update: u.AppendTo(nil)}, decodeStep)
 	if rest, more := s.Rest(&out); more && err == nil {
-		return o.update(ctx, p, rest)
+		out, err = o.update(ctx, p, rest)
+		return out, afterWrites(err)
 	}
 	return out, err
 }
@@ -288,6 +295,7 @@ func (o *Ordered) Get(ctx context.Context, k string) (OrderedRecord, error) {
 
 // GetWith is Get for a record that was written With another key.
 func (o *Ordered) GetWith(ctx context.Context, k, partitionKey string) (OrderedRecord, error) {
+	defer o.t.c.work.begin().end()
 	p, err := o.partition(ctx, partitionKey)
 	if err != nil {
 		return OrderedRecord{}, err
@@ -443,6 +451,10 @@ func (o *Ordered) merge(ctx context.Context, lower, upper []byte, take func(plac
 			if len(p.rows) > 0 && (first == nil || bytes.Compare(p.rows[0].Key, first.rows[0].Key) < 0) {
 				first = p
 			}
+		}
+		if first != nil && ctx.Err() != nil { // the buffered pages need no request that would notice it
+			fail(o.t.queryError(&opRange, ctx.Err()))
+			return
 		}
 		if first == nil || !take(first.placement, first.rows[0]) {
 			return

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -82,7 +83,12 @@ func (t *Table) QueryCountAsync(ctx context.Context, q Query) *Deferred[int64] {
 func (t *Table) QueryAll(ctx context.Context, q Query) iter.Seq2[Match, error] {
 	return func(yield func(Match, error) bool) {
 		_, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (nothing, error) {
-			return nothing{}, r.Each(ctx, func(rec query.Record) bool { return yield(matchOf(&rec), nil) })
+			var ended error // buffered records need no request that would notice the end of ctx
+			err := r.Each(ctx, func(rec query.Record) bool {
+				ended = ctx.Err()
+				return ended == nil && yield(matchOf(&rec), nil)
+			})
+			return nothing{}, cmp.Or(err, ended)
 		})(ctx)
 		if err != nil {
 			yield(Match{}, err)
@@ -109,6 +115,7 @@ func matchOf(r *query.Record) Match {
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
 	r, err := query.New(t.queryTable(), q)
 	return func(ctx context.Context) (none T, _ error) {
+		defer t.c.work.begin().end()
 		if err != nil {
 			return none, t.queryError(&opQuery, err)
 		}

@@ -30,7 +30,7 @@ func (t *Table) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Version
 
 // GetRecordAsync is GetRecord without waiting.
 func (t *Table) GetRecordAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[Versioned] {
-	return t.getRecord(hashKey, sortKey).async(ctx)
+	return t.getRecord(hashKey, sortKey).async(ctx, t.c)
 }
 
 func (t *Table) getRecord(hashKey, sortKey []byte) prepared[Versioned] {

@@ -29,8 +29,9 @@ func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error]
 	groups := groupBy(len(rows), func(i int) (group, bool) {
 		return group{string(rows[i].HashKey), rows[i].Expires.Unix()}, len(rows[i].HashKey) > 0
 	})
+	groups = divideGroups(groups, t.c.cfg.batchBytes, func(i int) int { return len(rows[i].SortKey) + len(rows[i].Value) })
 	for _, indexes := range groups {
-		t.setGroup(rows, indexes).startPart(b.ctx, byCaller, b.part(indexes))
+		t.setGroup(rows, indexes).startPart(&b.ctx, byCaller, b.part(indexes))
 	}
 	b.end()
 	return b.d
@@ -66,10 +67,11 @@ func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[Chec
 		err = checkKey(opCheckAndSet.name, t.name, row.HashKey, false)
 	}
 	if err != nil {
-		return prepared[CheckResult]{err: err}.async(ctx)
+		return prepared[CheckResult]{err: err}.async(ctx, t.c)
 	}
 	absent := Check{SortKey: row.SortKey, Type: ValueNotExist}
-	return t.checkAndSetAt(&opCheckAndSet, row.HashKey, absent, Put{SortKey: row.SortKey, Value: row.Value}, at).async(ctx)
+	put := Put{SortKey: row.SortKey, Value: row.Value}
+	return t.checkAndSetAt(&opCheckAndSet, row.HashKey, absent, put, at).async(ctx, t.c)
 }
 
 // checkExpires is the inverse of expiresAt. A time before the protocol's epoch becomes its first

@@ -197,7 +197,7 @@ func clone(b []byte) []byte { return append([]byte(nil), b...) }
 // Next gives the next record, or io.EOF after the last.
 func (s *Scanner) Next(ctx context.Context) (Row, error) {
 	s.mu.Lock()
-	if len(s.queue) == 0 && len(s.rows) > 0 && !s.closed {
+	if len(s.queue) == 0 && len(s.rows) > 0 && !s.closed && ctx.Err() == nil {
 		rows := s.takeLocked(1)
 		s.mu.Unlock()
 		return rows[0], nil
@@ -222,11 +222,20 @@ func (s *Scanner) NextPage(ctx context.Context) ([]Row, error) {
 
 // NextPageOf is NextPage for at most limit records; 0 is no limit.
 func (s *Scanner) NextPageOf(ctx context.Context, limit int) ([]Row, error) {
+	if ctx.Err() != nil && !s.isOver() { // a slow reader never waits, since the next page is always there
+		return nil, ctx.Err()
+	}
 	rows, err := waitOrCancel(ctx, s.pageAsync(limit))
 	if ctx.Err() != nil && errors.Is(err, ErrCanceled) {
 		err = ctx.Err()
 	}
 	return rows, err
+}
+
+func (s *Scanner) isOver() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ended || s.closed
 }
 
 // NextPageAsync is NextPage without waiting.
@@ -275,6 +284,7 @@ func (s *Scanner) Close() error {
 func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{chain: chain{exec: s.t.c.exec}}}
 	r.d.chain.source = r
+	r.d.chain.join(s.t.c)
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()

@@ -56,6 +56,7 @@ func (s *Session) Done() <-chan struct{} { return s.done }
 // Close ends the session. Its records are gone when it returns without an error; with one
 // they are after the timeout.
 func (s *Session) Close(ctx context.Context) error {
+	defer s.o.t.c.work.begin().end()
 	s.cancel()
 	s.ended.Wait()
 	s.opening.Lock()
@@ -66,8 +67,12 @@ func (s *Session) Close(ctx context.Context) error {
 			errs = append(errs, err)
 		}
 	}
+	err := errors.Join(errs...)
+	if len(errs) < len(s.open) {
+		err = afterWrites(err)
+	}
 	s.open = nil
-	return errors.Join(errs...)
+	return err
 }
 
 // Abandon sends no further heartbeat: the session ends after its timeout, and until then

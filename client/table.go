@@ -49,6 +49,10 @@ func (t *Table) routing(ctx context.Context) (*route.Snapshot, error) {
 	if s := t.route.Current(); s != nil {
 		return s, nil
 	}
+	defer t.c.work.begin().end()
+	if t.c.isClosed() {
+		return nil, t.routingError("routing", ErrClosed)
+	}
 	ctx, cancel := t.c.metaContext(ctx)
 	defer cancel()
 	for {
@@ -120,7 +124,7 @@ func (t *Table) Get(ctx context.Context, hashKey, sortKey []byte) ([]byte, error
 
 // GetAsync is Get without waiting.
 func (t *Table) GetAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[[]byte] {
-	return t.get(hashKey, sortKey).async(ctx)
+	return t.get(hashKey, sortKey).async(ctx, t.c)
 }
 
 func (t *Table) get(hashKey, sortKey []byte) prepared[[]byte] {
@@ -147,7 +151,7 @@ func (t *Table) Exist(ctx context.Context, hashKey, sortKey []byte) (bool, error
 
 // ExistAsync is Exist without waiting.
 func (t *Table) ExistAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[bool] {
-	return t.exist(hashKey, sortKey).async(ctx)
+	return t.exist(hashKey, sortKey).async(ctx, t.c)
 }
 
 // exist uses the TTL RPC, which reports whether the record exists without transferring its value.
@@ -172,7 +176,7 @@ func (t *Table) TTL(ctx context.Context, hashKey, sortKey []byte) (time.Duration
 
 // TTLAsync is TTL without waiting.
 func (t *Table) TTLAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[time.Duration] {
-	return t.ttl(hashKey, sortKey).async(ctx)
+	return t.ttl(hashKey, sortKey).async(ctx, t.c)
 }
 
 func (t *Table) ttl(hashKey, sortKey []byte) prepared[time.Duration] {
@@ -199,8 +203,7 @@ func (t *Table) Set(ctx context.Context, hashKey, sortKey, value []byte) error {
 }
 
 // SetTTL writes a value that lives for at least ttl by the cluster's clock. The ttl and its end are rounded up to whole
-// seconds. With a ttl of 0 it is
-// the same as Set.
+// seconds. With a ttl of 0 or NoTTL it is the same as Set, so the table's default TTL applies.
 func (t *Table) SetTTL(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) error {
 	_, err := t.set(hashKey, sortKey, value, ttl).wait(ctx)
 	return err
@@ -208,12 +211,12 @@ func (t *Table) SetTTL(ctx context.Context, hashKey, sortKey, value []byte, ttl 
 
 // SetAsync is Set without waiting.
 func (t *Table) SetAsync(ctx context.Context, hashKey, sortKey, value []byte) *Deferred[struct{}] {
-	return t.set(hashKey, sortKey, value, 0).async(ctx)
+	return t.set(hashKey, sortKey, value, 0).async(ctx, t.c)
 }
 
 // SetTTLAsync is SetTTL without waiting.
 func (t *Table) SetTTLAsync(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) *Deferred[struct{}] {
-	return t.set(hashKey, sortKey, value, ttl).async(ctx)
+	return t.set(hashKey, sortKey, value, ttl).async(ctx, t.c)
 }
 
 func (t *Table) set(hashKey, sortKey, value []byte, ttl time.Duration) prepared[nothing] {
@@ -242,7 +245,7 @@ func (t *Table) Del(ctx context.Context, hashKey, sortKey []byte) error {
 
 // DelAsync is Del without waiting.
 func (t *Table) DelAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[struct{}] {
-	return t.del(hashKey, sortKey).async(ctx)
+	return t.del(hashKey, sortKey).async(ctx, t.c)
 }
 
 func (t *Table) del(hashKey, sortKey []byte) prepared[nothing] {
@@ -259,19 +262,19 @@ func (t *Table) Incr(ctx context.Context, hashKey, sortKey []byte, by int64) (in
 }
 
 // IncrTTL is Incr that also sets the time to live: 0 keeps what the record has,
-// NoTTL clears it.
+// NoTTL replaces it by the table's default TTL, or else clears it.
 func (t *Table) IncrTTL(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration) (int64, error) {
 	return t.incr(hashKey, sortKey, by, ttl).wait(ctx)
 }
 
 // IncrAsync is Incr without waiting.
 func (t *Table) IncrAsync(ctx context.Context, hashKey, sortKey []byte, by int64) *Deferred[int64] {
-	return t.incr(hashKey, sortKey, by, 0).async(ctx)
+	return t.incr(hashKey, sortKey, by, 0).async(ctx, t.c)
 }
 
 // IncrTTLAsync is IncrTTL without waiting.
 func (t *Table) IncrTTLAsync(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration) *Deferred[int64] {
-	return t.incr(hashKey, sortKey, by, ttl).async(ctx)
+	return t.incr(hashKey, sortKey, by, ttl).async(ctx, t.c)
 }
 
 func (t *Table) incr(hashKey, sortKey []byte, by int64, ttl time.Duration) prepared[int64] {
@@ -302,7 +305,7 @@ func (t *Table) SortKeyCount(ctx context.Context, hashKey []byte) (int64, error)
 
 // SortKeyCountAsync is SortKeyCount without waiting.
 func (t *Table) SortKeyCountAsync(ctx context.Context, hashKey []byte) *Deferred[int64] {
-	return t.sortKeyCount(hashKey).async(ctx)
+	return t.sortKeyCount(hashKey).async(ctx, t.c)
 }
 
 func (t *Table) sortKeyCount(hashKey []byte) prepared[int64] {

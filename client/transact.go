@@ -21,6 +21,7 @@ import (
 //
 // Other errors are those of [Transaction.Commit]. After an unknown outcome, Error.TransactionID is the id to ask for.
 func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
+	defer t.c.work.begin().end()
 	backoff := retry.Conflicts()
 	for run := 1; ; run++ {
 		pinned := t.Pinned() // a version means nothing in another table
@@ -48,7 +49,9 @@ func (t *Table) wasReplaced(err error) bool {
 
 // TransactAsync is Transact without waiting. f runs on a goroutine of its own.
 func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferred[struct{}] {
-	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) { return nothing{}, t.Transact(ctx, f) })
+	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+		return nothing{}, t.Transact(ctx, f)
+	})
 }
 
 // Tx is one run of the function of [Table.Transact], and is valid until that returns. It reads from the servers at

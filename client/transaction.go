@@ -136,6 +136,7 @@ var (
 // If a condition does not hold, the error matches ErrConditionFailed and has a *ConditionError. A transaction beyond
 // the limits is ErrTooLarge. Apache Pegasus, older servers and a cluster that is not finalized give ErrNotSupported.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
+	defer x.t.c.work.begin().end()
 	r, err := x.prepare(x.builder.Parts).wait(ctx)
 	if e, failed := errors.AsType[*Error](err); failed && e.Code == code.InvalidParameters && x.hasFormerEncoding() {
 		return x.prepare(x.builder.PartsAsWritten()).wait(ctx)
@@ -150,9 +151,9 @@ func (x *Transaction) hasFormerEncoding() bool { return x.named && x.builder.Par
 // CommitAsync is Commit without waiting.
 func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
 	if x.hasFormerEncoding() {
-		return inBackground(ctx, x.t, x.Commit)
+		return writeInBackground(ctx, x.t, x.Commit)
 	}
-	return x.prepare(x.builder.Parts).async(ctx)
+	return x.prepare(x.builder.Parts).async(ctx, x.t.c)
 }
 
 func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
@@ -304,7 +305,7 @@ func (t *Table) TransactionOutcome(ctx context.Context, id string) (done bool, e
 
 // TransactionOutcomeAsync is TransactionOutcome without waiting.
 func (t *Table) TransactionOutcomeAsync(ctx context.Context, id string) *Deferred[bool] {
-	return t.outcome(id).async(ctx)
+	return t.outcome(id).async(ctx, t.c)
 }
 
 func (t *Table) outcome(id string) prepared[bool] {

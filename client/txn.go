@@ -83,8 +83,8 @@ func (m *Mutation) mutation(op, table string) (kv.Mutation, error) {
 	return kv.Mutation{Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Expire: uint32(e.at), TTL: e.ttl, Delta: m.delta, KeepExpiry: m.keeps}, err
 }
 
-// ExpireMutation gives a record another TTL, 0 being none, and leaves its value. That there
-// is no record is fine. It is for a Txn or a Transaction.
+// ExpireMutation gives a record another TTL and leaves its value. 0 is the table's default TTL, or else none.
+// That there is no record is fine. It is for a Txn or a Transaction.
 func ExpireMutation(sortKey []byte, ttl time.Duration) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, TTL: ttl}, kind: kv.KindExpire}
 }
@@ -143,7 +143,9 @@ func (x *Txn) Commit(ctx context.Context) (TxnResult, error) {
 }
 
 // CommitAsync is Commit without waiting.
-func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] { return x.prepare().async(ctx) }
+func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] {
+	return x.prepare().async(ctx, x.t.c)
+}
 
 func (x *Txn) prepare() prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {

@@ -41,7 +41,7 @@ func (t *Table) Update(ctx context.Context, hashKey, sortKey []byte, u Update) (
 
 // UpdateAsync is Update without waiting.
 func (t *Table) UpdateAsync(ctx context.Context, hashKey, sortKey []byte, u Update) *Deferred[Versioned] {
-	return t.update(hashKey, sortKey, &u).async(ctx)
+	return t.update(hashKey, sortKey, &u).async(ctx, t.c)
 }
 
 func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {

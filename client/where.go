@@ -59,20 +59,21 @@ func (t *Table) DeleteWhere(ctx context.Context, q Query, o BulkOptions) (BulkRe
 
 // DeleteWhereAsync is DeleteWhere without waiting.
 func (t *Table) DeleteWhereAsync(ctx context.Context, q Query, o BulkOptions) *Deferred[BulkResult] {
-	return inBackground(ctx, t, t.changeWhere(&opDeleteWhere, q, nil, o))
+	return writeInBackground(ctx, t, t.changeWhere(&opDeleteWhere, q, nil, o))
 }
 
 // UpdateWhere applies u.Set to the records of a query, and is otherwise like DeleteWhere. It updates each record at
 // most once, through failovers and splits, and also if the update moves the record within the index.
 //
 // A second call updates the records again. To make a run safe to repeat, let the update make the filter false.
+// IsRetryable is false once a record has changed.
 func (t *Table) UpdateWhere(ctx context.Context, q Query, u Update, o BulkOptions) (BulkResult, error) {
 	return t.changeWhere(&opUpdateWhere, q, &u, o)(ctx)
 }
 
 // UpdateWhereAsync is UpdateWhere without waiting.
 func (t *Table) UpdateWhereAsync(ctx context.Context, q Query, u Update, o BulkOptions) *Deferred[BulkResult] {
-	return inBackground(ctx, t, t.changeWhere(&opUpdateWhere, q, &u, o))
+	return writeInBackground(ctx, t, t.changeWhere(&opUpdateWhere, q, &u, o))
 }
 
 // bulkCall runs a change whose arguments have been copied.
@@ -100,13 +101,18 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		}
 	}
 	return func(ctx context.Context) (BulkResult, error) {
+		defer t.c.work.begin().end()
 		table := w.t.queryTable()
 		table.Ask = w.read
 		tally, err := change.Run(ctx, table, q)
 		if stopped != nil {
 			return bulkResultOf(&tally), stopped
 		}
-		return w.result(&tally, err)
+		result, err := w.result(&tally, err)
+		if (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0 { // a second run would change more
+			err = unrepeatable(err)
+		}
+		return result, err
 	}
 }
 

@@ -63,6 +63,7 @@ var opWipe = opSpec{name: "wipe", class: classWrite, write: true}
 // unless Wipe.Before is set. ErrBusy means that a shard has a thousand wipes whose space is not yet
 // reclaimed. Servers of Apache Pegasus answer ErrNotSupported.
 func (t *Table) Wipe(ctx context.Context, w Wipe) error {
+	defer t.c.work.begin().end()
 	rule := w.rule()
 	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {
 		return invalid(opWipe.name, t.name, "it takes exactly one of All, SortKey and Prefix")

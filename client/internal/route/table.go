@@ -47,7 +47,7 @@ type Options struct {
 	// Gap is the least time between two refreshes. It grows while the routing is unchanged.
 	Gap       time.Duration
 	Context   context.Context                                   // ends refreshing
-	WaitGroup *sync.WaitGroup                                   // counts refreshing goroutines
+	WaitGroup interface{ Go(func()) }                           // counts refreshing goroutines
 	OnRefresh func(table string, took time.Duration, err error) // may be nil
 }
 

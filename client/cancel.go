@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+// canceler stops what will fire a Deferred; it fires it, unless that has happened.
+type canceler interface{ cancel(cause error) }
+
+// members are the chains for which a gathering Deferred waits.
+type members []*chain
+
+func (m members) cancel(cause error) { cancelAll(m, cause) }
+
+func (ch *chain) cancel(cause error) { cancelAll(ch, cause) }
+
+func cancelAll(root canceler, cause error) {
+	walk(root, func(ch *chain) { ch.cancelled = !ch.settledLocked() }, func(leaf canceler) { leaf.cancel(cause) })
+}
+
+// walk goes from root through all that it waits for. It visits each chain once, with its lock held, and passes the
+// other sources to leaf, without locks. It does not recurse, since chains may have any length.
+func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
+	visited := map[*chain]bool{}
+	for todo := []canceler{root}; len(todo) > 0; todo = todo[1:] {
+		switch node := todo[0].(type) {
+		case nil:
+		case members:
+			for _, ch := range node {
+				todo = append(todo, ch)
+			}
+		case *chain:
+			if visited[node] {
+				continue
+			}
+			visited[node] = true
+			node.mu.Lock()
+			visitLocked(node)
+			todo = append(todo, node.source)
+			node.mu.Unlock()
+		default:
+			leaf(node)
+		}
+	}
+}
+
+// ownDeferred is a Deferred that the application fires.
+type ownDeferred[T any] struct {
+	d         Deferred[T]
+	canceller func() // may be nil
+	cancelled atomic.Bool
+}
+
+func (o *ownDeferred[T]) cancel(cause error) {
+	again := o.cancelled.Swap(true)
+	if again {
+		return
+	}
+	o.d.resolveWith(func() (zero T, _ error) {
+		if o.canceller != nil {
+			o.canceller()
+		}
+		return zero, deferredError(ErrCanceled, cause)
+	}).run()
+}
+
+func deferredError(kind, cause error) *Error {
+	return &Error{Op: "deferred", Partition: -1, Kind: kind, Cause: cause}
+}
+
+// chainTimeout cancels a chain that has not reached a certain step in time. The chain's lock guards its flags.
+type chainTimeout struct {
+	chain            *chain
+	timer            *time.Timer
+	reached, expired bool
+}
+
+func (t *chainTimeout) expire() {
+	var source canceler
+	t.chain.mu.Lock()
+	if !t.reached {
+		t.expired, t.chain.cancelled = true, true
+		source = t.chain.source
+	}
+	t.chain.mu.Unlock()
+	cancelAll(source, nil)
+}
+
+// reach ends the timeout, and turns the cancellation that it has caused into ErrTimeout.
+func (t *chainTimeout) reach(err error) error {
+	t.timer.Stop()
+	t.chain.mu.Lock()
+	t.reached = true
+	expired := t.expired
+	t.chain.cancelled = t.chain.cancelled && !expired
+	t.chain.mu.Unlock()
+	if !expired || !isCancellation(err) {
+		return err
+	}
+	return amended(err, func(e *Error) {
+		e.Kind, e.Cause = ErrTimeout, nil
+		e.Unknown, e.partial = IsUnknownOutcome(err), isPartial(err)
+	})
+}
+
+func isCancellation(err error) bool {
+	return errors.Is(err, ErrCanceled) || errors.Is(err, context.Canceled)
+}

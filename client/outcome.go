@@ -1,0 +1,196 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// The error of one step says nothing about the steps before it or beside it. This file makes the error of the whole
+// true, for operations of several requests and for chains of Deferreds.
+
+// amended returns a changed copy of an error of this package. Any other error is wrapped.
+func amended(err error, change func(*Error)) error {
+	var own Error
+	switch e := err.(type) { //nolint:errorlint // a wrapper must not get lost
+	case *BatchError:
+		batch := *e
+		batch.First = amended(e.First, change)
+		return &batch
+	case *Error:
+		own = *e
+	default:
+		if inner, ok := errors.AsType[*Error](err); ok {
+			return &amendedError{original: err, inner: amended(inner, change)}
+		}
+		own = *deferredError(kindOfLocal(err), err)
+	}
+	change(&own)
+	return &own
+}
+
+// amendedError stands for an error that wraps an *Error. errors.As finds the changed copy first.
+type amendedError struct{ original, inner error }
+
+func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
+
+func (e *amendedError) Error() string {
+	if IsUnknownOutcome(e.inner) && !IsUnknownOutcome(e.original) {
+		return e.original.Error() + " (outcome unknown)"
+	}
+	return e.original.Error()
+}
+
+// afterWrites returns the error of a whole whose other steps have, or may have, stored something. An interruption gets
+// an unknown outcome, since it would otherwise say that nothing was done. An answer such as ErrNotFound stays as it is.
+func afterWrites(err error) error {
+	if err == nil || IsUnknownOutcome(err) || !isInterruption(err) {
+		return err
+	}
+	return amended(err, func(e *Error) { e.Unknown, e.Class = true, code.ClassUnknownOutcome })
+}
+
+func isInterruption(err error) bool {
+	return anyError(err, (*Error).isTransient) || isCancellation(err) ||
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrClosed)
+}
+
+// unrepeatable returns err in a form of which IsRetryable is false.
+func unrepeatable(err error) error {
+	if !anyError(err, (*Error).isTransient) && !errors.Is(err, ErrCanceled) { // AddTimeout turns that into a timeout
+		return err
+	}
+	return amended(err, func(e *Error) { e.partial = true })
+}
+
+func isPartial(err error) bool { return anyError(err, func(e *Error) bool { return e.partial }) }
+
+// task is the context of a function or a batch that runs behind a Deferred. Through it, the calls that are made on
+// behalf of that Deferred report their client and their writes.
+type task struct {
+	context.Context
+	chain  *chain
+	parent *task
+}
+
+type taskKey struct{}
+
+// taskOf returns the innermost task of a context, or nil.
+func taskOf(ctx context.Context) *task {
+	t, _ := ctx.Value(taskKey{}).(*task)
+	return t
+}
+
+// start makes t the task of a new chain, whose Cancel ends it. So does stop.
+func (t *task) start(ctx context.Context, ch *chain) (stop context.CancelFunc) {
+	t.Context, stop = context.WithCancel(ctx)
+	t.chain, t.parent = ch, taskOf(ctx)
+	ch.ctx, ch.source = ctx, stopper(stop)
+	return stop
+}
+
+// Value implements context.Context.
+func (t *task) Value(key any) any {
+	if key == (taskKey{}) {
+		return t
+	}
+	return t.Context.Value(key)
+}
+
+func (t *task) join(c *Client) {
+	for ; t != nil; t = t.parent {
+		t.chain.join(c)
+	}
+}
+
+func (t *task) countWrites(n int64) {
+	for ; t != nil; t = t.parent {
+		t.chain.writes.Add(n)
+	}
+}
+
+// survey is the state of an unfinished chain and of all that it waits for.
+type survey struct {
+	wrote    bool      // a write is in flight, or has or may have taken effect
+	mayStart bool      // a step that is still to run may make further calls
+	live     bool      // the context of a current step has not ended
+	shared   bool      // a call was made with the waiter's context
+	arrived  time.Time // of the latest result; the present if one is outstanding
+	err      error     // of a call whose callbacks are unfinished
+}
+
+// surveyOf examines a chain or members. waiter is the Done channel of a waiter's context, or nil.
+func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
+	now := time.Now()
+	walk(root, func(ch *chain) {
+		s.wrote = s.wrote || ch.writes.Load() > 0
+		s.shared = s.shared || (waiter != nil && ch.ctx != nil && ch.ctx.Done() == waiter)
+		if !ch.settledLocked() {
+			s.addLocked(ch, now)
+		}
+	}, func(canceler) {})
+	return s
+}
+
+func (s *survey) addLocked(ch *chain, now time.Time) {
+	s.wrote = s.wrote || ch.starting
+	s.mayStart = s.mayStart || (ch.foreign && !ch.fired) || ch.first.isAsync() ||
+		slices.ContainsFunc(ch.more, callback.isAsync)
+	arrived := now
+	switch ch.source.(type) {
+	case *chain, members:
+		return
+	case nil:
+		arrived = ch.arrived
+		if s.err == nil {
+			s.err = ch.arrivedErr
+		}
+	}
+	if !hasEnded(ch.ctx, now) {
+		s.live = true
+		return
+	}
+	if arrived.After(s.arrived) {
+		s.arrived = arrived
+	}
+}
+
+// hasEnded also looks at the deadline, since the timer of ctx may be late.
+func hasEnded(ctx context.Context, now time.Time) bool {
+	if ctx == nil {
+		return false
+	}
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || (ok && !now.Before(deadline))
+}
+
+// callbackGrace is how long Wait gives a result to pass through the callbacks once the call's context has ended. It
+// counts from the arrival of the result, so waiting for many Deferreds behind a blocked callback does not add up.
+const callbackGrace = 50 * time.Millisecond
+
+// lockOrExplain continues a Wait whose context has ended. If it returns nil, the chain has settled after all, and
+// unlock must follow.
+func (ch *chain) lockOrExplain(ctx context.Context) error {
+	_ = context.Cause(ctx) // returns only when the cancellation has reached the contexts that derive from ctx
+	s := surveyOf(ch, ctx.Done())
+	if s.live && !s.shared {
+		return ctx.Err()
+	}
+	grace, cancel := context.WithDeadline(context.Background(), s.arrived.Add(callbackGrace))
+	defer cancel()
+	settled := ch.lockWhenSettled(grace)
+	if settled {
+		return nil
+	}
+	s = surveyOf(ch, nil)
+	if !isInterruption(s.err) { // the callbacks may yet make something else of a value or an answer
+		s.err = ctx.Err()
+	}
+	if s.wrote {
+		return afterWrites(s.err)
+	}
+	return s.err
+}

@@ -1,0 +1,111 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestWaitDoesNotWaitForBlockedCallbacks(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{RPC: "INCR"}, 0, fakekv.Action{Delay: time.Millisecond})
+		s.Script(fakekv.Match{RPC: "INCR"}, 50, fakekv.Action{Apply: true, Silence: true})
+		ctx, began := within(t, time.Second), time.Now()
+		var all []*number
+		for range 100 {
+			all = append(all, s.incr(ctx).AddBoth(func(int64, error) (int64, error) {
+				<-t.Context().Done()
+				return 0, nil
+			}))
+		}
+		for _, d := range all {
+			err := errOf(d.Wait(ctx))
+			require.ErrorIs(t, err, client.ErrTimeout)
+			require.True(t, client.IsUnknownOutcome(err))
+		}
+		require.Less(t, time.Since(began), 1100*time.Millisecond)
+	})
+}
+
+func TestAWaiterThatLeavesAloneGetsItsOwnError(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{RPC: "INCR"}, 0, fakekv.Action{Delay: time.Second})
+		first := s.incr(within(t, 1100*time.Millisecond))
+		d := client.GatherValues(client.ThenAsync(first, func(int64) *number { return s.incr(t.Context()) }))
+		for range 3 {
+			require.Equal(t, context.DeadlineExceeded, errOf(d.Wait(within(t, 600*time.Millisecond))))
+		}
+		require.Equal(t, []int64{2}, must(d.Wait(t.Context())))
+	})
+}
+
+func TestOnlyWritesChangeTheErrorOfAChain(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		count := func(int64) *number { return s.tab.SortKeyCountAsync(ctx, b("h")) }
+		get := func(int64) *client.Deferred[[]byte] { return s.tab.GetAsync(ctx, b("h"), b("absent")) }
+		err := errOf(client.ThenAsync(s.incr(ctx), get).Wait(ctx))
+		require.True(t, errors.Is(err, client.ErrNotFound) && !client.IsUnknownOutcome(err), "an answer: %v", err)
+
+		s.refuse("GET", 0, code.Busy)
+		require.True(t, client.IsRetryable(errOf(client.ThenAsync(count(0), get).Wait(ctx))))
+		require.True(t, client.IsRetryable(errOf(client.GatherValues(get(0), get(0)).Wait(ctx))))
+		err = errOf(client.ThenAsync(s.incr(ctx).Chain(count), get).Wait(ctx))
+		require.True(t, errors.Is(err, client.ErrBusy) && client.IsUnknownOutcome(err), "%v", err)
+
+		later, _ := client.NewDeferred[int64]()
+		err = errOf(client.GatherValues(get(0), client.ThenAsync(later, get)).Wait(ctx))
+		require.False(t, client.IsRetryable(err), "the step that is left running might write")
+
+		s.refuse("INCR", 2, code.Busy)
+		retry := func(err error) *number {
+			if client.IsRetryable(err) {
+				return s.incr(ctx)
+			}
+			return client.Fail[int64](err)
+		}
+		require.EqualValues(t, 3, must(s.incr(ctx).ChainErrback(retry).ChainErrback(retry).ChainErrback(retry).Wait(ctx)))
+	}, client.WithRetry(client.RetryPolicy{MaxAttempts: 1}))
+}
+
+func TestIteratorsThatReadAheadStopWithTheirContext(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.OrderedSteps("ordered")
+		o := s.tab.Client().Table("ordered").Ordered()
+		for i := range 30 {
+			s.Put("temp", b("h"), fmt.Appendf(nil, "%02d", i), nil)
+			must(o.Put(t.Context(), fmt.Sprint(i), nil))
+		}
+		scanner := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 5})
+		stopsAtTheTenth(t, scanner.Rows)
+		require.Equal(t, b("10"), must(scanner.Next(t.Context())).SortKey)
+		stopsAtTheTenth(t, func(ctx context.Context) iter.Seq2[client.Match, error] {
+			return s.tab.QueryAll(ctx, client.Query{HashKey: b("h")})
+		})
+		stopsAtTheTenth(t, func(ctx context.Context) iter.Seq2[client.OrderedRecord, error] { return o.Scan(ctx, "", "") })
+	})
+}
+
+func stopsAtTheTenth[T any](t *testing.T, loop func(context.Context) iter.Seq2[T, error]) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var errs []error
+	for _, err := range loop(ctx) {
+		time.Sleep(time.Millisecond)
+		errs = append(errs, err)
+		if len(errs) == 10 {
+			cancel()
+		}
+	}
+	require.Len(t, errs, 11)
+	require.ErrorIs(t, errs[10], context.Canceled)
+}

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+	"weak"
+)
+
+// unhandledFailures has the errors of Deferreds that nobody has read yet. A program may read a result at any later
+// time, so an error is reported only once its Deferred has become unreachable.
+type unhandledFailures struct {
+	hooks *hooks
+
+	mu     sync.Mutex
+	unread map[*unreadFailure]struct{}
+	// reporting lets flush wait for a report that the garbage collector has begun.
+	reporting sync.Mutex
+}
+
+type unreadFailure struct {
+	err     error
+	chain   weak.Pointer[chain]
+	cleanup runtime.Cleanup
+}
+
+// watch notes the error of a chain. It returns nil if nobody wants reports.
+func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
+	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 {
+		return nil
+	}
+	f := &unreadFailure{err: ch.err, chain: weak.Make(ch)}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.unread == nil {
+		u.unread = map[*unreadFailure]struct{}{}
+	}
+	u.unread[f] = struct{}{}
+	f.cleanup = runtime.AddCleanup(ch, u.report, f)
+	return f
+}
+
+// forget reports whether the failure was still watched.
+func (u *unhandledFailures) forget(f *unreadFailure) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	_, watched := u.unread[f]
+	delete(u.unread, f)
+	return watched
+}
+
+func (u *unhandledFailures) report(f *unreadFailure) {
+	u.reporting.Lock()
+	defer u.reporting.Unlock()
+	watched := u.forget(f)
+	if watched {
+		u.hooks.onUnhandled(f.err)
+	}
+}
+
+// flush makes the reports that are due, since the program may exit before its next garbage collection.
+func (u *unhandledFailures) flush() {
+	unread := u.list()
+	if len(unread) > 0 {
+		runtime.GC()
+	}
+	for _, f := range unread {
+		if f.chain.Value() == nil {
+			u.report(f)
+		}
+	}
+}
+
+func (u *unhandledFailures) list() []*unreadFailure {
+	u.reporting.Lock()
+	defer u.reporting.Unlock()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Collect(maps.Keys(u.unread))
+}
