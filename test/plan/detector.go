@@ -57,6 +57,7 @@ var spared = map[string]selection{
 	"test/system": only(
 		"TestABuildWaitsForTheDiskOfAFollower", "TestADeleteWithOldValuesFreesAFullDisk",
 		"TestAPassLeavesTheReserveOfAFollowerAlone", "TestARestoreWaitsForSpace", "TestASnapshotLeavesTheReserveAlone",
+		"TestErrorsOfInterruptedWritesAreTrue",
 		"TestDistantZonesAreHealthy", "TestEventsBetweenTheRequestsOfAnOperation",
 		"TestEveryZoneIsServedWhileALinkIsCut", "TestFreeSpaceIsEvenedOut", "TestLeadersFollowThePreferredZone",
 		"TestLongScanThroughSplitAndFailover", "TestLostZoneIsNoCutLink", "TestMoveSurvivesAPowerFailureAtEachStep",

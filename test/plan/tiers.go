@@ -27,6 +27,7 @@ var deepTests = map[string]selection{
 	"test/duplicate":       only("TestTornBank"),
 	"test/split":           only("TestGrowFromThreeNodesToFive", "TestLinearizableDuringSplit", "TestOldClients"),
 	"test/released":        only("TestEveryFixtureRestores"),
+	"test/system":          only("TestErrorsOfInterruptedWritesAreTrue"),
 	"test/sim":             only("TestTwins", "TestRegressions"),
 }
 
