@@ -166,7 +166,7 @@ type filter func(*feed.Change) bool
 
 // admit returns the replica that f is to read, and what its caller may see.
 func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
-	r, visible, err := g.AdmitToParts(f.Who, acl.Read, f.Table, f.Slot)
+	r, visible, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
 	if f.After == (feed.Position{}) && !f.Copy && errors.Is(err, kv.ErrForbidden) && manages(g, f.Who, r) {
 		r, err = g.AdmitToWholeShard(f.Who, acl.Metadata, f.Table, f.Slot) // a position shows no record
 	}

@@ -71,8 +71,8 @@ func manages(g *gate.Gate, who *auth.Caller, r *host.Replica) bool {
 
 // admit returns the replica that has the groups, and the caller's rights.
 func (c *GroupCall) admit(g *gate.Gate) (*host.Replica, group.Caller, error) {
-	r, shows, err := g.AdmitToShard(c.Who, acl.Read, c.Table, 0)
-	caller := group.Caller{Name: g.Guard().Name(c.Who), Partial: shows != nil, Manages: manages(g, c.Who, r)}
+	r, visible, err := g.AdmitToShard(c.Who, acl.Read, c.Table, 0)
+	caller := group.Caller{Name: g.Guard().Name(c.Who), Partial: visible.Shows != nil, Manages: manages(g, c.Who, r)}
 	if errors.Is(err, kv.ErrForbidden) && caller.Manages && !c.Do.OfWorker() {
 		caller.Blind = true
 		r, err = g.AdmitToWholeShard(c.Who, acl.Metadata, c.Table, 0)

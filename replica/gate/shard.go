@@ -10,22 +10,15 @@ import (
 
 // This file admits requests that concern a shard as a whole and use no Pass.
 
-// AdmitToShard returns the local replica that leads the shard of a slot, if who has the wanted rights on some part
-// of the table. shows selects the changes within those parts, and is nil if they are the whole table. Leadership is
-// not confirmed by a lease or a quorum.
-func (g *Gate) AdmitToShard(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, shows func(*feed.Change) bool, err error) {
-	r, visible, err := g.AdmitToParts(who, want, table, slot)
-	return r, visible.Shows, err
-}
-
 // Visible is what a caller may see of a table. The zero value is all of it.
 type Visible struct {
 	acl.Parts
-	Shows func(*feed.Change) bool
+	Shows func(*feed.Change) bool // selects the changes within the parts; nil for the whole table
 }
 
-// AdmitToParts is AdmitToShard, and also returns the parts.
-func (g *Gate) AdmitToParts(
+// AdmitToShard returns the local replica that leads the shard of a slot, if who has the wanted rights on some part
+// of the table. Leadership is not confirmed by a lease or a quorum.
+func (g *Gate) AdmitToShard(
 	who *auth.Caller, want acl.Rights, table int32, slot uint16,
 ) (*host.Replica, Visible, error) {
 	r, parts, err := g.leader(who, want, table, slot)
