@@ -193,3 +193,14 @@ func TestIncrement(t *testing.T) {
 	s.ok("PUT records/a/text", "x")
 	s.fails(errNotANumber, "POST records/a/text/increment", "")
 }
+
+func TestKeysThatAProxyHasRewrittenAreRefused(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	const check = "e8b7be43.d6bc1d24" // of "a" and "x/../b"
+	s.ok("PUT records/a/x%2F..%2Fb", "right", keyCheckHeader, check)
+	require.Equal(t, "right", s.ok("GET "+inQuery("a", "x/../b"), "", keyCheckHeader, check).body)
+	s.fails(errInvalid, "PUT records/a/b", "wrong", keyCheckHeader, check)
+	s.fails(errInvalid, "DELETE records/a?all=true", "", keyCheckHeader, check)
+	s.fails(errNoRecord, "GET records/a/b", "")
+	s.ok("DELETE records/a?all=true", "", keyCheckHeader, check[:8])
+}

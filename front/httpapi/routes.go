@@ -142,7 +142,10 @@ func (r *request) parseURL() (resource, error) {
 	}
 	for _, p := range patterns {
 		if slices.EqualFunc(p.segments, segments[1:], matchesSegment) {
-			return p.resource, r.params.addFromPath(p.segments, segments[1:])
+			if err := r.params.addFromPath(p.segments, segments[1:]); err != nil {
+				return p.resource, err
+			}
+			return p.resource, r.checkKeys()
 		}
 	}
 	return nil, errNoResource.because("there is no such resource; a table has record, records, count, query, " +
