@@ -44,7 +44,8 @@ type KeyStep struct {
 	// Parts have only their hash keys in a roll. Places has the index of each in the Transaction.
 	Parts  []Part
 	Places []uint16
-	// Locked are the hash keys in other shards that a KeyCommit decides to write.
+	// Locked are the hash keys in other shards that a KeyCommit decides to write. A KeyLock that writes nothing
+	// itself has one of them, so that limits treat it as a step of a writing transaction. Apply ignores that one.
 	Locked [][]byte
 	// Receipt, unless it is empty, is the digest of the transaction's id. Fingerprint stands for its parts. A step
 	// that finds a receipt returns its verdict, and its fingerprint as Outcome.Seen.

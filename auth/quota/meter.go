@@ -72,6 +72,8 @@ type Demand struct {
 	Requests, Bytes int
 	// Credit is the debt beyond the limit's burst up to which the request waits instead of being refused.
 	Credit time.Duration
+	// BytesPass has a Meter count the bytes whatever their debt is.
+	BytesPass bool
 }
 
 // Wait returns how long a request that was admitted at some debt has to wait. It leaves half of the burst to
@@ -97,6 +99,10 @@ func (m *Meter) Admit(d Demand, now time.Time) (wait time.Duration, ok bool) {
 	debt, ok := time.Duration(0), true
 	if d.Requests > 0 {
 		debt, ok = m.requests(d).take(d.Requests, now, burst+d.Credit)
+	}
+	if ok && d.BytesPass {
+		m.Answered(d.Bytes, now)
+		return d.Wait(debt, burst), true
 	}
 	if ok {
 		if ofBytes, ok := m.bytes.take(d.Bytes, now, burst+d.Credit); ok {

@@ -98,7 +98,7 @@ func (q *request) joinsWith(before *request) bool {
 }
 
 // mayShare reports whether q may be in the transaction of a pipeline. A read must be brief, since every replica
-// runs it, and must not escape a rule of the table for reads.
+// runs it, and must count by itself under a quota or a rule of the table for reads.
 func (b *batch) mayShare(q *request) bool {
 	t, err := b.s.selectedTable()
 	switch {
@@ -109,7 +109,8 @@ func (b *batch) mayShare(q *request) bool {
 	}
 	traits, _ := object.Check(q.ops[:q.steps[0].to])
 	limits, none := &t.Settings.Throttling, setting.Throttle{}
-	return traits.Brief && !t.Settings.Deny.Reads && limits.Read == none && limits.ReadBytes == none
+	return traits.Brief && !t.Settings.Deny.Reads && limits.Read == none && limits.ReadBytes == none &&
+		b.s.guard.Meter(b.s.who) == nil
 }
 
 // worthSharing reports whether a transaction is to be tried. Across shards it takes as many round trips as two writes.

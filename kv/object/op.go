@@ -160,6 +160,7 @@ type Traits struct {
 	Brief   bool // there is only one, and it reads a record or two
 	Walks   bool // one of them reads all records, however many there are
 	Expires bool // one of them may change the expiry of the object
+	Values  bool // one of them gives stored values or the names of fields
 }
 
 // Check reports whether ops is a list of one or more well-formed operations, and what they are like.
@@ -177,12 +178,21 @@ func Check(ops []byte) (t Traits, ok bool) {
 		t.Writes = t.Writes || op.Code >= endOfReads
 		t.Brief = t.Ops == 1 && op.brief(n)
 		t.Walks, t.Expires = t.Walks || op.walks(), t.Expires || op.Code == Expire
+		t.Values = t.Values || op.givesValues()
 		switch op.Code {
 		case SetString, Overwrite, AddInteger, AddFloat, SetFields:
 			t.Grows = true
 		}
 	}
 	return t, t.Ops > 0
+}
+
+func (op *Op) givesValues() bool {
+	switch op.Code {
+	case GetString, GetFields, AllFields, ScanFields, TakeString, TakeFields:
+		return !op.has(Lengths)
+	}
+	return op.Code == SetString && op.has(Return)
 }
 
 // takes reports whether the operation is known, and has the right number of arguments.

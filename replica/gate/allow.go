@@ -82,26 +82,30 @@ func (p *Pass) denied() bool {
 	if !deny.Reads && !deny.Writes {
 		return false
 	}
-	switch s := p.keyStep(); {
-	case s != nil && (s.Do.Ends() || s.Do == kv.KeySettle): // a caller may ask for an outcome just then
-		return false
-	case s != nil && !s.Writes():
-		return deny.Reads
-	case p.Op.Write():
-		return deny.Writes && !p.endsTransaction()
+	if !p.Op.Write() {
+		return deny.Reads && !p.Heartbeat
 	}
-	return deny.Reads && !p.Heartbeat
+	w, err := p.caller.Write()
+	if err != nil {
+		return deny.Writes
+	}
+	if endsTransaction(w) {
+		return false
+	}
+	e := p.effectOf(w)
+	return (deny.Writes && e.changes) || (deny.Reads && (e.gets || !e.changes))
 }
 
-// endsTransaction reports whether a write only carries out or forces the decision of a transaction. A
-// table that denies writes takes these, or a commit that was acknowledged would stay half done.
-func (p *Pass) endsTransaction() bool {
-	if p.Model != setting.ModelBins {
-		return false
+// endsTransaction reports whether a write only carries out, forces or asks for the decision of a transaction. A
+// table that denies requests takes these, or a commit that was acknowledged would stay half done.
+func endsTransaction(w kv.Write) bool {
+	switch s := w.(type) {
+	case *kv.KeyStep:
+		return s.Do.Ends() || s.Do == kv.KeySettle
+	case *kv.TxnStep:
+		return s.Do.Ends()
 	}
-	w, _ := p.caller.Write() // an undecodable write is denied
-	s, ok := w.(*kv.TxnStep)
-	return ok && s.Do.Ends()
+	return false
 }
 
 // misplaced reports whether a get asks for a key outside the partition that the client addressed.

@@ -77,6 +77,9 @@ type Gate struct {
 	indexUse  querystats.Indexes
 	strangers *obs.Throttle // of their lines in the audit log
 
+	// present are the attempts that have taken a lock on this server, and reading those that have read here.
+	present, reading recentAttempts
+
 	feedPatience time.Duration
 }
 

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -44,28 +43,7 @@ func (p *Pass) chargeParts(s *kv.KeyStep) error {
 			return p.gate.refusal(parts.Refusal())
 		}
 	}
-	p.partsMeter = p.gate.meter(&p.Request)
-	for ; p.partsCharged < len(s.Parts); p.partsCharged++ {
-		if err := p.askQuota(p.partsMeter, p.costOf(s, p.partsCharged)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// refundParts takes back what chargeParts has charged.
-func (p *Pass) refundParts() {
-	for i := range p.partsCharged {
-		p.partsMeter.Cancel(p.costOf(p.keyStep(), i))
-	}
-}
-
-// costOf returns what a part is charged as. The first pays for the bytes of all.
-func (p *Pass) costOf(s *kv.KeyStep, part int) quota.Demand {
-	if part == 0 {
-		return p.Stage.Demand(s.Parts[part].Writes(), 1, p.Bytes)
-	}
-	return p.Stage.Demand(s.Parts[part].Writes(), 1, 0)
+	return p.askQuota()
 }
 
 // requests returns the number of requests that the decoded one counts as.

@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"cmp"
 	"math"
 	"time"
 
@@ -29,6 +28,7 @@ const (
 	// Further is a later step of a call that has been counted. Only its bytes count, and it is slowed.
 	Further
 	// Locking is a step of a transaction that holds locks. It counts, but passes at once, since others wait for it.
+	// Only its first read on a server can be refused; see recentAttempts.
 	Locking
 	// Free requests pass at once and do not count. They end a transaction or a session, or wait for changes.
 	Free
@@ -114,64 +114,6 @@ func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 		}
 	}
 	return found
-}
-
-func (p *Pass) demand() quota.Demand { return p.Stage.Demand(p.Op.Write(), p.requests(), p.Bytes) }
-
-// quotaDemand is demand for the caller's quota. A quota also restrains users who would lie, so it bounds the requests
-// that only their client says are further ones.
-func (p *Pass) quotaDemand() quota.Demand {
-	if !p.StageClaimed || p.Stage != Further {
-		return p.demand()
-	}
-	d := Resumed.Demand(p.Op.Write(), p.requests(), p.Bytes)
-	d.Further = true
-	return d
-}
-
-// chargeRead charges the limits on bytes for a read that returns so many. If the table charges work, a select pays for
-// all that it has read, since its filter or its aggregates may return next to nothing.
-func (p *Pass) chargeRead(bytes int, now time.Time) {
-	if _, ok := p.query.(*kv.Select); ok && p.table.Settings.ChargeWork {
-		bytes = max(bytes, p.lastRead.work.Bytes)
-	}
-	p.held.Size(bytes)
-	p.meter.Answered(bytes, now)
-}
-
-// chargeSurplus charges the limits on bytes for what an update of fields has stored beyond its own size. If the table
-// charges work, other writes pay for that too.
-func (p *Pass) chargeSurplus(bytes int, now time.Time) {
-	if bytes > 0 && p.Stage != Free && (p.table.Settings.ChargeWork || kv.HasPatch(p.write)) {
-		p.held.AddBytes(bytes)
-		cmp.Or(p.meter, p.partsMeter).Answered(bytes, now)
-	}
-}
-
-// askQuota charges a demand to a quota, and notes how long the request has to wait for it.
-func (p *Pass) askQuota(m *quota.Meter, d quota.Demand) error {
-	wait, ok := m.Admit(d, p.begin)
-	if !ok {
-		return ErrQuota
-	}
-	p.quotaWait = max(p.quotaWait, wait)
-	return nil
-}
-
-// askThrottle leaves the verdict of the limits in p.held. What a follower will refuse or forward is left to the leader.
-func (p *Pass) askThrottle() {
-	t := p.replica.Throttle
-	if !t.Active() && p.quotaWait == 0 || p.Stage == Free || !p.anyReplica() && !p.replica.Leading() {
-		return
-	}
-	d, longest := p.demand(), throttle.MaxHold
-	switch {
-	case p.Stage == Locking: // without a bound, transactions that begin on other servers would run up a debt of hours
-		d.Credit, longest = maxResumedDebt, 0
-	case p.Stage.Begun() && !p.Deadline.IsZero():
-		longest = min(longest, p.Deadline.Sub(p.begin)/2)
-	}
-	p.held = t.Admit(d, p.Stale, p.quotaWait, longest)
 }
 
 const (

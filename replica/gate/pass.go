@@ -10,7 +10,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
@@ -23,7 +22,6 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
-	"github.com/arionkv/arion/replica/throttle"
 )
 
 // A request moves through the methods of its Pass in this order:
@@ -43,24 +41,20 @@ import (
 // so that it needs no allocation. Call Bind once, and Enter for each request.
 type Pass struct {
 	Request
-	gate    *Gate
-	caller  Caller
-	replica *host.Replica
-	slots   key.Slots // of the partition
-	slot    uint16    // of the key if the client tells its hash, else the first of slots
-	table   *table.Table
-	held    throttle.Pass
-	cause   load.Cause   // of a rejection whose error does not tell it
-	parts   acl.Parts    // the subsets of the table that the caller may access
-	meter   *quota.Meter // the quota that was charged, for refunds
-	// partsMeter takes the place of meter for a kv.KeyStep.
-	partsMeter   *quota.Meter
-	partsCharged int
-	quotaWait    time.Duration // until its turn
-	resolved     *host.Replica // whose locks the read has waited for
-	freshAt      *host.Replica // which is fresh enough for the read
+	gate     *Gate
+	caller   Caller
+	replica  *host.Replica
+	slots    key.Slots // of the partition
+	slot     uint16    // of the key if the client tells its hash, else the first of slots
+	table    *table.Table
+	cause    load.Cause    // of a rejection whose error does not tell it
+	parts    acl.Parts     // the subsets of the table that the caller may access
+	resolved *host.Replica // whose locks the read has waited for
+	freshAt  *host.Replica // which is fresh enough for the read
 
 	operands
+	effect effect
+	charges
 
 	// Times of the stages, zero for those skipped.
 	begin    time.Time
@@ -166,6 +160,7 @@ func (p *Pass) find() (err error) {
 		return err
 	}
 	p.Stage = StageOf(&p.Request, p.write)
+	p.effect = p.effectOf(p.write)
 	if !p.gate.guard.On() {
 		return nil
 	}
@@ -226,12 +221,7 @@ func (p *Pass) charge() error {
 	if !p.parts.Whole() && !p.fence().admits(&p.Request, p.write, p.key) {
 		return p.gate.refusal(p.parts.Refusal())
 	}
-	meter := p.gate.meter(&p.Request)
-	if err := p.askQuota(meter, p.quotaDemand()); err != nil {
-		return err
-	}
-	p.meter = meter
-	return nil
+	return p.askQuota()
 }
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
@@ -271,13 +261,10 @@ func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 
 // refuse answers with err, refunds any quota that was charged, and ends the Pass.
 func (p *Pass) refuse(err error) {
-	p.meter.Cancel(p.quotaDemand()) // it is tried again, here or elsewhere
-	p.refundParts()
-	if errors.Is(err, kv.ErrBusy) {
-		p.held.Refund()
+	busy := errors.Is(err, kv.ErrBusy)
+	p.refund(busy || Elsewhere(err))
+	if busy {
 		p.countBusy(err)
-	} else if Elsewhere(err) {
-		p.held.Refund()
 	}
 	if !Elsewhere(err) && !p.retried(err) {
 		p.gate.failures.Add(1)
@@ -382,7 +369,7 @@ func (p *Pass) written(out kv.Outcome, err error) {
 		}
 	}
 	now := time.Now()
-	p.chargeSurplus(out.Surplus, now)
+	p.chargeOutcome(&out, now)
 	slow := p.account(p.Bytes, now)
 	p.caller.Written(out)
 	p.conclude(slow)

@@ -277,9 +277,22 @@ func (a *attempt) paidFor(g *share) bool {
 func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (reply, error) {
 	s := a.step(kv.KeyLock, g)
 	s.Hasty, s.MaxResults = hasty, uint32(max(room, 0))
+	if !s.Writes() {
+		s.Locked = a.aWrittenKey()
+	}
 	r, err := a.send(ctx, s, g)
 	g.locked = g.locked || errors.Is(err, kv.ErrTimeout) || err == nil && r.succeeded()
 	return r, err
+}
+
+// aWrittenKey returns one of the hash keys that the attempt may change, or nil.
+func (a *attempt) aWrittenKey() [][]byte {
+	for i := range a.parts {
+		if a.parts[i].Writes() {
+			return [][]byte{a.parts[i].HashKey}
+		}
+	}
+	return nil
 }
 
 // took evaluates the answer to a lock or a commit, and keeps its results.

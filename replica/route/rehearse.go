@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -87,6 +88,9 @@ func (a *attempt) rehearsePart(ctx context.Context, p largePart) error {
 	c := a.rt.calls.Get().(*Call)
 	defer c.Release()
 	c.Who, c.Peer, c.Table, c.Trace, c.Op, c.onlyTable = a.client.Who, a.client.Peer, a.client.Table, a.client.Trace, load.MultiGet, a.to.table
+	if a.aWrittenKey() == nil { // its locks have passed the limits on reads
+		c.Stage = gate.Locking
+	}
 	c.Query = &kv.Inspect{Ops: object.Rehearsal(p.Ops, result.Results), Want: kv.Want{HashKey: p.HashKey}}
 	if err := a.rt.Do(ctx, c); err != nil {
 		return err

@@ -167,6 +167,14 @@ type Pass struct {
 // Free reports that the request may go on at once.
 func (p *Pass) Free() bool { return !p.refused && p.wait == 0 }
 
+// Refused reports whether the request is over a limit.
+func (p *Pass) Refused() bool { return p.refused }
+
+// WaitOnly returns a Pass that waits as long as p does, and has none of its charges.
+func (p *Pass) WaitOnly() Pass {
+	return Pass{table: p.table, wait: p.wait, limiter: p.limiter, outcome: p.outcome}
+}
+
 // Delay returns how long Hold would keep a request before accepting it.
 func (p *Pass) Delay() time.Duration {
 	if p.refused {
@@ -247,6 +255,13 @@ func (p *Pass) Size(n int) {
 		p.bytes.learn(float64(n))
 		p.bytes.settle(float64(n)-p.size, p.share)
 	}
+}
+
+// Returned is Size for the values that a write has returned. They count even if p is the zero Pass. The answer may be
+// empty whatever the records are like, so the average size of reads stays as it is.
+func (t *Table) Returned(p *Pass, n int) {
+	p.bytes.leave(p.size, p.share)
+	t.limiters[limitReadBytes].Load().settle(float64(n), t.share(leaderShare))
 }
 
 // AddBytes charges bytes that were not known when a write was admitted.
