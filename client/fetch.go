@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -178,6 +179,12 @@ func (s *pegasusSource) decode(c *pendingCall, body []byte) (*arrival, error) {
 	if a.Status != 0 && a.Status != statusIncomplete {
 		m.free()
 		return nil, c.badStatus(a.Status)
+	}
+	if !s.ordered {
+		if err := c.checkExtent(acl.Extent(a.Extent)); err != nil {
+			m.free()
+			return nil, err
+		}
 	}
 	a.rows = m.rows
 	return a, nil

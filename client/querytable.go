@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -87,8 +88,20 @@ func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 		return prepared[query.Answer]{err: err}
 	}
 	o := newOp(t, spec, key.HashIn(uint16(s.Slots.From)), decodeSelected)
+	if len(s.HashKey) == 0 && s.Mode != kv.SelectProgress {
+		o.decode = decodeSelectedAcross
+	}
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
 	return prepared[query.Answer]{op: o}
+}
+
+// decodeSelectedAcross is decodeSelected for a select across hash keys.
+func decodeSelectedAcross(c *pendingCall, body []byte) (query.Answer, error) {
+	a, err := decodeSelected(c, body)
+	if err != nil {
+		return a, err
+	}
+	return a, c.checkExtent(acl.Extent(wire.ExtentBehindBlob(body)))
 }
 
 func decodeSelected(c *pendingCall, body []byte) (a query.Answer, _ error) {

@@ -3,7 +3,6 @@ package acl
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
 	"strings"
 )
 
@@ -95,18 +94,7 @@ func (p Parts) Digest() uint64 {
 	if p.Whole() {
 		return 0
 	}
-	var names []string
-	for i := range p.of.grants {
-		if g := &p.of.grants[i]; fits(g.tables, p.table) && g.rights&p.want != 0 {
-			names = append(names, g.part.String())
-		}
-	}
-	slices.Sort(names)
-	var text []byte
-	for _, name := range slices.Compact(names) {
-		text = append(binary.AppendUvarint(text, uint64(len(name))), name...)
-	}
-	sum := sha256.Sum256(text)
+	sum := sha256.Sum256([]byte(p.Extent()))
 	return binary.BigEndian.Uint64(sum[:])
 }
 

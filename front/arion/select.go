@@ -37,5 +37,5 @@ func (c *nativeRequest) Query(key.Slots) (kv.Query, error) {
 // Rows implements gate.Caller.
 func (c *nativeRequest) Rows(rows kv.Rows) {
 	defer rows.Release()
-	c.Reply(&kvcode.SelectReply{Rows: rows})
+	c.Reply(&kvcode.SelectReply{Rows: rows, Extent: c.pass.Extent()})
 }

@@ -150,6 +150,9 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 		return
 	}
 	reply := reads.RowsReply{Origin: c.origin(), Rows: rows, Scan: c.kind.scan, EndSlot: c.end}
+	if c.kind.scan && c.Reroutes { // it is Arion's own client
+		reply.Extent = c.pass.Extent()
+	}
 	c.Reply(&reply)
 	reply.Release()
 }

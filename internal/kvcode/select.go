@@ -7,13 +7,17 @@ import (
 
 	"github.com/apache/thrift/lib/go/thrift"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/kv"
 )
 
 // SelectReply is the reply to RPC_ARION_SELECT, for rows that a kv.RowEncoder has written. It travels as a blob, and is
 // written straight into the connection's buffer.
-type SelectReply struct{ kv.Rows }
+type SelectReply struct {
+	kv.Rows
+	Extent acl.Extent
+}
 
 var errSelectCodec = errors.New("the reply to a select is written by a binproto.Writer, and read as a blob")
 
@@ -43,5 +47,15 @@ func (r *SelectReply) Write(_ context.Context, to thrift.TProtocol) error {
 		w.Buf = r.Encoded.AppendTo(w.Buf)
 	}
 	binary.BigEndian.PutUint32(w.Buf[lengthAt:], uint32(len(w.Buf)-start))
+	WriteExtent(w, r.Extent)
 	return nil
+}
+
+// WriteExtent adds a field to the reply of a scan or a select, unless the user may read the whole table.
+func WriteExtent(w *binproto.Writer, e acl.Extent) {
+	const extentField = 101
+	if e != "" {
+		w.FieldHeader(thrift.STRING, extentField)
+		w.Buf = append(binary.BigEndian.AppendUint32(w.Buf, uint32(len(e))), e...)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"math"
+	"strings"
 
 	"github.com/arionkv/arion/internal/cursor"
 )
@@ -17,6 +18,9 @@ import (
 var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
 
 const tokenVersion = 0x10
+
+// NoteSeparator stands between a token and what a server has noted behind it. DecodeToken ignores the note.
+const NoteSeparator = "~"
 
 // Token is where a read of several records goes on. It outlasts splits and failovers, since no server keeps anything
 // for it. See docs/formats/queries.md.
@@ -47,6 +51,7 @@ func (t Token) Encode(selection []byte) string {
 
 // DecodeToken reads the result of Encode. The error is ErrToken.
 func DecodeToken(text string, selection []byte) (Token, error) {
+	text, _, _ = strings.Cut(text, NoteSeparator)
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size
 	if err != nil || end < 1 || b[0] != tokenVersion || binary.BigEndian.Uint32(b[end:]) != checksum(selection, b[:end]) {

@@ -123,6 +123,8 @@ const (
 	CompletedPages Feature = 12
 	// UserNumbers tells a new user from a dropped one of the same name.
 	UserNumbers Feature = 12
+	// Extents has every server tell which parts of a table a scan may read, so that the loss of one is noticed.
+	Extents Feature = 12
 )
 
 // Latest is the highest level of this build.

@@ -26,7 +26,7 @@ func TestLevelsNeverChange(t *testing.T) {
 			FollowedWrites,
 		},
 		11: {CountedEntries, OwnConditions, ElementWise, HiddenParameters, CheckedChanges},
-		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers},
+		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 	}
 	count := 0
 	for level, features := range pinned {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
@@ -154,6 +155,9 @@ func (p *Pass) takeQuery() bool {
 	p.observe()
 	return true
 }
+
+// Extent returns the parts of the table to which the rows of a query are confined. Only Caller.Rows may call it.
+func (p *Pass) Extent() acl.Extent { return p.parts.Extent() }
 
 // queryWithin runs the query within the caller's parts of the table.
 func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) {

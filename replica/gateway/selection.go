@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
@@ -27,6 +28,8 @@ const (
 type Selection struct {
 	query.Query
 	query.Options
+	// extent is what the user could read when the read began, or nil if rights cannot leave records out.
+	extent *acl.Extent
 }
 
 // AsListing has the records read in the order in which they are stored.

@@ -74,7 +74,9 @@ type ShardReader struct {
 
 // NewShardReader returns a reader for one run of a selection.
 func (r *Request) NewShardReader(t *route.Description, s *Selection) *ShardReader {
-	return &ShardReader{Request: r, target: t, selected: s, level: r.gate.ReleaseLevel()}
+	reader := &ShardReader{Request: r, target: t, selected: s, level: r.gate.ReleaseLevel()}
+	reader.beginExtent()
+	return reader
 }
 
 func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
@@ -155,7 +157,7 @@ func (r *ShardReader) fetch(ctx context.Context, c *route.Call) error {
 	if err == nil && !r.retain(c.Rows) {
 		return ErrNoMemory
 	}
-	return err
+	return cmp.Or(err, r.checkExtent())
 }
 
 func (r *ShardReader) charge(bytes int) bool {

@@ -44,11 +44,11 @@ var rules = []rule{
 		instead: "kv is the language that all parts share; hand in what is needed as plain values",
 	}, {
 		in: []string{"auth"}, forbids: []string{ours},
-		allows:  []string{"auth", "idl", "internal/durable", "kv/release", "kv/unicode15"},
+		allows:  []string{"auth", "idl", "internal/cursor", "internal/durable", "kv/release", "kv/unicode15"},
 		instead: "auth says who may do what, for servers and clients alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"auth/acl", "auth/cert", "auth/secrets"}, forbids: []string{ours},
-		allows:  []string{"auth/cert", "auth/secrets", "internal/durable", "kv/release", "kv/unicode15"},
+		allows:  []string{"auth/cert", "auth/secrets", "internal/cursor", "internal/durable", "kv/release", "kv/unicode15"},
 		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
 	}, {
 		in: []string{"backup"}, forbids: []string{ours},
@@ -86,7 +86,7 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
-			"internal/halving", "internal/mux", "internal/patience", "internal/plural",
+			"internal/duration", "internal/halving", "internal/mux", "internal/patience", "internal/plural",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
@@ -99,7 +99,7 @@ var rules = []rule{
 	}, {
 		in: []string{"shell"}, forbids: []string{ours},
 		allows: []string{
-			"auth", "shell", "client", "config", "idl", "kv", "ops",
+			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration",
 			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
 		},
 		instead: "shell speaks to servers through client only",
@@ -108,7 +108,9 @@ var rules = []rule{
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
 	}, {
 		in: []string{"console"}, forbids: []string{ours},
-		allows:  []string{"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/hostname", "internal/mux"},
+		allows: []string{
+			"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/duration", "internal/hostname", "internal/mux",
+		},
 		instead: "the console speaks to servers through client only",
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},

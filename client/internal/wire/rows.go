@@ -19,6 +19,8 @@ type Rows struct {
 	// EndSlot is the first slot that this scan will not cover. Only Arion sends it; 0 means that
 	// the scan ends with its partition.
 	EndSlot int32
+	// Extent is the acl.Extent of a user who may read only parts of the table.
+	Extent string
 }
 
 const typeList = 15
@@ -41,6 +43,14 @@ func ReadRows(body []byte) RowReader {
 	r := RowReader{f: fieldsOf(body)}
 	r.toList()
 	return r
+}
+
+// ExtentBehindBlob returns the field Extent if it follows the blob with which a body begins.
+func ExtentBehindBlob(body []byte) string {
+	r := RowReader{f: fieldsOf(body)}
+	r.f.blob()
+	r.toList()
+	return r.rows.Extent
 }
 
 // Len returns the number of rows left. It has been checked against the size of the reply, so it is
@@ -92,6 +102,8 @@ func (r *RowReader) toList() {
 			r.rows.Context = f.i64()
 		case f.id == 100 && f.typ == typeI32:
 			r.rows.EndSlot = f.i32()
+		case f.id == 101 && f.typ == typeString:
+			r.rows.Extent = string(f.blob())
 		default:
 			f.skip()
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/thrift/lib/go/thrift"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
@@ -84,6 +85,7 @@ type RowsReply struct {
 	Scan bool // a scan_response
 	// EndSlot, unless 0, is behind the slots that the scan goes through.
 	EndSlot int32
+	Extent  acl.Extent
 }
 
 // contextID returns the cursor for the client's next scan call. A scan that failed or hit the time
@@ -100,8 +102,8 @@ func (p *RowsReply) contextID() int64 {
 
 // EncodedSize returns an upper bound on the bytes that Write produces.
 func (p *RowsReply) EncodedSize() int {
-	const fields = 64
-	size := fields + len(p.Server)
+	const fields = 72
+	size := fields + len(p.Server) + len(p.Extent)
 	if p.Encoded != nil {
 		size += p.Count*overhead + p.Bytes
 	}
@@ -144,6 +146,7 @@ func (p *RowsReply) Write(ctx context.Context, to thrift.TProtocol) error {
 	if p.EndSlot > 0 {
 		i32(endSlotField, p.EndSlot)
 	}
+	kvcode.WriteExtent(w, p.Extent)
 	w.Stop()
 	return nil
 }
