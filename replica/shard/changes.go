@@ -167,7 +167,8 @@ func (p *Shard) readChanges(at feed.Position, maxBytes int, d detail) (Changes, 
 	// The clock is read before the applied index. Entries may be applied between the two reads, and
 	// UntilMS must not cover changes that lie beyond the returned position.
 	clock, k := p.ClockMS(), p.machine.kept.Load()
-	now := feed.Position{History: k.history, Version: p.machine.version.Load()}
+	// The start of a new feed is published before the version, and "now" must not lie before that start.
+	now := feed.Position{History: k.history, Version: max(p.machine.version.Load()+1, k.from) - 1}
 	switch {
 	case k.from == 0:
 		return Changes{}, fmt.Errorf("%w: the table keeps no changes, see its changes.keep", kv.ErrDenied)
