@@ -72,7 +72,15 @@ func (c *tableCall) dropTable(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: table_id: %w", client.ErrInvalidArgument, err)
 	}
-	return nil, c.admin.DropTable(ctx, name, admin.DropOptions{ID: int32(id), FailIfMissing: true})
+	options := admin.DropOptions{ID: int32(id), FailIfMissing: true}
+	if query := c.http.URL.Query(); query.Has("reserve") {
+		reserve, ok := duration.TTL(query.Get("reserve"))
+		if !ok || reserve == 0 {
+			return nil, fmt.Errorf("%w: reserve must be at least a second, such as 1 or 2d", client.ErrInvalidArgument)
+		}
+		options.Reserve = reserve
+	}
+	return nil, c.admin.DropTable(ctx, name, options)
 }
 
 type indexDefinition struct {

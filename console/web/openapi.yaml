@@ -674,7 +674,8 @@ paths:
     delete:
       operationId: dropTable
       summary: Drop a table. The shell can recall it for seven days.
-      parameters: [*table, *tableID, {name: confirm, in: query, required: true, schema: {type: string}, description: The name of the table once more.}]
+      parameters: [*table, *tableID, {name: confirm, in: query, required: true, schema: {type: string}, description: The name of the table once more.},
+        {name: reserve, in: query, schema: {type: string}, description: "For how long it can be recalled, in seconds or with a unit. The default is 7d."}]
       responses: {"204": {description: It is done.}, default: *error}
   /tables/{table}/identity:
     get:

@@ -112,7 +112,7 @@ var resources = map[string]resource{
 	"": {
 		"GET":    administers(acl.List),
 		"PUT":    administers(acl.Create),
-		"DELETE": administers(acl.Drop, "confirm", "table_id"),
+		"DELETE": administers(acl.Drop, "confirm", "reserve", "table_id"),
 	},
 	"indexes": {"GET": administers(acl.List)},
 	"indexes/{index}": {

@@ -139,7 +139,7 @@ const maxFirstShards = 64
 // the first replica of each shard, where the leader is wanted, so tables that have not elected
 // theirs yet count too. A node that waits for its old disk is left out.
 func (s *Service) candidates(state *catalog.State) []placement.Node {
-	held, leads := map[int64]int{}, map[int64]int{}
+	held, leads := roomOfDropped(state), map[int64]int{}
 	for _, t := range state.Tables() {
 		if !t.Live() {
 			continue

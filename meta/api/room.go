@@ -38,10 +38,13 @@ func grows(d catalog.Difference) bool {
 }
 
 // plannedReplicas counts the replicas of each node, as they will be once the requested splits and replicas exist.
-// Dropped tables count, since they stay open. Replicas without a node yet are taken to spread evenly.
+// Replicas without a node yet are taken to spread evenly.
 func plannedReplicas(state *catalog.State) map[int64]int {
-	held, unplaced := map[int64]int{}, 0
+	held, unplaced := roomOfDropped(state), 0
 	for _, t := range state.Tables() {
+		if !t.Live() {
+			continue
+		}
 		for i := range t.Shards {
 			shard, halves := &t.Shards[i], 1
 			if shard.SplitAt != 0 {
@@ -61,19 +64,28 @@ func plannedReplicas(state *catalog.State) map[int64]int {
 	return held
 }
 
-// droppedNote mentions a node's shards of dropped tables, which `table list` does not show.
-func droppedNote(state *catalog.State, nodeID int64) string {
-	dropped := 0
-	for _, id := range state.TablesOn(nodeID) {
-		t := state.Table(id)
-		for i := range t.Shards {
-			if _, on := t.Shards[i].On(nodeID); on && !t.Live() {
-				dropped++
+// roomOfDropped returns for how many shards the dropped tables take room on each node. They stay open, so that repairs
+// and drains keep them whole for a recall. But they serve nobody, and an idle shard needs less than half of its room.
+func roomOfDropped(state *catalog.State) map[int64]int {
+	room := map[int64]int{}
+	for _, t := range state.Tables() {
+		for i := 0; i < len(t.Shards) && !t.Live(); i++ {
+			for _, r := range t.Shards[i].Replicas {
+				room[r.NodeID]++
 			}
 		}
 	}
+	for node := range room {
+		room[node] /= 2
+	}
+	return room
+}
+
+// droppedNote mentions the room of dropped tables, which `table list` does not show.
+func droppedNote(state *catalog.State, nodeID int64) string {
+	dropped := roomOfDropped(state)[nodeID]
 	if dropped == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (dropped tables keep %d until they are purged; see `table drop --reserve`)", dropped)
+	return fmt.Sprintf(" (dropped tables count as %d until they are purged; see `table drop --reserve`)", dropped)
 }

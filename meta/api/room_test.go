@@ -32,9 +32,9 @@ func TestShardsBeyondTheLimitAreRefused(t *testing.T) {
 	l.Refuses("shard.split a.0", "cluster settings shards_per_node")
 
 	l.Must(&catalog.DropTable{Name: "a"})
-	require.ErrorContains(t, createShards(l, "b", 1), "dropped tables keep 8")
-	l.Says("setting shards_per_node 9")
-	require.NoError(t, createShards(l, "b", 1))
+	require.ErrorContains(t, createShards(l, "b", 8), "dropped tables count as 4")
+	l.Says("setting shards_per_node 12")
+	require.NoError(t, createShards(l, "b", 8))
 
 	l.Says("setting shards_per_node 1")
 	recalled, err := l.RecallTable(l.Context(), 1, "")
@@ -61,4 +61,14 @@ func TestACommandWithAnUnknownOutcomeCountsForTheNext(t *testing.T) {
 
 	l.BeforeNextProposal(func() { l.Create("a", 1) })
 	require.ErrorContains(t, createShards(l, "b", 1), "would hold 2")
+}
+
+func TestShortLivedTablesUseTheRoomOfAllNodes(t *testing.T) {
+	l := metatest.New(t, 3)
+	l.Says("setting shards_per_node 4")
+	for range 3 * 4 * 2 {
+		require.NoError(t, createShards(l, "test", 1))
+		l.Must(&catalog.DropTable{Name: "test"})
+	}
+	require.ErrorContains(t, createShards(l, "test", 1), "its limit is 4")
 }

@@ -99,9 +99,11 @@ class ClientSteps:
         return _create(self._cluster, "tables/" + segment(name), body)
 
     @public
-    def drop_table(self, name: str) -> Steps[None]:
-        """Drop a table. The shell can recall it for seven days."""
+    def drop_table(self, name: str, *, reserve: int | timedelta | None = None) -> Steps[None]:
+        """Drop a table. The shell can recall it for seven days, or for `reserve` seconds."""
         confirm = "?confirm=" + segment(name)
+        if reserve is not None:
+            confirm += "&" + urlencode({"reserve": _setting_text(reserve)})
         try:
             table = yield from self._cluster.read(Request("GET", "tables/" + segment(name), attempt_timeout=PAGED))
             yield from _remove(self._cluster, "tables", name, confirm, table["id"])

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest  # type: ignore[import-not-found,unused-ignore]
 
-from . import Client, Table, connect
+from . import Client, InvalidArgument, Table, connect
 
 _SERVERS = 3
 _START_SECONDS = 120
@@ -68,11 +68,14 @@ def _client(arion_servers: list[str]) -> Iterator[Client]:
 
 
 def _table(arion_client: Client) -> Iterator[Table]:
-    """An empty table with a change feed, which is dropped after the test."""
+    """An empty table with a change feed, which is dropped and purged after the test."""
     name = "test_" + secrets.token_hex(6)
     arion_client.create_table(name, replicas=1, settings={"changes.keep": 3600})
     yield arion_client.table(name)
-    arion_client.drop_table(name)
+    try:
+        arion_client.drop_table(name, reserve=1)
+    except InvalidArgument:  # Servers before 1.0 keep it for seven days.
+        arion_client.drop_table(name)
 
 
 arion_servers = pytest.fixture(_servers, name="arion_servers", scope="session")
