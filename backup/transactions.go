@@ -17,7 +17,7 @@ import (
 )
 
 // This file keeps the transactions of a restored table whole; see
-// docs/design/0032-whole-transactions.md.
+// docs/design/0049-transactions-on-records.md.
 
 // Cut describes the transactions that were under way when the shards of a table were copied. No
 // transaction committed between the first and the last of those copies.

@@ -12,7 +12,7 @@ import (
 const DigestLen = 20
 
 // TxnStep is one step of a transaction over several records of a table of model bins, which may
-// lie in any shards. See docs/design/0021-transactions.md.
+// lie in any shards. See docs/design/0049-transactions-on-records.md.
 //
 // A transaction has a monitor, which lists the records that it writes and holds the commit
 // decision. Each write locks its record and leaves a provisional version. TxnCommit on the monitor

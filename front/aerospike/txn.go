@@ -18,7 +18,7 @@ import (
 // file recognizes those requests and translates them to kv.TxnStep and kv.TxnGet.
 
 // txnPart is what a command has to do with a transaction over several records. See
-// docs/design/0021-transactions.md.
+// docs/design/0049-transactions-on-records.md.
 type txnPart struct {
 	step kv.TxnStep
 	get  kv.TxnGet

@@ -1,5 +1,5 @@
 // Package thrift serves idl/thrift/store.thrift to the clients that the Thrift compiler generates.
-// See docs/design/0080-plain-thrift.md.
+// See docs/design/0038-forwarding.md.
 //
 //	input ─► decoder ─► session ─► batch ─► reads.go, writes.go ─► replica/gateway
 //	bytes    a call     a queue    lanes    one function for each method

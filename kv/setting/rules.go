@@ -13,7 +13,7 @@ import (
 )
 
 // Rules are the operations of user_specified_compaction in order; the first whose
-// rules all match decides about a record. See docs/design/0003.
+// rules all match decides about a record. See docs/design/0040.
 //
 // Despite the name of the setting, the engine's compactions do not run them: each replica would do
 // so at another time. The leader judges the records and proposes its decisions as a sweep.

@@ -18,7 +18,7 @@ import (
 )
 
 // A table that can have transactions is copied from checkpoints that are all taken while none
-// commits; see docs/design/0032-whole-transactions.md. A checkpoint cannot be taken again later, so
+// commits; see docs/design/0049-transactions-on-records.md. A checkpoint cannot be taken again later, so
 // when one shard fails, the table begins anew. The files that were uploaded are not sent again.
 
 // needsCut reports whether a table can have transactions, and all servers know how to keep them whole.

@@ -8,7 +8,7 @@ import (
 )
 
 // A node that hears of a change fetches all that it should hold, and writes that to its disk. A large cluster changes many
-// times a second while it repairs itself, so a node only hears of what concerns it. See docs/design/0024.
+// times a second while it repairs itself, so a node only hears of what concerns it. See docs/design/0064.
 
 // alwaysNotified is the number of nodes that are notified of a change to a table whether or not they
 // hold a part of it. They can detect a rolled-back catalog even if all affected nodes are down. In

@@ -20,7 +20,7 @@ var (
 )
 
 // TestSimulate takes a fleet through what happens to a large cluster, and prints how long that took and what it cost.
-// `make simulate` has 1,000 nodes; docs/design/0024 explains the figures.
+// `make simulate` has 1,000 nodes; docs/design/0064 explains the figures.
 func TestSimulate(t *testing.T) {
 	heap := heapBytes()
 	s := simulation{newFleet(t, *simNodes), t}

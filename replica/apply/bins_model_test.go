@@ -19,7 +19,7 @@ import (
 )
 
 // counterShard is a model of a shard of model bins whose records are counters, written from
-// docs/design/0021-transactions.md. It deletes at once what the implementation only hides.
+// docs/design/0049-transactions-on-records.md. It deletes at once what the implementation only hides.
 type counterShard struct {
 	records map[string]counter
 	locks   map[string]counterLock

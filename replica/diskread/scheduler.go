@@ -1,6 +1,6 @@
 // Package diskread schedules the reads of a replica server, so that those which need the disk delay no others. It
 // decides where and when a read runs. The read itself and its answer are up to an Owner, which package gate supplies.
-// See docs/design/0044-reads-from-disk.md.
+// See docs/design/0050-direct-gets.md.
 //
 // A read first runs where others wait for it: on its connection's goroutine, or on one of a few workers.
 // So it is confined to memory there, which lets cached reads overtake those that need the disk.

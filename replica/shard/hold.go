@@ -12,7 +12,7 @@ import (
 )
 
 // A backup takes the checkpoints of a table's shards while no transaction commits in any of them;
-// see docs/design/0032-whole-transactions.md. Each leader delays the commits that arrive meanwhile.
+// see docs/design/0049-transactions-on-records.md. Each leader delays the commits that arrive meanwhile.
 // The hold is in its memory only, so ReleaseCommits has to confirm that it lasted.
 
 // holdLimit ends a hold that nobody releases. It is half the default timeout of a transaction, so

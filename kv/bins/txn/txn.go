@@ -1,6 +1,6 @@
 // Package txn is what shards store for transactions over several records: locks, monitors, and the
 // versions by which reads are verified. Tables of the models bins and records share them; see
-// docs/design/0021-transactions.md and docs/design/0049-transactions-on-records.md.
+// docs/design/0049-transactions-on-records.md.
 //
 // It is pure, since replicas run it when they apply the log. Times are seconds since key.EpochUnix.
 package txn

@@ -1,5 +1,5 @@
 // Package group has the rules of consumer groups, whose workers share the slots of a table's change feed. They are
-// functions of a group's stored state, a request and the time. See docs/design/0061-consumer-groups.md.
+// functions of a group's stored state, a request and the time. See docs/design/0017-changes-and-backups.md.
 package group
 
 import (

@@ -28,7 +28,7 @@ var (
 
 // walk is an engine.Iter that reads the memtables and tables of a snapshot directly. At the first page that it is not
 // certain of, an iterator of RocksDB takes over the rest of the range, in the same snapshot.
-// See docs/design/0070-ranges-and-counts.md.
+// See docs/design/0050-direct-gets.md.
 type walk struct {
 	sn           *snapshot
 	ownsSnapshot bool

@@ -24,7 +24,7 @@
 // For ranges the cache holds all rows of small hash keys (bundle.go), and for counts the number of
 // records (tally.go, counter.go). These reads take too long to fall between two writes of a busy
 // engine, so only writes that may concern their own key keep them out of the cache (hashkeys.go).
-// See docs/design/0070-ranges-and-counts.md.
+// See docs/design/0050-direct-gets.md.
 //
 // # Memory
 //
