@@ -186,6 +186,15 @@ func cut(b []byte) (taken, rest []byte, flags uint32, ok bool) {
 // Decode checks all of b and returns it as an Entry that aliases b. Errors wrap
 // ErrVersion or ErrCorrupt.
 func Decode(b []byte) (Entry, error) {
+	e, err := decodeHeader(b)
+	if err != nil {
+		return e, err
+	}
+	return e, e.check()
+}
+
+// decodeHeader is Decode without the check of the body.
+func decodeHeader(b []byte) (Entry, error) {
 	if len(b) == 0 {
 		return Entry{}, fmt.Errorf("%w: empty", ErrCorrupt)
 	}
@@ -220,7 +229,7 @@ func Decode(b []byte) (Entry, error) {
 		}
 		e.Allowance, e.Body = binary.BigEndian.Uint32(e.Body), e.Body[allowanceLen:]
 	}
-	return e, e.check()
+	return e, nil
 }
 
 // check validates the whole body before any of it is applied, since apply cannot take back the

@@ -6,15 +6,11 @@ import "github.com/arionkv/arion/kv"
 // at intervals. That holds for an entry on which another shard or cluster acts. In a power failure each shard loses its
 // own last entries, so a commit could otherwise outlast its locks, or a roll its commit.
 func MustSync(b []byte) bool {
-	if len(b) < headerLen {
-		return false
+	e, err := decodeHeader(b)
+	if err != nil || e.Kind == KindSplit || e.Kind == KindLoad {
+		return true
 	}
-	kind := Kind(b[kindOffset]) &^ Kind(allDetails)
-	if kind != KindWrites {
-		return kind == KindSplit || kind == KindLoad
-	}
-	writes := Cursor{rest: b[headerLen:]}
-	for writes.Next() {
+	for writes := e.Writes(); writes.Next(); {
 		if len(writes.Write) > 0 && spansShards(writes.Write) {
 			return true
 		}
