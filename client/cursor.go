@@ -141,7 +141,8 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 		return "hash key"
 	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
 		differs(s.bounds.Filter, d.Bounds.Filter) && d.Bounds.Filter.Type != NoFilter,
-		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where):
+		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where) &&
+			!bytes.Equal(s.where.Former().Encoded(), d.Where):
 		return "filter"
 	case s.o.Reverse && !d.Options.Reverse:
 		return "direction"

@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
@@ -41,7 +42,7 @@ func (s *Scanner) PageToken() string {
 	default:
 		token.Bound = append([]byte{tokenAfterKey}, after...)
 	}
-	return token.Encode(s.strictIdentity())
+	return token.Encode(s.strictIdentity(s.where))
 }
 
 // ContinueAt returns a new scanner for the same records as s, which goes on at a PageToken. The empty token stands for
@@ -62,7 +63,10 @@ func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 }
 
 func (s *Scanner) readToken(text string, d *cursorData) bool {
-	token, err := query.DecodeToken(text, s.strictIdentity())
+	token, err := query.DecodeToken(text, s.strictIdentity(s.where))
+	if err != nil {
+		token, err = query.DecodeToken(text, s.strictIdentity(s.where.Former()))
+	}
 	if err != nil {
 		token, err = query.DecodeToken(text, s.identity())
 	}
@@ -86,12 +90,12 @@ func (s *Scanner) identity() []byte {
 	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
 }
 
-// strictIdentity is identity with the filter, if the options tie tokens to it.
-func (s *Scanner) strictIdentity() []byte {
-	if !s.o.SameWhere || s.where == nil {
+// strictIdentity is identity with a filter, if the options tie tokens to it.
+func (s *Scanner) strictIdentity(where *expr.Filter) []byte {
+	if !s.o.SameWhere || where == nil {
 		return s.identity()
 	}
-	return fmt.Appendf(s.identity(), " %x", s.where.Encoded())
+	return fmt.Appendf(s.identity(), " %x", where.Encoded())
 }
 
 func (s *Scanner) formerIdentity() []byte {

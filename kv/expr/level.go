@@ -44,6 +44,29 @@ func (n *node) elementWise() bool {
 	return n.op.testsNull()
 }
 
+// Former returns what release 0.12.0 made of the filter's text, to recognise the cursors of that release. It read
+// "is null" and "is not null" on a path with [*] as "= null" and "!= null".
+func (f *Filter) Former() *Filter {
+	if f == nil || !f.top.elementWise() {
+		return f
+	}
+	top := f.top.former()
+	return &Filter{top: top, passes: f.passes, encoded: encodeFilter(&top)}
+}
+
+func (n *node) former() node {
+	former := *n
+	former.parts = nil
+	for i := range n.parts {
+		former.parts = append(former.parts, n.parts[i].former())
+	}
+	if n.op.testsNull() {
+		former.op, former.constants = opEqual, []constant{jsonConstant([]byte(words[kindNull]))}
+		former.negated = n.negated != (n.op == opNotNull)
+	}
+	return former
+}
+
 func extendedPaths(list []path) bool {
 	return slices.ContainsFunc(list, func(p path) bool { return !p.plain() })
 }

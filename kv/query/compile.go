@@ -89,7 +89,7 @@ func (r *Run) compile(q *Query) (err error) {
 		return err
 	}
 	r.findSlots()
-	r.selection = r.identify()
+	r.selection = r.identify(s.Where)
 	if q.Cursor == "" {
 		return nil
 	}

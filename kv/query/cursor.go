@@ -67,10 +67,10 @@ func startingBehind(position []byte, reverse bool) expr.Span {
 }
 
 // identify returns what has to be the same when a query goes on. Released cursors depend on its bytes.
-func (r *Run) identify() []byte {
+func (r *Run) identify(where *expr.Filter) []byte {
 	q := &r.request
 	selection, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // a Select can always be encoded
-		SortKeys: q.SortKeys, Where: q.Where, Reverse: q.Reverse,
+		SortKeys: q.SortKeys, Where: where, Reverse: q.Reverse,
 		Choice: kv.Choice{Index: q.Index}, Want: kv.Want{HashKey: q.HashKey},
 	})
 	if r.options.Parts > 1 {
@@ -147,6 +147,9 @@ func (r *Run) resume(text string) (err error) {
 	if r.token, err = DecodeToken(text, r.selection); err != nil {
 		r.token, err = decodeLevel9Cursor(text, r.selection)
 	}
+	if err != nil {
+		err = r.resumeFormerFilter(text)
+	}
 	q := &r.request
 	left := fromBound(r.token.Bound, q.Reverse)
 	switch {
@@ -161,6 +164,20 @@ func (r *Run) resume(text string) (err error) {
 		q.Positions = q.Positions.And(left)
 	}
 	return nil
+}
+
+// resumeFormerFilter reads a cursor of release 0.12.0 whose filter had another meaning there. Its index may fit only
+// that meaning, so the remaining pages of an index have the records that pass both.
+func (r *Run) resumeFormerFilter(text string) (err error) {
+	former := r.request.Where.Former()
+	selection := r.identify(former)
+	r.token, err = DecodeToken(text, selection)
+	if err != nil || r.token.Index == 0 || r.token.Index == sortedIndex {
+		return err
+	}
+	r.selection = selection
+	r.request.Where, err = expr.And(former, r.request.Where)
+	return err
 }
 
 func (r *Run) checkTable() error {

@@ -22,6 +22,8 @@ type Selection struct {
 	where *expr.Filter      // what the servers test, or nil
 	value func([]byte) bool // what the shell tests, or nil
 	mark  string            // see markOf
+	// formerMark is the mark that release 0.12.0 gave to the same flags, if it gave any.
+	formerMark string
 	// Checks are the filters on values as the conditions of a write.
 	Checks []client.Check
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.

@@ -47,7 +47,7 @@ func (s *Selection) Mark(position string) string {
 // Unmark returns a cursor or page token without its mark, and refuses one that was marked for other filters.
 func (s *Selection) Unmark(text string) (position string, marked bool, err error) {
 	position, mark, marked := strings.Cut(text, markSign)
-	if marked && (mark == "" || mark != s.mark) {
+	if marked && (mark == "" || (mark != s.mark && mark != s.formerMark)) {
 		return "", false, cli.Usagef("the cursor is damaged, or comes from a scan with another filter on values; " +
 			"repeat that scan's --where and --value flags")
 	}

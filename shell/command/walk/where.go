@@ -25,6 +25,7 @@ var valueChecks = map[string]client.CheckType{
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
 	s.mark = markOfValueTest(s.where, kind, pattern)
+	s.formerMark = markOfValueTest(s.where.Former(), kind, pattern)
 	test, err := withValueTest(s.where, kind, pattern)
 	rate, _ := c.Flags.GetFloat64("rate") // 0 for a verb without the flag
 	if err == nil && rate == 0 {
