@@ -33,12 +33,21 @@ func main() { os.Exit(execute(os.Args[1:])) }
 // execute runs a command line and gives the exit status.
 func execute(args []string) int {
 	root, explain := newRoot()
+	if err := checkMissingValues(root, args); err != nil {
+		return exitCode(usageError{err})
+	}
 	root.SetArgs(args)
 	// Cobra's own errors have no type, so they are recognized by when they occur: whatever fails
 	// before a command runs is a mistake on the command line. Cobra checks mutually exclusive flags
 	// only after this hook, which therefore has to check them too.
 	began := false
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { began = cmd.ValidateFlagGroups() == nil }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd != root && root.Flags().NArg() > 0 { // cobra has passed over it, and would drop it
+			return fmt.Errorf("%q stands before the command, and belongs to no flag", root.Flags().Arg(0))
+		}
+		began = cmd.ValidateFlagGroups() == nil
+		return nil
+	}
 	var unknown error
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) { unknown = explain(cmd, args) })
 	err := root.Execute()

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,8 +14,6 @@ import (
 type overrides struct {
 	values   map[string]string
 	warnings []string
-	// missingValue is set if a flag has taken --dry-run as its value, as in --table $UNSET --dry-run.
-	missingValue error
 }
 
 // noteOverrides watches the flags of a set that take one text.
@@ -42,9 +39,6 @@ type watchedValue struct {
 }
 
 func (w watchedValue) Set(text string) error {
-	if cli.IsDryRunFlag(text) {
-		w.by.missingValue = fmt.Errorf("--%s has no value before %s", w.name, text)
-	}
 	warning := cli.Overridden("--" + w.name)
 	if first, given := w.by.values[w.name]; given && first != text && !slices.Contains(w.by.warnings, warning) {
 		w.by.warnings = append(w.by.warnings, warning)

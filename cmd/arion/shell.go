@@ -62,9 +62,6 @@ var defaultMeta = config.Default().Meta.Servers[0]
 // Passwords and tokens have no flag, since other users of a machine can read command lines.
 func (s *shellFlags) options() (shell.Options, error) {
 	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}, Warnings: s.warnings}
-	if s.missingValue != nil {
-		return o, usageError{s.missingValue}
-	}
 	p, err := s.chosen(&o)
 	if err != nil {
 		return o, usageError{err}
@@ -280,6 +277,9 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 	return run
 }
 
+// clusterFlags are the flags of the program that may also follow a command.
+var clusterFlags = []string{"--meta", "--ctx", "--cert"}
+
 // take removes --meta, --ctx and --cert from words and applies them, so that they may also follow
 // the command. It stops at "--" or shell.Literal, after which words are data.
 func (s *shellFlags) take(words []string) []string {
@@ -289,7 +289,7 @@ func (s *shellFlags) take(words []string) []string {
 		if words[i] == "--" || words[i] == shell.Literal {
 			return append(rest, words[i:]...)
 		}
-		if name != "--meta" && name != "--ctx" && name != "--cert" {
+		if !slices.Contains(clusterFlags, name) {
 			rest = append(rest, words[i])
 			continue
 		}

@@ -104,3 +104,17 @@ func TestNoFlagOfTheProgramTakesDryRunAsItsValue(t *testing.T) {
 		expect(t, line, statusUsage, "has no value before --dry-run")
 	}
 }
+
+func TestNoFlagOfTheProgramSwallowsAnother(t *testing.T) {
+	isolate(t)
+	for _, line := range []string{
+		"--table --ctx=trial ctx list", "--table --ctx trial ctx list", "-q --user --meta=a:1 ctx list",
+		"--table -h ctx list", "ctx list --cert --ctx=trial", "shell --var --ctx=trial -e version",
+	} {
+		expect(t, line, statusUsage, "has no value before -")
+	}
+	expect(t, "--table --other stray ctx list", statusUsage, `"stray" stands before the command`)
+	for _, line := range []string{"--table=--ctx ctx list", "--table -old ctx list", "--table shell ctx list"} {
+		expect(t, line, 0, "")
+	}
+}

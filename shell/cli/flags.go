@@ -12,12 +12,14 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
-// shorthand if that letter is taken, and is omitted if its name is.
-var commonFlags = []struct {
+type sharedFlag struct {
 	name, letter, text string
 	value              bool // takes a value
-}{
+}
+
+// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
+// shorthand if that letter is taken, and is omitted if its name is.
+var commonFlags = []sharedFlag{
 	{"output", "o", "table, wide, json, jsonl, csv, yaml or raw", true},
 	{"quiet", "q", "no footer", false},
 	{"timeout", "", "longest time of the command, such as 10s", true},

@@ -84,10 +84,12 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 			remove + "--arg --dry_run":                      "write --arg=--dry_run",
 			remove + "--arg --dry-run=true":                 "--arg has no value",
 			remove + "--arg --limit=1":                      "--arg has no value before --limit",
+			remove + "--arg -h":                             "--arg has no value before -h",
+			remove + "--arg --rate=1":                       "--arg has no value before --rate",
 			remove + "-qo --dry-run -o table --arg x":       "--output has no value",
 			"copy_redis 127.0.0.1:1 --match --compare_only": "--match has no value",
 		})
-		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg --yes"} {
+		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg --yes", "--arg -hi"} {
 			assert.Contains(t, s.ok(remove+value+" --dry-run"), "dry run: would delete", value)
 		}
 		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'"} {
