@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/arionkv/arion/internal/durable"
 )
@@ -24,13 +25,19 @@ func OpenOutput(path string, flag int) (*os.File, error) {
 		return nil, err
 	}
 	info, err := f.Stat()
-	if err == nil && info.Mode().IsRegular() && !tryLock(f) {
+	if err == nil && info.Mode().IsRegular() && (!tryLock(f) || wasReplaced(path, info)) {
 		err = fmt.Errorf("another process is writing %s; wait until it has ended, or name another file", path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// wasReplaced reports whether the last holder of the lock has put another file at path since it was opened.
+func wasReplaced(path string, opened os.FileInfo) bool {
+	current, err := os.Stat(path)
+	return err == nil && !strings.HasPrefix(path, "/dev/") && !os.SameFile(opened, current)
 }
 
 // ReopenAt opens a file to write behind its first size bytes, and discards the rest. It refuses a

@@ -1,11 +1,13 @@
 package bulk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/arionkv/arion/internal/durable"
@@ -19,6 +21,8 @@ type output struct {
 	path string // where the result belongs
 	// staged is the temporary name, or empty if path itself is written.
 	staged string
+	// earlier holds the lock on the file that is being replaced.
+	earlier *os.File
 	// keep stops close from removing the file.
 	keep bool
 }
@@ -40,31 +44,40 @@ func createOutput(path string, overwrite bool) (*output, error) {
 	if !replaces {
 		return &output{File: file, path: path}, nil
 	}
-	_ = file.Close() // it was opened only to see that it may be written
+	staged, err := createBeside(path)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &output{File: staged, path: path, staged: staged.Name(), earlier: file}, nil
+}
+
+// createBeside makes a temporary file, if possible in the directory of the file at path.
+func createBeside(path string) (*os.File, error) {
 	target, err := resolve(path)
 	if err != nil {
 		return nil, err
 	}
 	pattern := fmt.Sprintf("%.50s.*.partial", filepath.Base(target))
-	file, err = os.CreateTemp(filepath.Dir(target), pattern)
+	file, err := os.CreateTemp(filepath.Dir(target), pattern)
 	if err != nil { // the user may write the file, but not its directory
-		file, err = os.CreateTemp("", pattern)
+		return os.CreateTemp("", pattern)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &output{File: file, path: path, staged: file.Name()}, nil
+	return file, nil
 }
 
 // reopenOutput continues an interrupted output behind its first size bytes.
-func reopenOutput(path, staged string, size int64) (*output, error) {
-	o := &output{path: path, staged: staged, keep: true}
-	if staged != "" {
-		path = staged
+func reopenOutput(path, staged string, size int64) (o *output, err error) {
+	o = &output{path: path, staged: staged, keep: true}
+	if staged != "" && isRegular(path) {
+		if o.earlier, err = cli.OpenOutput(path, 0); err != nil {
+			return nil, err
+		}
 	}
-	var err error
-	o.File, err = cli.ReopenAt(path, 0, size)
-	return o, err
+	if o.File, err = cli.ReopenAt(cmp.Or(staged, path), 0, size); err != nil {
+		o.earlier.Close() // does nothing to a nil file
+		return nil, err
+	}
+	return o, nil
 }
 
 // isDescriptor reports whether a path such as /dev/stdout stands for a file that the caller holds open.
@@ -89,6 +102,9 @@ func (o *output) commit() error {
 	o.keep = true
 	if o.staged == "" {
 		return nil
+	}
+	if runtime.GOOS == "windows" { // it has no lock to keep, and cannot replace an open file
+		o.earlier.Close()
 	}
 	if o.rename() {
 		return durable.SyncName(o.path)
@@ -128,6 +144,7 @@ func copyOver(target, source string) error {
 
 // close removes an unfinished file, which could pass for a whole one. It removes no device, pipe or link.
 func (o *output) close() {
+	defer o.earlier.Close()
 	_ = o.Close() // commit has reported what matters
 	if info, err := os.Lstat(o.Name()); err == nil && info.Mode().IsRegular() && !o.keep {
 		_ = os.Remove(o.Name()) // the command's error says more than a failure of this would
