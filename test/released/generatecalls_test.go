@@ -89,9 +89,12 @@ func changeStatement(r dice, fields []documentField) string {
 		" --where '" + filter + "'"
 }
 
+// noResult hides the version that set returns, which may differ between runs.
+const noResult = " and None"
+
 // pythonCase fills and executes one batch twice, among other calls. See calls.py for the names.
 func pythonCase(r dice, _ string) generatedCase {
-	calls := []string{`table.set(key, "doc", {"n": 1, "note": "x"})`}
+	calls := []string{`table.set(key, "doc", {"n": 1, "note": "x"})` + noResult}
 	for range 2 {
 		for range r.IntN(4) {
 			calls = append(calls, "batch."+pythonWrite(r))
@@ -111,7 +114,6 @@ func pythonWrite(r dice) string {
 }
 
 func pythonCall(r dice) string {
-	const noResult = " and None" // set returns a version, which differs between runs
 	query := `table.query("n > 0", hash_key=key` + pick(r, "", ", limit=1", `, fields="note"`) + ")"
 	return pick(r, "table."+pythonWrite(r)+noResult, "table."+pythonWrite(r)+noResult,
 		"table.batch()."+pythonWrite(r)+".execute()", "table.transact(lambda tx: tx."+pythonWrite(r)+")",
