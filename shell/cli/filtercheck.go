@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -24,6 +26,21 @@ const checkedRecords = 100
 // AsWrittenFlag adds the flag that turns Run.CheckChange off.
 func AsWrittenFlag(f *pflag.FlagSet) {
 	f.Bool("as_written", false, "do not check the fields and times of --where against the records")
+}
+
+// asWrittenVariable stands for --as_written in scripts that also run with shells which lack that flag.
+const asWrittenVariable = "ARION_AS_WRITTEN"
+
+func (c *Run) takesFilterAsWritten() (bool, error) {
+	text := os.Getenv(asWrittenVariable)
+	if text == "" || c.Flags.Changed("as_written") || c.Session.Allow != nil { // a console has the server's environment
+		return c.FlagOn("as_written"), nil
+	}
+	on, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, Usagef(fmt.Sprintf("%s is %q; give 1 or 0", asWrittenVariable, text))
+	}
+	return on, nil
 }
 
 // doubt is a likely mistake in a filter.
@@ -55,8 +72,8 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 // CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields and types that
 // no sampled record has. It returns a refusal if the filter evidently selects other records than were meant.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
-	if c.FlagOn("as_written") {
-		return nil
+	if asWritten, err := c.takesFilterAsWritten(); asWritten || err != nil {
+		return err
 	}
 	check := filterCheck{c: c, query: q, changes: true}
 	check.negatedFields(ctx, updated)
@@ -146,12 +163,20 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 			cause: fmt.Sprintf("no sampled record has the field %s, and its test holds wherever it is missing", term.Path),
 			fix:   "check its spelling and case",
 		}
-		if meant := meantField(term.Path, f.c.Session.Table, known); meant != "" {
+		if meant, evident := meantField(term.Path, f.c.Session.Table, known); meant != "" {
 			d.fix = "write " + meant
-			d.stops = !slices.Contains(updated, term.Path) // the update may introduce the field
+			deletes := len(updated) == 0
+			d.stops = !sets(updated, term.Path) && (evident || (deletes && f.suitsOperands(ctx, meant, term)))
 		}
 		f.note(d)
 	}
+}
+
+// sets reports whether an update of some paths may introduce a field, also by setting one of its parents.
+func sets(updated []string, field string) bool {
+	return slices.ContainsFunc(updated, func(path string) bool {
+		return field == path || strings.HasPrefix(field, path+".") || strings.HasPrefix(field, path+"[")
+	})
 }
 
 var (
@@ -162,11 +187,12 @@ var (
 // shortestTypo is the length from which two names that differ in one letter are unlikely to be two fields.
 const shortestTypo = 5
 
-// meantField returns the known path for which an unknown one is an evident slip, or "".
-func meantField(path, table string, known []string) string {
+// meantField returns the known path for which an unknown one may be a slip, or "". The slip is evident if both have the
+// same letters. Names that differ in a letter, such as shipped and shipper, may well be two fields.
+func meantField(path, table string, known []string) (meant string, evident bool) {
 	path = arrayPosition.ReplaceAllString(path, "[*]")
 	if slices.Contains(known, path) { // the arrays are merely shorter
-		return ""
+		return "", false
 	}
 	if at := strings.IndexAny(path, ".["); at > 0 && !slices.Contains(known, path[:at]) {
 		isAlias := at == 1 // as in SQL's "from orders o"
@@ -179,7 +205,7 @@ func meantField(path, table string, known []string) string {
 	for _, candidate := range known {
 		name := letters(candidate)
 		if name == typed {
-			return candidate
+			return candidate, true
 		}
 		numbered := strings.ContainsAny(name+typed, "0123456789")
 		long := utf8.RuneCountInString(name) >= shortestTypo
@@ -187,5 +213,6 @@ func meantField(path, table string, known []string) string {
 			near = candidate
 		}
 	}
-	return near
+	sorted := func(name string) []rune { return slices.Sorted(slices.Values([]rune(name))) }
+	return near, slices.Equal(sorted(letters(near)), sorted(typed))
 }

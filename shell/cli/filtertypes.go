@@ -39,12 +39,24 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 		}
 		if fix := fixOfType(term, operand, stored); fix != "" {
 			d.fix = fix
-			mayConvert := slices.Contains(updated, term.Path)
+			mayConvert := sets(updated, term.Path)
 			mayTestType := operand == 0.0 // as in not (age >= 0), which finds what is no number
 			d.stops = !mayConvert && !mayTestType
 		}
 		f.note(d)
 	}
+}
+
+// suitsOperands reports whether the values at a path could be meant by the operands of a test.
+func (f *filterCheck) suitsOperands(ctx context.Context, path string, term expr.Term) bool {
+	if len(term.Operands) == 0 {
+		return true
+	}
+	stored := f.valuesAt(ctx, path, path+" is not null")
+	return len(stored) == 0 || slices.ContainsFunc(term.Operands, func(text []byte) bool {
+		operand := decoded(text)
+		return hasType(stored, typeOf(operand)) || fixOfType(term, operand, stored) != ""
+	})
 }
 
 // fixOfType returns advice if only quotes or an array set the operand apart from a stored value's type, or else "".

@@ -33,6 +33,28 @@ func TestSlipUnderANegationStopsAChange(t *testing.T) {
 	})
 }
 
+func TestSimilarFieldDoesNotStopARightChange(t *testing.T) {
+	t.Setenv("ARION_AS_WRITTEN", "0")
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s '{"shipper":"post","size_width":2}'`)
+		s.ends(ExitRefused, `delete --yes --where 'shiper != "post"'`)
+		s.ends(ExitRefused, `delete --yes --where 'shiper is null'`)
+		s.ends(ExitRefused, `update --where 'size.width is null' --set 'siz = 1'`)
+		require.Contains(t, s.ok(`update --where 'shipped is null' --set 'remind = true'`), "warning: no sampled")
+		require.Contains(t, s.ok(`update --where 'size.width is null' --set 'size = {"width":2}'`), "1 record updated")
+		require.Contains(t, s.ok(`delete --yes --where 'shipped != true'`), "1 record deleted")
+	})
+}
+
+func TestEnvironmentTurnsTheCheckOfFiltersOff(t *testing.T) {
+	t.Setenv("ARION_AS_WRITTEN", "1")
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s '{"status":1}'`)
+		s.ends(ExitRefused, `delete --yes --where 'STATUS != 1' --as_written=false`)
+		require.Contains(t, s.ok(`delete --yes --where 'STATUS != 1'`), "1 record deleted")
+	})
+}
+
 func TestWrongTypeUnderANegationStopsAChange(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`set u1 s '{"id":1,"zip":"10115","on":true,"tags":["keep"],"note":null,"mixed":"1"}'`)

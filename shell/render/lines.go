@@ -123,7 +123,7 @@ func (p *Printer) csvCell(value any) string {
 	if b, ok := value.(Bytes); ok && cmp.Or(p.Bytes, Quoted) == Quoted {
 		return CSVField(b)
 	}
-	if text, ok := value.(storedText); ok {
+	if text, ok := value.(storedText); ok && p.Bytes != Raw {
 		return CSVField([]byte(text))
 	}
 	return defuse(p.cell(value))
