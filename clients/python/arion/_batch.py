@@ -8,9 +8,11 @@ from typing import Any, Generic, Self
 from ._batch_run import BatchRun
 from ._calls import public
 from ._cluster import log
+from ._later_writes import current_writer
 from ._records import Handle, OnTable, update_members
 from ._transport import Steps
-from ._values import Duration, Key, Object, V, put_member, ttl_seconds, with_keys
+from ._values import Duration, Key, Object, V, key_text, put_member, ttl_seconds, with_keys
+from .errors import Conflict, InvalidArgument
 
 
 class Operations(OnTable, Generic[V]):
@@ -23,6 +25,8 @@ class Operations(OnTable, Generic[V]):
     def _add(
         self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
     ) -> Self:
+        if not self._operations:
+            current_writer()  # A task that wraps `execute`, as wait_for may make one, inherits it.
         if ttl is not None:
             operation["ttl"] = ttl_seconds(ttl)
         if version is not None:
@@ -76,16 +80,38 @@ class BatchSteps(Operations[V]):
 
         If only some have failed, the error is PartialError. Its `result` tells which.
         If any were refused or have an unknown outcome, another `execute` continues the batch, and applies none twice.
-        Adding an operation instead begins a new batch.
+        It raises Conflict instead if it would undo or repeat what this thread or task has written since.
+        Adding an operation to a failed batch begins a new one.
         """
         run = self._failed
-        if run and not self._operations:
-            run.reopen()
-        else:
+        if run is None or self._operations:
             if run:
                 log.warning("%s: new operations replace the unfinished ones of a failed batch", self._table.path)
             run = BatchRun(self._table, self._operations, self._table_id, self._missing)
+        elif run.unfinished.spoiled:
+            keys = tuple(map(key_text, min(run.unfinished.spoiled)))
+            raise Conflict(
+                f"the record {keys} has been written since this batch failed, so nothing was sent; "
+                "clear() gives the unfinished operations up, and retry() sends them all the same"
+            )
+        return (yield from self._complete(run))
+
+    @public
+    def retry(self) -> Steps[list[Any]]:
+        """Continue a failed batch as `execute` does, whatever has been written since. Return [] if none has failed."""
+        if self._operations:
+            raise InvalidArgument("the batch has new operations; execute() sends them")
+        if self._failed is None:
+            return []
+        return (yield from self._complete(self._failed))
+
+    def clear(self) -> Self:
+        """Drop all operations, also the unfinished ones of a failed `execute`. Applied writes remain."""
         self._operations, self._failed = [], None
+        return self
+
+    def _complete(self, run: BatchRun) -> Steps[list[Any]]:
+        self.clear()
         try:
             return (yield from run.complete())
         except BaseException:

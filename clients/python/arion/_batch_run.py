@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from ._cluster import DOUBTFUL_CODES, MAX_OPERATIONS, PAGED, TRANSIENT, VERDICTS, Request, Write
+from ._later_writes import UnfinishedWrites, current_writer, record_of
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import Object, bytes_member, decode, to_json
@@ -15,10 +16,6 @@ from .errors import ArionError, DecodeError, PartialError, UnknownOutcome, _erro
 def get_of(members: Object) -> Object:
     """Return a get of the record that an operation or a condition names."""
     return {"op": "get"} | {name: key for name, key in members.items() if name.startswith(("hash_key", "sort_key"))}
-
-
-def _record_of(operation: Object) -> tuple[bytes | None, bytes | None]:
-    return bytes_member(operation, "hash_key"), bytes_member(operation, "sort_key")
 
 
 def _is_refusal(result: object) -> bool:
@@ -38,6 +35,11 @@ class _Part:
 
     def is_unfinished(self) -> bool:
         return len(self.settled) < len(self.operations)
+
+    def may_have_applied(self, i: int) -> bool:
+        if i not in self.settled:
+            return self.call.in_doubt
+        return isinstance(self.settled[i], UnknownOutcome) or not isinstance(self.settled[i], ArionError)
 
     def rest(self) -> tuple[Sequence[int], bytes]:
         """Return the places and the body of the next request. A settled write would use up a throttle's rate."""
@@ -72,19 +74,41 @@ class BatchRun(OnTable):
         self._parts = list(_divide(table, operations))  # An argument that cannot be encoded fails before any write.
         self._table_id = table_id
         self._missing = missing
+        self.unfinished = UnfinishedWrites(table.cluster, table.path)
 
     def is_unfinished(self) -> bool:
         return any(part.is_unfinished() or any(map(_is_refusal, part.settled.values())) for part in self._parts)
 
-    def reopen(self) -> None:
+    def _reopen(self) -> None:
         """Have refused operations tried again, unless that could change the order of the writes of a record."""
-        writes = Counter(_record_of(operation) for operation in self._operations if operation["op"] != "get")
+        writes = Counter(record_of(operation) for operation in self._operations if operation["op"] != "get")
         for part in self._parts:
             for i, result in list(part.settled.items()):
-                if _is_refusal(result) and writes[_record_of(part.operations[i])] <= 1:
+                if _is_refusal(result) and writes[record_of(part.operations[i])] <= 1:
                     del part.settled[i]
 
+    def _open_writes(self) -> list[tuple[_Part, int]]:
+        return [
+            (part, i)
+            for part in self._parts
+            for i, operation in enumerate(part.operations)
+            if operation["op"] != "get" and i not in part.settled
+        ]
+
     def complete(self) -> Steps[list[Any]]:
+        writer = current_writer()
+        sent = self._open_writes() if writer.failed else []
+        try:
+            return (yield from self._send_parts())
+        finally:
+            applied = [part.operations[i] for part, i in sent if part.may_have_applied(i)]
+            writer.note(self._cluster, self._table.path, lambda: applied, by=self.unfinished)
+            if self.is_unfinished():
+                self._reopen()
+                self.unfinished.reset(part.operations[i] for part, i in self._open_writes())
+                writer.watch(self.unfinished)
+
+    def _send_parts(self) -> Steps[list[Any]]:
         results: list[Any] = []
         stopped: ArionError | None = None
         for part in self._parts:

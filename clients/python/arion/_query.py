@@ -3,6 +3,7 @@
 import inspect
 import json
 import secrets
+import warnings
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
@@ -116,6 +117,8 @@ def members_of(options: Selection, **fixed: Any) -> Object:
 
 
 class QuerySteps(OnTable):
+    _was_read = False
+
     def __init__(self, table: Handle, members: Object, table_id: int = 0) -> None:
         super().__init__(table)
         self._members = members
@@ -148,6 +151,7 @@ class QuerySteps(OnTable):
         return self._next_page(cursor, 0)
 
     def _next_page(self, cursor: str | None, taken: int) -> Steps[Page]:
+        self._was_read = True
         ordered = "order_by" in self._members  # Without an index, each page reads all records that match.
         limit = MAX_PAGE_RECORDS if ordered and taken else PAGE_RECORDS
         if "limit" in self._members:
@@ -197,8 +201,11 @@ class QuerySteps(OnTable):
 
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Delete each record that passes the filter."""
+        """Delete each record that passes the filter, with all its fields."""
         self._check_progress(progress)
+        if self._members.get("fields") and not self._was_read:  # Otherwise the option has served that read.
+            message = 'delete() ignores fields= and deletes whole records; update("remove NAME") removes a field'
+            warnings.warn(message, stacklevel=3)
         if "limit" in self._members:
             return self._change_first({"op": "delete"}, progress)
         return self._change("/query/delete", {}, progress)

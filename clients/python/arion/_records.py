@@ -2,12 +2,13 @@
 
 import operator
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Generic, NamedTuple
 from urllib.parse import quote_from_bytes, unquote
 
 from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
+from ._later_writes import noting
 from ._transport import Response, Steps
 from ._values import (
     Codec,
@@ -19,6 +20,7 @@ from ._values import (
     decode,
     key_bytes,
     key_text,
+    put_member,
     to_json,
     ttl_seconds,
     with_keys,
@@ -46,8 +48,9 @@ class Handle(NamedTuple):
         except RecordNotFound:
             return None
 
-    def write(self, request: Request) -> Steps[Response]:
-        return Write(self.cluster, self.path).complete(request)
+    def write(self, request: Request, operations: Callable[[], list[Object]]) -> Steps[Response]:
+        """Send a write. `operations` describes it as a batch would, and is called only after a batch has failed."""
+        return noting(Write(self.cluster, self.path).complete(request), self.cluster, self.path, operations)
 
 
 class OnTable:
@@ -81,6 +84,12 @@ def _ttl_param(ttl: Duration | None) -> str:
     return "" if ttl is None else f"&ttl={ttl_seconds(ttl)}"
 
 
+def _as_put(hash_key: Key, sort_key: Key, value: bytes, ttl: Duration | None) -> Object:
+    put: Object = {"op": "put", "ttl": None if ttl is None else ttl_seconds(ttl)}
+    put_member(put, "value", value)
+    return with_keys(put, hash_key, sort_key)
+
+
 def update_members(actions: str, args: Sequence[Any], where: str | None, where_args: Sequence[Any]) -> Object:
     members = {"set": actions, "args": args}
     if where is not None or where_args:
@@ -97,6 +106,9 @@ class RecordSteps(OnTable, Generic[V]):
     def _fetch(self, hash_key: Key, sort_key: Key) -> Steps[Response | None]:
         table = self._table
         return table.fetch(table.aged(Request("GET", table.target("record", hash_key, sort_key))))
+
+    def _write(self, request: Request, hash_key: Key, sort_key: Key, **operation: object) -> Steps[Response]:
+        return self._table.write(request, lambda: [with_keys(operation, hash_key, sort_key)])
 
     @public
     def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
@@ -123,27 +135,29 @@ class RecordSteps(OnTable, Generic[V]):
         """Store a value, and return its version. With `if_version=0` the record must not exist."""
         table = self._table
         target = table.target("record", hash_key, sort_key) + _ttl_param(ttl)
-        response = yield from table.write(Request("PUT", target, table.codec.encode(value), _precondition(if_version)))
+        request = Request("PUT", target, table.codec.encode(value), _precondition(if_version))
+        response = yield from table.write(request, lambda: [_as_put(hash_key, sort_key, request.body, ttl)])
         return version_of(response)
 
     @public
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
         """Delete a record, if there is one."""
         target = self._table.target("record", hash_key, sort_key)
-        yield from self._table.write(Request("DELETE", target, headers=_precondition(if_version)))
+        request = Request("DELETE", target, headers=_precondition(if_version))
+        yield from self._write(request, hash_key, sort_key, op="delete")
 
     @public
     def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
         """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
         target = self._table.target("record", hash_key, sort_key) + (_ttl_param(ttl) or "&ttl=none")
-        yield from self._table.write(Request("PATCH", target))
+        yield from self._write(Request("PATCH", target), hash_key, sort_key, op="expire")
 
     @public
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
         """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
         by = operator.index(by)
         target = self._table.target("record/increment", hash_key, sort_key) + f"&by={by:d}&decimal" + _ttl_param(ttl)
-        response = yield from self._table.write(Request("POST", target))
+        response = yield from self._write(Request("POST", target), hash_key, sort_key, op="increment", by=by)
         return int(response.body)
 
     @public
@@ -160,7 +174,8 @@ class RecordSteps(OnTable, Generic[V]):
         """Change fields of a document atomically, if it passes the filter `where`, and return the new value."""
         members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
         body = to_json(with_keys(members, hash_key, sort_key))
-        response = yield from self._table.write(Request("POST", self._table.path + "/record/update", body))
+        request = Request("POST", self._table.path + "/record/update", body)
+        response = yield from self._write(request, hash_key, sort_key, op="update")
         try:
             return decode(self._table.codec, response.body)
         except DecodeError as error:
@@ -176,6 +191,5 @@ class RecordSteps(OnTable, Generic[V]):
         if bool(everything) == bool(bounds):
             raise TypeError("give either bounds of the sort keys, or everything=True")
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
-        yield from self._table.write(
-            Request("DELETE", f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}")
-        )
+        request = Request("DELETE", f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}")
+        yield from self._table.write(request, lambda: [{**bounds, "op": "delete_range", "hash_key": hash_key}])

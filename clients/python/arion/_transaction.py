@@ -12,6 +12,7 @@ from ._batch import Operations
 from ._batch_run import get_of
 from ._calls import public
 from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write, log
+from ._later_writes import noting
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
 from ._values import Duration, Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
@@ -148,8 +149,9 @@ class TransactionSteps(Operations[V]):
         key = secrets.token_hex(16)
         call = Write(self._cluster, self._table.path, self._table_id, key)
         call.writes = bool(writes)
+        steps = call.complete(Request("POST", self._table.path + "/transaction", to_json(body)))
         try:
-            yield from call.complete(Request("POST", self._table.path + "/transaction", to_json(body)))
+            yield from noting(steps, self._cluster, self._table.path, lambda: writes)
         except UnknownOutcome as error:
             error.transaction_id = f"{call.table_id}.{key}"
             raise

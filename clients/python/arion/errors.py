@@ -64,7 +64,7 @@ class ConditionFailed(ArionError):
 
 
 class Conflict(ArionError):
-    """Other writers kept changing the records that a transaction had read."""
+    """Other writers kept changing the records that a transaction had read, or a failed batch is out of date."""
 
 
 class WrongType(ArionError):

@@ -103,6 +103,7 @@ def test_parts_and_records_travel_between_processes(arion_table: Table) -> None:
     assert "n" in records[0] and "m" not in records[0]
 
 
+@pytest.mark.filterwarnings("ignore:delete")
 def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
     t = fill(arion_table, 10)
     top = t.query("odd = ?", 1, scan=True, order_by="n desc", fields="n", limit=2)
@@ -116,3 +117,13 @@ def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
     with pytest.raises(arion.InvalidArgument, match="without a limit"):
         top.delete()
     assert t.scan().count() == 9
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_delete_warns_of_fields_that_nothing_has_read(arion_table: Table) -> None:
+    arion_table.set("h", "s", {"n": 1, "note": "x"})
+    query = arion_table.query("n = 1", scan=True, fields="note")
+    with pytest.raises(UserWarning, match="whole records"):
+        query.delete()
+    assert [record.value for record in query] == [{"note": "x"}]
+    assert query.delete().changed == 1
