@@ -45,7 +45,7 @@ func TestAdviceOnTypesWorksWhenPasted(t *testing.T) {
 			"id,v\n1,$4\n2,€4\n":               "",
 			"id,v\n1,3\n2,NA\n3,none\n":        "",
 			"id,v\n1,3\n2,\"NA\"\n":            "",
-			"id,kg,v\n1,1.125,\"12,5\"\n":      "",
+			"id,kg,v\n1,0.125,\"12,5\"\n":      "",
 			"id,V,v\n1,x,5%\n":                 "",
 		} {
 			s.write("x.csv", file)

@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,8 @@ import (
 
 // advisedCenturyStart reads the years of most files rightly. The advice states its range.
 const advisedCenturyStart = 1950
+
+var dateOrders = []string{"mdy", "dmy"}
 
 // conversion is a set of flags that has converted all cells of a column so far.
 type conversion struct {
@@ -33,7 +36,7 @@ func conversionsFor(given *Options) (all []*conversion) {
 	}
 	add(typeNumber, Options{DecimalComma: true})
 	century := cmp.Or(given.CenturyStart, advisedCenturyStart)
-	for _, order := range []string{"mdy", "dmy"} {
+	for _, order := range dateOrders {
 		if given.DateOrder == "" || given.DateOrder == order {
 			add(typeTime, Options{DateOrder: order, CenturyStart: century, Zone: cmp.Or(given.Zone, time.UTC)})
 		}
@@ -56,74 +59,158 @@ func (v *conversion) try(content []byte, inferred cellType) bool {
 	return err == nil
 }
 
-// advice returns the end of a warning that names flags which give the column a type, or "" if none do.
-func (s *TypeSurvey) advice(c *surveyedColumn) string {
-	var flags, effects []string
-	if c.missing > 0 {
-		if c.isKey || !c.nullable || !isPrintable(c.missingText) {
-			return ""
-		}
-		flags = []string{"--null " + shellWord(c.missingText)}
-		effects = []string{fmt.Sprintf("%q as null in all columns", c.missingText)}
-	}
-	if c.json || c.commonType(c.cells-c.missing) == typeText {
-		more, effect := s.conversionFlags(c)
-		if more == nil {
-			return ""
-		}
-		flags, effects = append(flags, more...), append(effects, effect)
-	} else if !s.given.Types.Auto {
-		flags = append(flags, "--types auto")
-	}
-	return "; add " + strings.Join(flags, " ") + " to store " + strings.Join(effects, ", and ")
+// advice is one set of flags for a whole import, since all of them but --types act on every column.
+type advice struct {
+	survey       *TypeSurvey
+	decimalComma bool
+	dateOrder    string
+
+	columns []*surveyedColumn // that it converts
+	// nulls are the texts of missing values, items belong to --types, and flags are the others.
+	nulls, items, flags []string
+	effects             []string
 }
 
-// conversionFlags returns the flags of the best conversion that is left, and describes their effect.
-func (s *TypeSurvey) conversionFlags(c *surveyedColumn) (flags []string, effect string) {
-	viable := slices.DeleteFunc(slices.Clone(c.conversions), func(v *conversion) bool {
-		mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // as 50% and 0.25 do
-		return mixesScales || (v.mapper.DecimalComma && !s.given.DecimalComma && s.decimalPoints)
-	})
-	name := lineBreaks.Replace(c.name)
-	if len(viable) == 0 || !isPrintable(name) || !s.canName(c) {
-		return nil, ""
-	}
-	v := viable[0]
-	item := name + "=" + string(v.kind)
-	if strings.ContainsAny(item, `,"`) { // the flag's value is a line of CSV
-		item = `"` + strings.ReplaceAll(item, `"`, `""`) + `"`
-	}
-	flags, effect = []string{"--types " + shellWord("auto,"+item)}, cmp.Or(v.example, "numbers")
-	hasRival := len(viable) > 1 && viable[1].kind == v.kind
-	if v.kind == typeNumber {
-		switch {
-		case v.mapper.DecimalComma && !s.given.DecimalComma:
-			flags = append(flags, "--decimal_comma")
-		case hasRival && viable[1].example != v.example:
-			effect += "; a further --decimal_comma stores " + viable[1].example
+// adviceFor returns the advice that converts most of some columns.
+func (s *TypeSurvey) adviceFor(columns []*surveyedColumn) *advice {
+	best := &advice{}
+	for _, decimalComma := range []bool{false, true} {
+		for _, order := range dateOrders {
+			a := &advice{survey: s, decimalComma: decimalComma, dateOrder: order}
+			for _, c := range columns {
+				a.add(c)
+			}
+			if len(a.columns) > len(best.columns) && a.keepsNumbers() {
+				best = a
+			}
 		}
-		return flags, effect
 	}
-	if c.shortYears && s.given.CenturyStart == 0 {
-		flags = append(flags, fmt.Sprint("--century_start ", advisedCenturyStart))
-		effect += fmt.Sprintf(", with years from %d to %d", advisedCenturyStart, advisedCenturyStart+99)
+	return best
+}
+
+func appendNew(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
 	}
-	if c.openOrder && s.given.DateOrder == "" {
-		flags = append(flags, "--date_order "+v.mapper.DateOrder)
-		if hasRival {
-			effect += "; no cell shows whether the day comes first, so write dmy if it does"
+	return append(list, text)
+}
+
+// add extends the advice by a column, if it can give that column a type.
+func (a *advice) add(c *surveyedColumn) {
+	if c.missing > 0 && (c.isKey || !c.nullable || !isPrintable(c.missingText) || a.survey.wordKeys[c.missingText]) {
+		return
+	}
+	if c.json || c.commonType(c.cells-c.missing) == typeText {
+		at := slices.IndexFunc(c.conversions, func(v *conversion) bool { return a.allows(v, c) })
+		if at < 0 || !a.survey.canName(c) {
+			return
+		}
+		a.addConversion(c, c.conversions[at])
+	}
+	if c.missing > 0 {
+		a.nulls = appendNew(a.nulls, c.missingText)
+	}
+	a.columns = append(a.columns, c)
+}
+
+func (a *advice) allows(v *conversion, c *surveyedColumn) bool {
+	if v.kind == typeTime {
+		return v.mapper.DateOrder == a.dateOrder
+	}
+	mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // as 50% and 0.25 do
+	return v.mapper.DecimalComma == a.decimalComma && !mixesScales
+}
+
+func (a *advice) addConversion(c *surveyedColumn, v *conversion) {
+	given, effect := a.survey.given, cmp.Or(v.example, "numbers")
+	rival := slices.IndexFunc(c.conversions, func(other *conversion) bool { return other != v && other.kind == v.kind })
+	switch {
+	case v.kind == typeTime:
+		effect += a.addDateFlags(c, rival >= 0)
+	case a.decimalComma && !given.DecimalComma:
+		a.flags = appendNew(a.flags, decimalCommaFlag)
+	case rival >= 0 && c.conversions[rival].example != v.example && !a.survey.decimalPoints:
+		effect += "; a further --decimal_comma stores " + c.conversions[rival].example
+	}
+	a.items, a.effects = append(a.items, typeItem(c.name, v.kind)), append(a.effects, effect)
+}
+
+const decimalCommaFlag = "--decimal_comma"
+
+// addDateFlags returns what the user should know of the flags that it adds.
+func (a *advice) addDateFlags(c *surveyedColumn, fitsBothOrders bool) (remarks string) {
+	given := a.survey.given
+	if c.shortYears && given.CenturyStart == 0 {
+		a.flags = appendNew(a.flags, fmt.Sprint("--century_start ", advisedCenturyStart))
+		remarks += fmt.Sprintf(", with years from %d to %d", advisedCenturyStart, advisedCenturyStart+99)
+	}
+	if c.openOrder && given.DateOrder == "" {
+		a.flags = appendNew(a.flags, "--date_order "+a.dateOrder)
+		if fitsBothOrders && a.dateOrder == "mdy" {
+			remarks += "; no cell shows whether the day comes first, so write dmy if it does"
 		}
 	}
 	if c.shortYears && !c.yearIsLast {
-		effect += "; that is wrong if these dates begin with their year, which then needs four digits"
+		remarks += "; that is wrong if these dates begin with their year, which then needs four digits"
 	}
-	return flags, effect
+	return remarks
+}
+
+// keepsNumbers names the columns that an advised --decimal_comma would turn into text. It reports whether all numbers
+// then remain numbers.
+func (a *advice) keepsNumbers() bool {
+	if !slices.Contains(a.flags, decimalCommaFlag) {
+		return true
+	}
+	for _, c := range a.survey.columns {
+		if !c.pointed || (c.commonType(c.cells) != typeNumber && !slices.Contains(a.columns, c)) {
+			continue
+		}
+		if !a.survey.canName(c) {
+			return false
+		}
+		a.items = appendNew(a.items, typeItem(c.name, typeNumber))
+		a.effects = append(a.effects, fmt.Sprintf("a number such as 1.200 in the column %.60q as 1200", c.name))
+	}
+	return !a.survey.decimalPoints
+}
+
+// String returns the end of a warning.
+func (a *advice) String() string {
+	var flags, effects []string
+	for i, text := range a.nulls {
+		flag := "--also_null "
+		if i == 0 && !a.survey.given.hasNulls() {
+			flag = "--null "
+		}
+		flags, effects = append(flags, flag+shellWord(text)), append(effects, fmt.Sprintf("%q as null in all columns", text))
+	}
+	if len(a.items) > 0 {
+		flags = append(flags, "--types "+shellWord("auto,"+strings.Join(a.items, ",")))
+	} else if !a.survey.given.Types.Auto {
+		flags = append(flags, "--types auto")
+	}
+	flags, effects = append(flags, a.flags...), append(effects, a.effects...)
+	return "; add " + strings.Join(flags, " ") + " to store " + strings.Join(effects, ", and ")
+}
+
+// warning ends with the advice if that is for this column alone, or with the cell that prevents a conversion.
+func (a *advice) warning(c *surveyedColumn, problem string) string {
+	text := fmt.Sprintf("the column %.60q %s %s", c.name, problem, c.firstText)
+	converts := slices.Contains(a.columns, c)
+	switch {
+	case converts && len(a.columns) == 1:
+		return text + a.String()
+	case !converts && c.obstacle != "" && c.obstacle != c.firstText:
+		return text + ", and " + c.obstacle
+	}
+	return text
 }
 
 // canName reports whether --types can name the column: every header has it, and the name matches no other column.
 func (s *TypeSurvey) canName(c *surveyedColumn) bool {
 	folded := fold(c.name)
-	return folded != "" && s.spellings[folded] == 1 && c.headers == s.headers
+	return folded != "" && s.spellings[folded] == 1 && c.headers == s.headers && isPrintable(lineBreaks.Replace(c.name))
 }
 
 // lineBreaks replaces what cannot be pasted with spaces, which match the same names.
@@ -135,3 +222,16 @@ func isPrintable(text string) bool {
 
 // shellWord quotes text in the way that both a POSIX shell and Arion's prompt read.
 func shellWord(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+var plainWord = regexp.MustCompile(`^[-\w.][-\w.,=]*$`)
+
+// CommandLine joins words so that they can be pasted.
+func CommandLine(words []string) string {
+	words = slices.Clone(words)
+	for i, word := range words {
+		if !plainWord.MatchString(word) {
+			words[i] = shellWord(word)
+		}
+	}
+	return strings.Join(words, " ")
+}

@@ -8,23 +8,30 @@ const (
 	countsNewestChanges  = 4 // of DynamoDB only, and makes records of the index of pandas and under compound ids
 	countsUnindentedJSON = 5 // as one document, although lines within it begin with a brace
 	countsSettledHeaders = 6 // whatever the key is, stores unnamed columns, and gives each sheet its own keys
+	countsRivalHeaders   = 7 // and the rows below them, and spreads a row that has a tab behind a quote
 
 	// CountRevision is the revision of this release.
-	CountRevision = countsSettledHeaders
+	CountRevision = countsRivalHeaders
 )
 
 // OldestEqualCount returns the oldest revision that counts alike all the records which r has read so far.
 func OldestEqualCount(r Reader) int {
-	switch r := r.(type) {
-	case *textReader:
-		return max(r.revision, countsNoEmptyRows)
-	case *libraryReader:
-		return max(r.revision, countsNoEmptyRows)
+	if t := asTextReader(r); t != nil {
+		return max(t.revision, countsNoEmptyRows)
 	}
 	if IsRDB(r) {
 		return countsFolders
 	}
 	return 1
+}
+
+// RowsOf counts the rows of which r has made records so far, and those that it has skipped. Every other row is the
+// header, is empty, or has been returned as a *Malformed.
+func RowsOf(r Reader) (mapped, skipped int64) {
+	if t := asTextReader(r); t != nil {
+		return t.mapped, t.warnings.skipped
+	}
+	return 0, 0
 }
 
 func (m *mapper) countedSince(revision int) { m.revision = max(m.revision, revision) }

@@ -59,7 +59,7 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 // A spreadsheet writes the same for a row that was cleared, so it is skipped.
 func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 	if r.m.keylessAllowed && string(whole.Text) == ",,," && whole.End == "\n" {
-		r.m.warnings.add(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
+		r.m.warnings.skip(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
 	}
 }
 

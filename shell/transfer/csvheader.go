@@ -78,7 +78,7 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		line, err := in.Line(maxHeader)
 		switch {
 		case errors.Is(err, io.EOF) && atStart:
-			return nil, nil
+			return nil, m.endWithoutHeader()
 		case err != nil && !atStart:
 			return nil, search.closest.lacks(m)
 		case err != nil:
@@ -89,6 +89,13 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		sep := bytes.Trim(line.Text, `"`)
 		if atStart && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
 			candidates = string(cmp.Or(m.Delimiter, sep[len("sep=")]))
+			continue
+		}
+		above, err := m.skipsToHeaderLine(line.Line)
+		if err != nil {
+			return nil, err
+		}
+		if above {
 			continue
 		}
 		if candidates == delimiters && spacedNames.Match(line.Text) {
@@ -260,14 +267,14 @@ func (h *header) checkColumns(m *mapper) error {
 // spaces are not part of the cells, and neither are those before it if it has those too.
 func (h *header) rowSplitter(m *mapper) splitter {
 	s := m.newSplitter(h.delimiter)
-	s.skipBefore = m.Delimiter == 0 && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
+	s.skipBefore = (m.Delimiter == 0 || m.Padded) && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
 	s.skipAfter = s.skipBefore
 	for i := 1; i < min(len(h.cells), len(h.spans)) && s.skipBefore; i++ {
 		between := h.text[h.spans[i-1].to:h.spans[i].from]
 		s.skipBefore = s.skipBefore && bytes.Contains(between, []byte{h.delimiter, ' '})
 		s.skipAfter = s.skipAfter && s.skipBefore && h.text[max(0, h.spans[i-1].to+bytes.IndexByte(between, h.delimiter)-1)] == ' '
 	}
-	if s.skipBefore {
+	if s.skipBefore && !m.Padded {
 		m.warnings.add(0, "the header has a space after each delimiter, so spaces there are not stored; --delimiter keeps them")
 	}
 	return s

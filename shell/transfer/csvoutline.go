@@ -25,7 +25,7 @@ func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	line, err := in.Line(maxHeader)
 	for ; err == nil && line.Line < at; line, err = in.Line(maxHeader) {
 		if !isEmptyLine(line.Text, candidates) {
-			m.warnings.add(line.Line, skipped)
+			m.warnings.skip(line.Line, skipped)
 		}
 	}
 	if err != nil {
@@ -107,7 +107,7 @@ type dialect struct {
 }
 
 func newDialect(delimiter byte, o outline, m *mapper) dialect {
-	at := o.header(m)
+	at := o.findHeader(m, false) // below a rival, the rows of a summary would count against the right delimiter
 	h, below := o[at], o[at+1:]
 	fitting := below.count(h.fits)
 	d := dialect{delimiter: delimiter, outline: o, header: h}

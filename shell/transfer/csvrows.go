@@ -67,6 +67,9 @@ func (r *csvRows) next() (*row, error) {
 		if err := checkEncoding(r.in, whole.Text); err != nil {
 			return nil, malformed(whole.Line, whole.Text, err)
 		}
+		if r.passedTab {
+			r.m.spreadSince(countsRivalHeaders)
+		}
 		r.warnOfSwallowedRows(whole)
 		r.warnOfSecondHeader(whole)
 		r.warnOfKeptEscapes(whole)
@@ -93,7 +96,7 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 			r.warnOfEmptyRecord(whole)
 			continue
 		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.header.text):
-			r.m.warnings.add(whole.Line, "skipped, because it repeats the header")
+			r.m.warnings.skip(whole.Line, "skipped, because it repeats the header")
 			continue
 		case fault == nil:
 			fault = r.checkWidth(whole)

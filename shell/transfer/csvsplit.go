@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/arionkv/arion/internal/textfile"
 )
@@ -34,6 +35,8 @@ type splitter struct {
 	// inQuotes says that escapedCell has passed an opening quote, and not the closing one.
 	inQuotes bool
 	closed   int // the place of the latest closing quote that it has passed
+	// passedTab says that some row has had a tab behind a closing quote.
+	passedTab bool
 }
 
 // newSplitter returns a splitter for the format of a file.
@@ -48,9 +51,8 @@ type span struct {
 }
 
 var (
-	errOpenQuote  = errors.New("a quote is open")
-	errAfterQuote = errors.New(`text follows the closing quote of a cell; write a quote inside a quoted cell as ""`)
-	errRowSize    = fmt.Errorf("a quote is open for more than the limit of %d MiB", maxRow>>20)
+	errOpenQuote = errors.New("a quote is open")
+	errRowSize   = fmt.Errorf("a quote is open for more than the limit of %d MiB", maxRow>>20)
 )
 
 // maxRow bounds a row of several lines: the largest value, and its keys.
@@ -122,7 +124,8 @@ func (s *splitter) quotedCell(text []byte) error {
 	}
 	cell := span{from: s.open, to: s.at - 1, quoted: true}
 	s.open = 0
-	for s.at < len(text) && text[s.at] == ' ' && s.delimiter != ' ' {
+	for s.at < len(text) && (text[s.at] == ' ' || text[s.at] == '\t') && text[s.at] != s.delimiter {
+		s.passedTab = s.passedTab || text[s.at] == '\t'
 		s.at++
 	}
 	switch {
@@ -132,7 +135,9 @@ func (s *splitter) quotedCell(text []byte) error {
 		s.at = cell.from - 1
 		s.bareCell(text)
 	default:
-		return errAfterQuote
+		first, _ := utf8.DecodeRune(text[s.at:])
+		return fmt.Errorf(`text follows the closing quote of a cell, and begins with %q; `+
+			`write a quote inside a quoted cell as ""`, first)
 	}
 	return nil
 }

@@ -1,5 +1,7 @@
 package transfer
 
+import "fmt"
+
 // headerSearch finds the header of a CSV file or sheet by the columns that the mapping needs.
 type headerSearch struct {
 	m      *mapper
@@ -8,13 +10,36 @@ type headerSearch struct {
 	closest *header
 }
 
-func (s *headerSearch) goesOn() bool { return len(s.titles) < maxTitleLines }
+func (s *headerSearch) goesOn() bool {
+	return len(s.titles) == 0 || (s.m.HeaderLine == 0 && len(s.titles) < maxTitleLines)
+}
+
+// skipsToHeaderLine takes the next line that has text, and reports whether it lies above --header_line.
+func (m *mapper) skipsToHeaderLine(line int64) (bool, error) {
+	switch {
+	case line < m.HeaderLine:
+		m.warnings.skipped++ // the user has asked for it, and needs no warning
+		return true, nil
+	case line > m.HeaderLine && m.HeaderLine > 0:
+		return false, fmt.Errorf("--header_line is %d, but that line has no names; the next line with text is %d",
+			m.HeaderLine, line)
+	}
+	return false, nil
+}
+
+// endWithoutHeader returns an error if a file that is not empty has ended above --header_line.
+func (m *mapper) endWithoutHeader() error {
+	if m.warnings.skipped == 0 {
+		return nil
+	}
+	return fmt.Errorf("--header_line is %d, but the file's text ends above that line", m.HeaderLine)
+}
 
 // accepts reports whether the next line is the header, and then warns of the lines above it.
 func (s *headerSearch) accepts(h *header) bool {
 	if h.suffices(s.m) {
 		for _, title := range s.titles {
-			s.m.warnings.add(title, aboveHeader)
+			s.m.warnings.skip(title, aboveHeader)
 		}
 		return true
 	}

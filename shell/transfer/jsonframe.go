@@ -164,7 +164,7 @@ func (f *jsonFramer) skipToDocument() error {
 		case textfile.IsFence(rest):
 			inComment = true
 		case bytes.HasPrefix(rest, []byte("//")):
-			f.warnings.add(f.piece.Line, "skipped, because it is a comment")
+			f.warnings.skip(f.piece.Line, "skipped, because it is a comment")
 			inComment, f.skipped = true, true
 		default:
 			return nil

@@ -1,32 +1,104 @@
 package transfer
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
 
-// Layout describes how a CSV file or a sheet is read. It is empty for other formats, and for a file without any text.
-func Layout(r Reader) string {
-	if l, ok := r.(*libraryReader); ok {
-		r = &l.textReader
-	}
-	t, ok := r.(*textReader)
-	if !ok {
-		return ""
-	}
-	switch rows := t.rows.(type) {
-	case *csvRows:
-		return rows.header.describe(fmt.Sprintf("delimiter %q", rows.delimiter), t.mapper)
-	case *sheetRows:
-		name, _ := rows.sheet.Name()
-		return rows.header.describe(fmt.Sprintf("sheet %.40q", name), t.mapper)
-	}
-	return ""
+// Layout says how a CSV file or a sheet is read. It is zero for other formats, and for a file without any text.
+type Layout struct {
+	// Delimiter is followed by a space if the cells are padded with spaces.
+	Delimiter  string   `json:"delimiter,omitempty"`
+	Sheet      string   `json:"sheet,omitempty"`
+	HeaderLine int64    `json:"header_line,omitempty"` // 0 if flags name the columns
+	Columns    []string `json:"columns,omitempty"`
+	// RepeatsKey says that several columns have the key's name, so that no flag can name it.
+	RepeatsKey bool `json:"repeats_key,omitempty"`
 }
 
-func (h *header) describe(source string, m *mapper) string {
-	switch {
-	case h == nil:
-		return ""
-	case len(m.ColumnNames) > 0:
-		return source
+// asTextReader returns nil for a format without rows.
+func asTextReader(r Reader) *textReader {
+	if l, ok := r.(*libraryReader); ok {
+		return &l.textReader
 	}
-	return fmt.Sprintf("%s, header in line %d", source, h.line)
+	t, _ := r.(*textReader)
+	return t
+}
+
+// LayoutOf returns the layout of the file that r reads.
+func LayoutOf(r Reader) (l Layout) {
+	t := asTextReader(r)
+	if t == nil {
+		return l
+	}
+	var h *header
+	switch rows := t.rows.(type) {
+	case *csvRows:
+		h, l.Delimiter = rows.header, string(rows.delimiter)
+		if rows.skipBefore {
+			l.Delimiter += " "
+		}
+	case *sheetRows:
+		h = rows.header
+		l.Sheet, _ = rows.sheet.Name()
+	}
+	if h == nil {
+		return Layout{}
+	}
+	if len(t.ColumnNames) == 0 {
+		l.HeaderLine = h.line
+	}
+	for i, c := range h.cells {
+		l.Columns = append(l.Columns, h.columns[i].name)
+		l.RepeatsKey = l.RepeatsKey || (c.folded == t.key.folded && h.columns[i] != c.column)
+	}
+	return l
+}
+
+// Common returns what the layouts of two files agree on.
+func (l Layout) Common(other Layout) Layout {
+	if l.Delimiter != other.Delimiter {
+		l.Delimiter = ""
+	}
+	if l.Sheet != other.Sheet {
+		l.Sheet = ""
+	}
+	if l.HeaderLine != other.HeaderLine {
+		l.HeaderLine = 0
+	}
+	if !slices.Equal(l.Columns, other.Columns) {
+		l.Columns = nil
+	}
+	l.RepeatsKey = l.RepeatsKey || other.RepeatsKey
+	return l
+}
+
+// Flags returns the words that ask for the layout, where the format and the options have left it open.
+func (l Layout) Flags(f Format, given *Options) (words []string) {
+	if l.Sheet != "" && given.Sheet == "" {
+		words = append(words, "--sheet", l.Sheet)
+	}
+	if l.Delimiter != "" && given.Delimiter == 0 && !f.hasBackslashes() {
+		words = append(words, "--delimiter", strings.ReplaceAll(l.Delimiter, "\t", "tab"))
+	}
+	if l.HeaderLine > 0 && given.HeaderLine == 0 {
+		words = append(words, "--header_line", strconv.FormatInt(l.HeaderLine, 10))
+	}
+	return words
+}
+
+func (l Layout) String() string {
+	var parts []string
+	if l.Sheet != "" {
+		parts = append(parts, fmt.Sprintf("sheet %.40q", l.Sheet))
+	}
+	if l.Delimiter != "" {
+		parts = append(parts, fmt.Sprintf("delimiter %q", l.Delimiter[0]))
+	}
+	if l.HeaderLine > 0 {
+		parts = append(parts, fmt.Sprint("header in line ", l.HeaderLine))
+	}
+	return strings.Join(parts, ", ")
 }

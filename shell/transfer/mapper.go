@@ -20,6 +20,9 @@ type mapper struct {
 	warnings warnings
 	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
 	semicolons bool
+	// decimalCommas says that a cell has had one. doubtfulPoints are the columns with a number such as 1.234.
+	decimalCommas  bool
+	doubtfulPoints []*column
 	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
 	keylessAllowed bool
 	revision       int   // see OldestEqualCount
@@ -35,6 +38,7 @@ type mapper struct {
 
 func newMapper(o Options, f Format) *mapper {
 	m := &mapper{Options: o, format: f}
+	m.Header = o.Header || o.HeaderLine > 0
 	m.ItemTimes = cmp.Or(o.ItemTimes, &ItemTimes{})
 	for _, name := range o.Ignore {
 		m.ignore = append(m.ignore, m.want(name, "", "--ignore_columns"))
@@ -43,9 +47,9 @@ func newMapper(o Options, f Format) *mapper {
 		m.textColumns = append(m.textColumns, m.want(name, "", "--text_columns"))
 	}
 	if o.Model == setting.ModelRecords {
-		m.key = m.wantKey(o.HashKey, m.usualKey(), "--hash_key_column")
+		m.key = m.wantKey(o.HashKey, m.UsualKey(), "--hash_key_column")
 	} else {
-		m.key = m.wantKey(o.HashKey, m.usualKey(), "--key_column")
+		m.key = m.wantKey(o.HashKey, m.UsualKey(), "--key_column")
 	}
 	if o.KeyPrefix == "" {
 		m.needed = append(m.needed, m.key)

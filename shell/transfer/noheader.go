@@ -70,7 +70,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 func (m *mapper) isReplacedHeader(first, given *header) bool {
 	same := slices.EqualFunc(first.cells, given.cells, func(a, b cell) bool { return a.folded == b.folded })
 	if same && !m.Header {
-		m.warnings.add(first.line, "skipped, because it is a header")
+		m.warnings.skip(first.line, "skipped, because it is a header")
 	}
 	if !same && !m.Header && m.mayBeTitle(first, given) {
 		m.warnings.add(first.line, "the row has a single value and may be a title, but is stored as data; --header skips it")

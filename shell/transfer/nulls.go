@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/arionkv/arion/internal/textfile"
@@ -23,7 +24,20 @@ const (
 var errAllSkipped = errors.New("all values are left out")
 
 // hasNulls reports whether the cells of CSV can tell NULL from an empty string.
-func (m *mapper) hasNulls() bool { return m.Null != nil || m.format.hasBackslashes() }
+func (m *mapper) hasNulls() bool {
+	return m.Null != nil || len(m.AlsoNull) > 0 || m.format.hasBackslashes()
+}
+
+// isNullText reports whether a cell without quotes stands for NULL.
+func (m *mapper) isNullText(text []byte) bool {
+	switch {
+	case slices.ContainsFunc(m.AlsoNull, func(null string) bool { return null == string(text) }):
+		return true
+	case m.Null != nil:
+		return string(text) == *m.Null
+	}
+	return m.format.hasBackslashes() && string(text) == postgresNull
+}
 
 // skipsEmpty reports whether --skip_empty leaves a cell out.
 func (m *mapper) skipsEmpty(r *row, c *cell) bool {
@@ -32,12 +46,9 @@ func (m *mapper) skipsEmpty(r *row, c *cell) bool {
 
 // cellOf returns cell i of the row that has just been split.
 func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
-	text, null := r.cell(row, i), postgresNull
-	if r.m.Null != nil {
-		null = *r.m.Null
-	}
+	text := r.cell(row, i)
 	switch {
-	case r.m.hasNulls() && !r.spans[i].quoted && string(text) == null:
+	case !r.spans[i].quoted && r.m.isNullText(text):
 		return cell{column: c, null: true}
 	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell: // a longer one is refused anyway
 		text = unescapeDump(text, r.m.format)
@@ -152,7 +163,7 @@ func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
 	}
 	for _, s := range r.spans {
 		switch text := whole.Text[s.from:s.to]; {
-		case s.quoted:
+		case s.quoted, r.m.isNullText(text):
 		case r.m.Null == nil && string(text) == "NULL": // as mysql --batch writes it
 			r.m.warnings.add(whole.Line, "NULL is stored as text; --null NULL leaves it out")
 			return

@@ -32,11 +32,12 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 	if data, err = r.bytes(c); err != nil || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) }) {
 		return bins.ParticleString, data, err
 	}
-	if m.semicolons && !m.DecimalComma && pointedThousands.Match(data) {
-		m.warnOfPoint(r, c)
-	}
+	m.noteComma(data)
 	wasMixed := c.numbers && c.strings
 	particle, bits := parseNumber(data, m.DecimalComma && !c.number)
+	if particle == bins.ParticleFloat && !m.DecimalComma {
+		m.notePoint(r, c, string(data))
+	}
 	if particle != bins.ParticleString {
 		c.numbers, data = true, binary.BigEndian.AppendUint64(nil, bits)
 	} else if !c.strings {
@@ -48,11 +49,6 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		m.warnings.add(r.line, fmt.Sprintf("the column %.60q has both numbers and strings; --text_columns stores all as strings", c.name))
 	}
 	return particle, data, nil
-}
-
-func (m *mapper) warnOfPoint(r *row, c *cell) {
-	m.warnings.add(r.line, fmt.Sprintf("the point in the column %.60q is read as a decimal point; "+
-		"with --decimal_comma it is not", c.name))
 }
 
 // isLocalNumber reports whether a cell that is no number here would be one with other separators.

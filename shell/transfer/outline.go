@@ -33,9 +33,9 @@ func (m *mapper) guessesHeader() bool {
 	return len(m.ColumnNames) == 0 && m.takesAll() && (m.HashKey == "" || m.KeyChosen)
 }
 
-// usualKey is the column in which export writes the key.
-func (m *mapper) usualKey() string {
-	if m.Model == setting.ModelRecords {
+// UsualKey is the column in which export writes the key.
+func (o *Options) UsualKey() string {
+	if o.Model == setting.ModelRecords {
 		return "hash_key"
 	}
 	return "key"
@@ -58,7 +58,12 @@ func (o outline) withoutMargin() outline {
 }
 
 // header returns the index of the header. That is the first row, unless there is evidence of a title or preamble.
-func (o outline) header(m *mapper) int {
+func (o outline) header(m *mapper) int { return o.findHeader(m, true) }
+
+func (o outline) findHeader(m *mapper, withRivals bool) int {
+	if m.HeaderLine > 0 { // the outline begins there
+		return 0
+	}
 	first := 0
 	for i, r := range o[:min(len(o), maxTitleLines)] {
 		switch {
@@ -66,7 +71,12 @@ func (o outline) header(m *mapper) int {
 		case r.keyPlace(m) >= 0 && (i == 0 || o.namesKey(i, m)):
 			return i
 		case i == 0 || m.Header:
-		case o[:i].allSingle() && o.followsTitles(i), o.followsPreamble(i):
+		case o[:i].allSingle() && o.followsTitles(i):
+			first = i
+		case !o.followsPreamble(i):
+		case withRivals:
+			first = o.rivalOf(first, i, m)
+		default:
 			first = i
 		}
 	}
@@ -120,7 +130,7 @@ func (o outline) skipWarning(m *mapper) string {
 	if o.header(&insisting) == 0 {
 		return aboveHeader + "; --header takes the first line for the header"
 	}
-	return aboveHeader
+	return aboveHeader + "; --header_line names another line"
 }
 
 // isAmongCodes reports whether a cell has the letter case of the others in its column, and their length unless
@@ -225,7 +235,9 @@ func (o outline) widest() (most int) {
 // settle returns the line of the header, and warns if it looks like data, or if a later row could be the header too.
 func (o outline) settle(m *mapper) int64 {
 	chosen := o.header(m)
-	if o[chosen].keyPlace(m) >= 0 && m.KeyPrefix == "" {
+	if o[chosen].keyPlace(m) < 0 {
+		o.warnOfRivals(chosen, m)
+	} else if m.KeyPrefix == "" {
 		return o[chosen].line
 	}
 	if !o[:chosen].allSingle() || (len(o[chosen].cells) == 1 && !m.Header) {
@@ -272,7 +284,7 @@ func (r outlineRow) fits(other outlineRow) bool {
 // keyPlace returns the index of a cell that has a usual name of a key, or -1.
 func (r outlineRow) keyPlace(m *mapper) int {
 	return slices.IndexFunc(r.cells, func(text string) bool {
-		return fold(text) == m.usualKey() || (m.Document && slices.Contains(IDColumns, fold(text)))
+		return fold(text) == m.UsualKey() || (m.Document && slices.Contains(IDColumns, fold(text)))
 	})
 }
 

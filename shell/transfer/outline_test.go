@@ -37,8 +37,52 @@ func TestHeaderIsFoundByShape(t *testing.T) {
 	} {
 		r, err := NewReader(CSV, strings.NewReader(file), Options{KeyPrefix: "p", Document: true})
 		require.NoError(t, err, file)
-		require.Equal(t, "delimiter "+want, Layout(r), file)
+		require.Equal(t, "delimiter "+want, LayoutOf(r).String(), file)
 	}
+}
+
+func TestTableIsNotSkippedAsAPreamble(t *testing.T) {
+	const summary = "//group,count,sum/tools,2,86/supplies,2,34"
+	for lines, want := range map[string]int64{
+		"item,cost/paint,30/brush,6" + summary:                1,
+		"date,cost/2024-01-01,30/2024-01-02,6" + summary:      1,
+		"item,room/paint,hall/brush,shed/tape,hall" + summary: 1,
+		"item,cost,note/paint,30,/brush,6,//a,b,c,d/x,1,2,3":  1,
+		"Stock/item,cost/paint,30/brush,6" + summary:          2,
+		"Exported by,Ann//item,cost/a,30/b,6" + summary:       3,
+		"Exported by,Ann/Rows,2/Pages,1" + summary:            5,
+		"Shop,York/Day,2024-05-01/Rows,2" + summary:           5,
+		"Account,Giro/From,120/To,80" + summary + "/a,1,2":    5,
+		"item;cost/a;1/b;2//group;n;sum/x, y;1;2/z, w;1;2":    1,
+		"plan,quota//gold,unlimited/silver,500":               1,
+		"#plan,quota/gold,unlimited/silver,500":               1,
+		"Plans/plan,quota//gold,unlimited/silver,500":         2,
+		"# shop,York/plan,quota/silver,500":                   2,
+		"Exported by,Ann//plan,quota/silver,500":              3,
+		"Shop,York//name,age/Ann,50":                          3,
+		"Shop,York//day,sum/2024-05-01,50":                    3,
+	} {
+		file := strings.NewReader(strings.ReplaceAll(lines, "/", "\n"))
+		r, err := NewReader(CSV, file, Options{KeyPrefix: "p", Document: true})
+		require.NoError(t, err, lines)
+		require.Equal(t, want, LayoutOf(r).HeaderLine, lines)
+	}
+}
+
+func TestPointBesideDecimalCommasGetsAWarning(t *testing.T) {
+	o := Options{HashKey: "id", Document: true, Types: Types{Inferred: InferredTypes{"sold": typeNumber}}}
+	runFileCases(t, []fileCase{
+		{"thousands", "id|sold|price\na|1.200|2,50\n", o, "a/=…", "--decimal_comma --types 'auto,sold=number'"},
+		{"fractions", "id|sold|price\na|1.200|2,50\nb|1.5|3\n", o, "a/=…", ""},
+		{"no decimal comma", "id|sold|price\na|1.200|2,500\n", o, "a/=…", ""},
+	})
+}
+
+func TestOnlyBlanksMayFollowAClosingQuote(t *testing.T) {
+	s := splitter{delimiter: ','}
+	require.NoError(t, s.split([]byte("b1,\"Dunes\"\t,1998")))
+	require.Equal(t, span{from: 4, to: 9, quoted: true}, s.spans[1])
+	require.ErrorContains(t, s.split([]byte("\"Dunes\"\u00a0,1998")), `begins with '\u00a0'`)
 }
 
 func TestEveryColumnGetsAName(t *testing.T) {
@@ -88,7 +132,7 @@ func TestWordsTellAPreambleFromAHeader(t *testing.T) {
 	} {
 		r, err := NewReader(CSV, strings.NewReader(file), Options{KeyPrefix: "p", Document: true})
 		require.NoError(t, err, file)
-		require.Equal(t, "delimiter ',', header in line "+line, Layout(r), file)
+		require.Equal(t, "delimiter ',', header in line "+line, LayoutOf(r).String(), file)
 	}
 }
 

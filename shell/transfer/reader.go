@@ -37,6 +37,8 @@ type Options struct {
 	Encoding string
 	// Delimiter separates the cells of CSV; 0 = detected.
 	Delimiter byte
+	// Padded drops the spaces around cells if the header has them, as is done when the delimiter is detected.
+	Padded bool
 	// Literal takes the cells of CSV as they stand, and Escapes undoes the escapes that export
 	// writes. With neither, the file decides; see escapes.go.
 	Literal, Escapes bool
@@ -44,8 +46,14 @@ type Options struct {
 	// has one, even if it looks like data; ColumnNames then replace it.
 	ColumnNames []string
 	Header      bool
+	// HeaderLine is the line of the header, counted from 1; 0 = detected. It implies Header.
+	HeaderLine int64
+	// StoredFields, unless nil, names the fields of the table's documents. It is called if the header is ambiguous.
+	StoredFields func() []string
 	// Null is the text of a cell without quotes that stands for NULL; nil = there is none.
 	Null *string
+	// AlsoNull has further such texts.
+	AlsoNull []string
 	// SkipEmpty leaves out empty cells and empty strings.
 	SkipEmpty bool
 	// Plain keeps the type wrappers of DynamoDB and MongoDB in JSON as they stand.
@@ -125,6 +133,9 @@ func (o *Options) refuseCellFlags(kind string) error {
 	if len(o.ColumnNames) > 0 || o.Null != nil {
 		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
 	}
+	if o.HeaderLine > 0 || len(o.AlsoNull) > 0 {
+		return fmt.Errorf("--header_line and --also_null are for CSV and workbooks, and this file is %s", kind)
+	}
 	return nil
 }
 
@@ -192,7 +203,7 @@ func detectFormat(text *textfile.Reader, o *Options) Format {
 		return byEnding
 	case len(start) == 0 || start[0] == '{' || start[0] == '[' || start[0] == '/':
 		return JSONL
-	case o.named() || o.Delimiter != 0 || len(o.ColumnNames) > 0 || bytes.ContainsAny(start, delimiters):
+	case o.named() || o.Delimiter != 0 || o.HeaderLine > 0 || len(o.ColumnNames) > 0, bytes.ContainsAny(start, delimiters):
 		return CSV
 	}
 	return JSONL
@@ -214,8 +225,9 @@ type textReader struct {
 	line    int64
 	pending []Record // of the latest row
 	taken   int
-	any     bool // a record or a malformed row has been returned
-	parsed  bool // the columns of a row are known
+	mapped  int64 // rows
+	any     bool  // a record or a malformed row has been returned
+	parsed  bool  // the columns of a row are known
 }
 
 func (t *textReader) Next() (Record, error) {
@@ -241,7 +253,7 @@ func (t *textReader) fill() error {
 	if bad, ok := errors.AsType[*Malformed](err); ok {
 		if errors.Is(bad, errSuperseded) {
 			t.countedSince(countsNewestChanges)
-			t.warnings.add(bad.Line, errSuperseded.Error())
+			t.warnings.skip(bad.Line, errSuperseded.Error())
 			return nil
 		}
 		t.noteColumnsIn(bad.Text)
@@ -252,10 +264,11 @@ func (t *textReader) fill() error {
 	t.line, t.parsed = r.line, true
 	t.noteColumns(r)
 	if t.pending, err = t.records(t.pending, r); err == nil {
+		t.mapped++
 		return nil
 	}
 	if t.pending = nil; errors.Is(err, errAllSkipped) {
-		t.warnings.add(r.line, "skipped, because all its values are NULL or empty")
+		t.warnings.skip(r.line, "skipped, because all its values are NULL or empty")
 		return nil
 	}
 	return malformed(r.line, r.text, err)
@@ -286,7 +299,7 @@ func (t *textReader) Warnings() (all []string) {
 			all = append(all, fmt.Sprintf("no row has the column %q of %s", n.name, n.flag))
 		}
 	}
-	return append(all, t.warnings.list()...)
+	return slices.Concat(all, t.warnings.list(), t.warningsOfPoints())
 }
 
 // checkEncoding returns an error for a row that is not valid in the file's encoding.

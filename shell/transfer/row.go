@@ -47,6 +47,9 @@ type column struct {
 	note    string
 	// unit is the percent or currency sign that its numbers have had.
 	unit string
+	// doubtfulPoint is the line of its first number such as 1.234. decimalPoints says that it has had one such as 1.5.
+	doubtfulPoint int64
+	decimalPoints bool
 }
 
 func newColumn(name string) *column { return &column{name: name, folded: fold(name)} }

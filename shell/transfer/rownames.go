@@ -29,7 +29,7 @@ func (h *header) allowForRowNames(in *textfile.Reader, m *mapper) {
 	}
 	h.short = true
 	first := h.cells[0].folded
-	beginsWithKey := first == m.key.folded || first == m.usualKey() || slices.Contains(IDColumns, first)
+	beginsWithKey := first == m.key.folded || first == m.UsualKey() || slices.Contains(IDColumns, first)
 	if rows.beginsWithNames() && (quoted || (h.delimiter == '\t' && !beginsWithKey)) {
 		h.cells = slices.Insert(h.cells, 0, cell{column: newColumn("")})
 	}

@@ -48,7 +48,7 @@ func (r *sheetRows) guessHeader() (*header, error) {
 	o = o.withoutMargin()
 	at, skipped := o.settle(r.m), o.skipWarning(r.m)
 	for r.ahead[0].Number < at {
-		r.m.warnings.add(r.take().Number, skipped)
+		r.m.warnings.skip(r.take().Number, skipped)
 	}
 	h := r.headerOf(r.take())
 	h.maybeSingle = true
@@ -66,6 +66,16 @@ func (r *sheetRows) headerOf(names SheetRow) *header {
 
 // findHeader reads up to the first row that has the columns which the mapping needs.
 func (r *sheetRows) findHeader() (*header, error) {
+	for r.peek(0) {
+		above, err := r.m.skipsToHeaderLine(r.ahead[0].Number)
+		if err != nil {
+			return nil, err
+		}
+		if !above {
+			break
+		}
+		r.take()
+	}
 	if r.m.guessesHeader() && r.peek(0) {
 		return r.guessHeader()
 	}
@@ -88,7 +98,7 @@ func (r *sheetRows) findHeader() (*header, error) {
 		return nil, r.err
 	}
 	if search.closest == nil {
-		return nil, nil
+		return nil, r.m.endWithoutHeader()
 	}
 	return nil, fmt.Errorf("%w; --sheet names another sheet", search.closest.lacks(r.m))
 }
@@ -129,7 +139,7 @@ func (r *sheetRows) next() (*row, error) {
 		if !slices.EqualFunc(next.Cells, r.header.cells, isName) {
 			return r.fill(next), nil
 		}
-		r.m.warnings.add(next.Number, "skipped, because it repeats the header")
+		r.m.warnings.skip(next.Number, "skipped, because it repeats the header")
 	}
 	return nil, r.err
 }
@@ -145,7 +155,7 @@ func (r *sheetRows) fill(next SheetRow) *row {
 		}
 		switch {
 		case !r.m.admits(c, strings.TrimSpace(text) == ""):
-		case r.m.Null != nil && text == *r.m.Null:
+		case r.m.isNullText([]byte(text)):
 			r.row.cells = append(r.row.cells, cell{column: c, null: true})
 		default:
 			r.row.cells = append(r.row.cells, cell{column: c, text: []byte(text), number: number})

@@ -7,7 +7,7 @@
 //
 // What the flags leave open is settled once and in this order: the encoding (package textfile), the delimiter
 // (csvoutline.go), the header (outline.go) and the names (names.go). The types (typesurvey.go) and the key need all
-// rows, so the caller settles them beforehand.
+// rows, so the caller settles them beforehand. These guesses are frozen; see CONTRIBUTING.md.
 //
 // Workbooks and Parquet files yield the same rows through libraries that the program registers
 // (libraries.go), and the RDB files of Redis yield records directly (rdb.go).

@@ -61,6 +61,7 @@ func ParseTypes(items []string) (Types, error) {
 			allText = true
 		case name == "" || kind == "":
 			return t, fmt.Errorf("--types has %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json", item)
+		case t.given[fold(name)] == kind: // two warnings may advise the same item
 		case t.given[fold(name)] != "":
 			return t, fmt.Errorf("--types names the column %q twice", name)
 		default:
@@ -72,6 +73,15 @@ func ParseTypes(items []string) (Types, error) {
 		return t, errors.New("--types has both auto and text; write COLUMN=text for a single column")
 	}
 	return t, nil
+}
+
+// typeItem returns an item of --types, whose value is a line of CSV.
+func typeItem(name string, kind cellType) string {
+	item := lineBreaks.Replace(name) + "=" + string(kind)
+	if strings.ContainsAny(item, `,"`) {
+		return `"` + strings.ReplaceAll(item, `"`, `""`) + `"`
+	}
+	return item
 }
 
 // appendField appends the JSON that a cell becomes in a document.
@@ -88,7 +98,8 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.Survey.observePoint(m, r, c, kind)
+	m.noteComma(content)
+	m.Survey.observeAny(m, r, c, kind)
 	if kind == "" {
 		m.Survey.observe(m, r, c)
 		kind = cmp.Or(m.Types.Inferred[c.name], typeText)
@@ -140,8 +151,8 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 	switch {
 	case m.DecimalComma:
 		text = commaToPoint.Replace(text)
-	case m.semicolons && pointedThousands.MatchString(text):
-		m.warnOfPoint(r, c)
+	case strings.Contains(text, "."):
+		m.notePoint(r, c, text)
 	case strings.Contains(text, ",") && commaThousands.MatchString(text):
 		m.warnings.add(r.line, fmt.Sprintf("the comma in the column %.60q is read as a thousands separator; "+
 			"with --decimal_comma it is not", c.name))
@@ -168,7 +179,9 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
 	hasDigits := strings.ContainsAny(text, decimalDigits)
 	switch {
-	case !hasDigits && m.couldBeNull(r, c):
+	case !hasDigits && r.couldBeNull(c) && m.hasNulls():
+		return "; --also_null names a further text of missing values"
+	case !hasDigits && r.couldBeNull(c):
 		return "; --null names the text of missing values"
 	case hasDigits && !m.DecimalComma && writtenNumber.MatchString(commaToPoint.Replace(text)):
 		return "; --decimal_comma reads 12,5"
@@ -178,8 +191,8 @@ func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
 
 const decimalDigits = "0123456789"
 
-// couldBeNull reports whether adding --null can make a cell NULL.
-func (m *mapper) couldBeNull(r *row, c *cell) bool { return !r.json && !c.quoted && !m.hasNulls() }
+// couldBeNull reports whether a flag can make a cell NULL.
+func (r *row) couldBeNull(c *cell) bool { return !r.json && !c.quoted }
 
 func appendBool(out []byte, text string) ([]byte, error) {
 	switch strings.ToLower(text) {

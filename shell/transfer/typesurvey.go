@@ -21,10 +21,12 @@ type TypeSurvey struct {
 	byName   map[columnID]*surveyedColumn
 	// spellings counts the columns of each folded name.
 	spellings map[string]int
-	given     *Options // of the current file
-	headers   int      // the number of files that have one
+	given     *mapper // of the current file
+	headers   int     // the number of files that have one
 	// decimalPoints says that some cell is a number which --decimal_comma would spoil.
 	decimalPoints bool
+	// wordKeys has the first short keys without digits, which must not become NULL. NA is also Namibia.
+	wordKeys map[string]bool
 }
 
 type columnID struct {
@@ -40,6 +42,8 @@ type surveyedColumn struct {
 	// formatted counts the texts that people would call numbers, and dates those that are dates but do not sort.
 	formatted, dates int64
 	firstText        string // with its line
+	// pointed says that it has a number such as 1.234, which is inferred as text under --decimal_comma.
+	pointed bool
 	// headers counts the files whose header has it, of which lastHeader is the latest.
 	headers, lastHeader int
 
@@ -86,23 +90,49 @@ func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
 	case !r.json:
 		kind = inferType(content, m.DecimalComma)
 	}
-	s.observePoint(m, r, c, kind)
+	if s.observePoint(r, c, kind) {
+		column.pointed = true
+	}
 	column.isKey = c.folded == m.key.folded
 	column.cells++
 	column.counts[kind]++
 	if kind == typeText {
 		column.observeText(r, content)
 	}
-	if kind != typeText || !column.observeMissing(m, r, c) {
+	if kind != typeText || !column.observeMissing(r, c) {
 		column.tryConversions(r, content, kind)
 	}
 }
 
-// observePoint notes a number that is written with a decimal point. Between semicolons, 1.234 is probably none.
-func (s *TypeSurvey) observePoint(m *mapper, r *row, c *cell, kind cellType) {
-	if s != nil && !s.decimalPoints && kind == typeNumber && !r.isNumber(c) && bytes.IndexByte(c.text, '.') >= 0 {
-		s.decimalPoints = !m.semicolons || !pointedThousands.Match(c.text)
+// maxWordKeys bounds the memory of wordKeys.
+const maxWordKeys = 10_000
+
+// observeAny notes what advised flags must not spoil in a cell, even if its type is given.
+func (s *TypeSurvey) observeAny(m *mapper, r *row, c *cell, given cellType) {
+	if s == nil {
+		return
 	}
+	s.observePoint(r, c, given)
+	isKey := c.folded == m.key.folded || (m.sortKey != nil && c.folded == m.sortKey.folded)
+	if isKey && len(s.wordKeys) < maxWordKeys && mayMeanMissing(c.text) {
+		if s.wordKeys == nil {
+			s.wordKeys = map[string]bool{}
+		}
+		s.wordKeys[string(c.text)] = true
+	}
+}
+
+func mayMeanMissing(text []byte) bool {
+	return len(text) <= longestNumber && !bytes.ContainsAny(text, decimalDigits)
+}
+
+// observePoint notes a number that has a decimal point, and reports whether its point may separate thousands instead.
+func (s *TypeSurvey) observePoint(r *row, c *cell, kind cellType) (doubtful bool) {
+	if s.decimalPoints || kind != typeNumber || r.isNumber(c) || bytes.IndexByte(c.text, '.') < 0 {
+		return false
+	}
+	s.decimalPoints = !pointedThousands.Match(c.text)
+	return !s.decimalPoints
 }
 
 // surveyedContent returns a cell without blanks around it. Long values of JSON are not worth decoding.
@@ -142,15 +172,15 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 }
 
 // observeMissing reports whether a cell has the text that seems to stand for a missing value.
-func (c *surveyedColumn) observeMissing(m *mapper, r *row, seen *cell) bool {
-	if c.missing == 0 && len(seen.text) <= longestNumber && !bytes.ContainsAny(seen.text, decimalDigits) {
+func (c *surveyedColumn) observeMissing(r *row, seen *cell) bool {
+	if c.missing == 0 && mayMeanMissing(seen.text) {
 		c.missingText, c.nullable = string(seen.text), true
 	}
 	if string(seen.text) != c.missingText {
 		return false
 	}
 	c.missing++
-	c.nullable = c.nullable && m.couldBeNull(r, seen)
+	c.nullable = c.nullable && r.couldBeNull(seen)
 	return true
 }
 
@@ -166,10 +196,10 @@ func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 	if s.byName == nil {
 		s.byName, s.spellings = map[columnID]*surveyedColumn{}, map[string]int{}
 	}
-	if s.given != &m.Options && !id.json {
+	if s.given != m && !id.json {
 		s.headers++
 	}
-	s.given = &m.Options
+	s.given = m
 	c := s.byName[id]
 	if c == nil {
 		if id.json && (len(s.columns) >= maxFieldColumns || len(id.name) > longestShaped) {
@@ -177,7 +207,7 @@ func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 		}
 		c = &surveyedColumn{columnID: id, counts: map[cellType]int64{}}
 		if len(s.columns) < maxFieldColumns { // bounds the memory that advice takes
-			c.conversions = conversionsFor(s.given)
+			c.conversions = conversionsFor(&m.Options)
 		}
 		s.byName[id] = c
 		s.columns = append(s.columns, c)
@@ -236,23 +266,55 @@ func (s *TypeSurvey) Found() (types InferredTypes, items []string) {
 	return types, items
 }
 
-// Warnings names the columns that stay text although a user may expect another type.
-func (s *TypeSurvey) Warnings() []string {
-	var all warnings
+// Flags returns the words that ask for the inferred types. They leave to auto the columns that --types cannot name.
+func (s *TypeSurvey) Flags() []string {
+	var items []string
 	for _, c := range s.columns {
-		typed := c.cells - c.counts[typeText]
 		switch {
-		case c.firstText == "":
-		case c.dates > 0 && 2*(c.dates+c.sortedDates) > c.cells-c.missing:
-			all.add(0, s.warning(c, "stays text, which does not sort by time:"))
-		case c.json && c.hasQuotedNumbers():
-			all.add(0, s.warning(c, quotedNumbers))
-		case c.json:
-		case 2*(typed+c.formatted) > c.cells-c.missing, 10*typed >= c.cells:
-			all.add(0, s.warning(c, "stays text, because"))
+		case c.json, c.cells == 0:
+		case s.canName(c):
+			items = append(items, typeItem(c.name, c.commonType(c.cells)))
+		default:
+			items = appendNew(items, "auto")
 		}
 	}
-	return all.list()
+	if items == nil {
+		return nil
+	}
+	return []string{"--types", strings.Join(items, ",")}
+}
+
+// Warnings names the columns that stay text although a user may expect another type.
+func (s *TypeSurvey) Warnings() (all []string) {
+	columns := slices.DeleteFunc(slices.Clone(s.columns), func(c *surveyedColumn) bool { return c.problem() == "" })
+	shown := columns[:min(len(columns), maxWarnings)]
+	a := s.adviceFor(shown)
+	for _, c := range shown {
+		all = append(all, a.warning(c, c.problem()))
+	}
+	if len(shown) < len(columns) {
+		all = append(all, moreWarnings)
+	}
+	if len(a.columns) > 1 {
+		all = append(all, fmt.Sprintf("%d of these columns can be converted together%s", len(a.columns), a))
+	}
+	return all
+}
+
+// problem returns the middle of the column's warning, or "" if it needs none.
+func (c *surveyedColumn) problem() string {
+	typed := c.cells - c.counts[typeText]
+	switch {
+	case c.firstText == "":
+	case c.dates > 0 && 2*(c.dates+c.sortedDates) > c.cells-c.missing:
+		return "stays text, which does not sort by time:"
+	case c.json && c.hasQuotedNumbers():
+		return quotedNumbers
+	case c.json:
+	case 2*(typed+c.formatted) > c.cells-c.missing, 10*typed >= c.cells:
+		return "stays text, because"
+	}
+	return ""
 }
 
 const quotedNumbers = "has numbers in quotes, which queries cannot compare or add:"
@@ -261,13 +323,9 @@ func (c *surveyedColumn) hasQuotedNumbers() bool {
 	return !c.isKey && c.formatted > 0 && 2*(c.counts[typeNumber]+c.formatted) > c.cells-c.missing
 }
 
-// warning ends with advice that works, or else with the cell that prevents a conversion.
+// warning is the warning about a single column, with its advice.
 func (s *TypeSurvey) warning(c *surveyedColumn, problem string) string {
-	end := s.advice(c)
-	if end == "" && c.obstacle != "" && c.obstacle != c.firstText {
-		end = ", and " + c.obstacle
-	}
-	return fmt.Sprintf("the column %.60q %s %s%s", c.name, problem, c.firstText, end)
+	return s.adviceFor([]*surveyedColumn{c}).warning(c, problem)
 }
 
 // Hint returns the warning for an import without --types, if it has stored numbers as text.

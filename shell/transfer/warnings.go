@@ -5,11 +5,14 @@ import "fmt"
 // maxWarnings bounds the different warnings of a file, which may name any number of columns.
 const maxWarnings = 50
 
+const moreWarnings = "further warnings are not shown"
+
 // warnings counts what happens to many rows alike, so that it is told once.
 type warnings struct {
 	all     []*warning
 	byText  map[string]*warning
 	omitted bool
+	skipped int64 // rows
 }
 
 type warning struct {
@@ -32,6 +35,12 @@ func (w *warnings) add(line int64, text string) {
 	w.all = append(w.all, w.byText[text])
 }
 
+// skip counts a row that is left out, and says why.
+func (w *warnings) skip(line int64, text string) {
+	w.skipped++
+	w.add(line, text)
+}
+
 func (w *warnings) list() (texts []string) {
 	for _, one := range w.all {
 		switch {
@@ -44,7 +53,7 @@ func (w *warnings) list() (texts []string) {
 		}
 	}
 	if w.omitted {
-		texts = append(texts, "further warnings are not shown")
+		texts = append(texts, moreWarnings)
 	}
 	return texts
 }

@@ -205,4 +205,7 @@ func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) {
 		}
 	}
 	assert.Empty(t, missing(accepted, differences), "%s lists differences that do not occur", differencesFile)
+
+	checkRowsAreAccountedFor(t, cases)
+	box.checkPrintedFlags(cases)
 }

@@ -31,6 +31,7 @@ import (
 type importer struct {
 	c            *cli.Run
 	model        setting.Model
+	table        *client.Table
 	target       importTarget
 	files        []string        // state.FilesDone is the index of the current one
 	in           transfer.Reader // of the current file
@@ -48,9 +49,10 @@ type importer struct {
 	path         string // of the file to resume from
 	rejectsPath  string
 	repeats      repeatCounter
-	warnings     []string // besides those of the readers
-	fileWarnings []string // of the readers
-	causes       []string // of the first rejects
+	census       keyCensus // only if the plan rejects rows because of their keys
+	warnings     []string  // besides those of the readers
+	fileWarnings []string  // of the readers
+	causes       []string  // of the first rejects
 
 	spooled map[string]string // the temporary copies of pipes, by the pipes' names
 }
@@ -72,7 +74,13 @@ type importState struct {
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
 	Current   string `json:"current,omitempty"`
-	// KeyPrefix begins the generated keys of that file.
+	// Mapped and Skipped count the rows of the complete files, and Layout is what those files have in common.
+	Mapped  int64           `json:"mapped,omitempty"`
+	Skipped int64           `json:"skipped,omitempty"`
+	Layout  transfer.Layout `json:"layout,omitzero"`
+	// StoredFields is nil until the table's documents are needed to find a header.
+	StoredFields []string `json:"stored_fields,omitzero"`
+	// KeyPrefix begins the generated keys of the current file.
 	KeyPrefix string `json:"key_prefix,omitempty"`
 	// Plan is missing in the files of earlier releases.
 	Plan *importPlan `json:"plan,omitempty"`
@@ -108,6 +116,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		return err
 	}
 	m := newImporter(c, model, t.Name())
+	m.table = t
 	defer m.close()
 	if model == setting.ModelRecords {
 		m.clockAhead = clusterAhead(ctx, t)
@@ -122,7 +131,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
-	m.warnOfEarlierRecords(ctx, t)
+	m.warnOfEarlierRecords(ctx)
 	if c.FlagOn("dry_run") {
 		return m.preview(ctx)
 	}
@@ -158,31 +167,6 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }
 
-// warnOfEarlierRecords is for imports that may treat a table's records otherwise than the user expects.
-func (m *importer) warnOfEarlierRecords(ctx context.Context, t *client.Table) {
-	var effect string
-	switch {
-	case m.c.Flags.Changed("resume"):
-		return
-	case transfer.IsRDB(m.in):
-		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
-	case m.state.Plan.KeyColumn != "":
-		effect = "each row replaces any record whose key is its " + m.state.Plan.KeyColumn +
-			"; --generate_keys adds the rows instead"
-	default:
-		return
-	}
-	var found bool
-	if m.model == setting.ModelOrdered {
-		found = hasOrderedRecords(ctx, m.c, t.Ordered())
-	} else {
-		found, _ = hasRecords(ctx, t) // a user who may only write gets no warning
-	}
-	if found {
-		m.warnings = append(m.warnings, "the table is not empty, and "+effect)
-	}
-}
-
 // hasRecords reports whether a table has any record.
 func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
 	scanners, err := t.UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true})
@@ -207,25 +191,6 @@ func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 		m.warnings = append(m.warnings, "--literal is deprecated; say --no_escapes")
 	}
 	return m
-}
-
-// finish ends the result of an import that has read all its files.
-func (m *importer) finish(s render.Summary) error {
-	if m.state.Rejected > 0 {
-		m.c.Exit = cli.ExitFailed
-	}
-	if m.state.Written+m.state.Rejected+m.state.Expired == 0 {
-		text := "the file has no records"
-		if len(m.files) > 1 {
-			text = "the files have no records"
-		}
-		m.warnings = append(m.warnings, text)
-	}
-	if m.options.Survey != nil {
-		m.warnings = append(m.warnings, m.options.Survey.Hint()...)
-	}
-	m.addChoices(&s)
-	return m.c.DoneWithWarnings(s, m.allWarnings())
 }
 
 // run imports batches until the input ends. --max_errors is checked between batches, so the last
@@ -308,6 +273,8 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 			err = m.reject(bad, map[string]any{"text": bad.Text})
 		case err != nil:
 			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
+		case m.census.comesAgain(r):
+			err = m.rejectRecord(r, m.in.Line(), errors.New("a later row also has "+describeKey(r)))
 		case hasExpired(r.Expires, now):
 			m.state.Expired++
 		default:
@@ -332,11 +299,7 @@ func (m *importer) write(ctx context.Context, batch *importBatch) error {
 	}
 	m.state.Written += int64(len(batch.records) - len(refused))
 	for _, i := range slices.Sorted(maps.Keys(refused)) {
-		members, err := membersOf(last.records[i])
-		if err != nil {
-			return err
-		}
-		if err := m.reject(&transfer.Malformed{Line: last.lines[i], Cause: refused[i]}, members); err != nil {
+		if err := m.rejectRecord(last.records[i], last.lines[i], refused[i]); err != nil {
 			return err
 		}
 		if earlier := replaced[i]; earlier != nil {

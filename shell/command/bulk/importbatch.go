@@ -74,25 +74,29 @@ func appendIdentity(dst []byte, r transfer.Record) []byte {
 }
 
 // repeatCounter counts the records whose key the file has had before, which is the sign of a wrong key
-// column. Its memory is fixed: a key is forgotten when another takes its slot, so the count is a lower
+// column. Its memory is bounded: a key is forgotten when another takes its slot, so the count is a lower
 // bound.
 type repeatCounter struct {
-	seed   maphash.Seed
-	hashes []uint64
-	key    []byte
-	count  int64
-	first  string // describes the first repeat
+	seed  maphash.Seed
+	pages [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // made when first used, since most files are small
+	key   []byte
+	count int64
+	first string // describes the first repeat
 }
 
-const repeatSlots = 1 << 20
+const repeatSlots, slotsPerPage = 1 << 20, 1 << 10
 
 func (c *repeatCounter) see(r transfer.Record, inFile func(string) string, line int64) {
-	if c.hashes == nil {
-		c.seed, c.hashes = maphash.MakeSeed(), make([]uint64, repeatSlots)
+	if c.key == nil {
+		c.seed = maphash.MakeSeed()
 	}
 	c.key = appendIdentity(c.key[:0], r)
 	hash := maphash.Bytes(c.seed, c.key)
-	if slot := &c.hashes[hash%repeatSlots]; *slot != hash {
+	page := &c.pages[hash%repeatSlots/slotsPerPage]
+	if *page == nil {
+		*page = new([slotsPerPage]uint64)
+	}
+	if slot := &(*page)[hash%slotsPerPage]; *slot != hash {
 		*slot = hash
 	} else if c.count++; c.count == 1 {
 		c.first = inFile(fmt.Sprintf("line %d: an earlier record also has %s", line, describeKey(r)))

@@ -152,6 +152,7 @@ func (m *importer) advance() (more bool, err error) {
 		return !m.ended, nil
 	}
 	m.keepWarnings()
+	m.countCurrent()
 	m.closeCurrent()
 	m.state.FilesDone, m.state.Earlier = m.state.FilesDone+1, m.state.Records
 	m.state.Current, m.state.KeyPrefix = m.current(), ""

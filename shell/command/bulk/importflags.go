@@ -79,7 +79,9 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.StringSlice("ignore_columns", nil, "columns to leave out")
 	f.StringSlice("column_names", nil, "names of the columns of a file without a header")
 	f.Bool("header", false, "the file has a header, even if it looks like data; --column_names then replace it")
+	f.Int("header_line", 0, "line of the header, counted from 1; the lines above it are skipped; default: detected")
 	f.String("null", "", "leave out the cells that have this text without quotes, such as NULL, or '' for PostgreSQL's CSV")
+	f.StringArray("also_null", nil, "a further text like the one of --null; repeatable")
 	f.Bool("skip_empty", false, "leave out empty cells and empty strings")
 	f.String("sheet", "", "xlsx: the sheet to import; default: the first")
 	f.String("delimiter", "", "csv: what separates the cells, such as ';' or tab; default: detected")
@@ -121,7 +123,15 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if err := c.RefuseEmpty("sheet"); err != nil {
 		return o, err
 	}
-	if o.Delimiter, err = transfer.ParseDelimiter(c.FlagText("delimiter")); err != nil {
+	o.AlsoNull, o.HeaderLine = c.FlagList("also_null"), int64(c.FlagInt("header_line"))
+	if c.Flags.Changed("header_line") && o.HeaderLine == 0 {
+		return o, cli.Usagef("--header_line counts from 1; --column_names names the columns of a file without a header")
+	}
+	delimiter := c.FlagText("delimiter")
+	if len(delimiter) > 1 {
+		delimiter, o.Padded = strings.CutSuffix(delimiter, " ")
+	}
+	if o.Delimiter, err = transfer.ParseDelimiter(delimiter); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
 	if ttl := c.FlagText("ttl"); transfer.IsMistakenTime(ttl) {

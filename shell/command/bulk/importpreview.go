@@ -46,9 +46,6 @@ func (m *importer) preview(ctx context.Context) error {
 	m.bar.End()
 	s := m.state
 	text := fmt.Sprintf("dry run: %s would be imported into %s, %d have expired, %d would be rejected", plural.Count(s.Written, "record"), cli.Quoted(s.Table), s.Expired, s.Rejected)
-	if layout := transfer.Layout(m.in); layout != "" {
-		text += "; " + render.SafeText(m.inCurrentFile(layout))
-	}
 	return m.finish(render.Summary{Text: text, Local: true, Fields: []render.Field{
 		{Name: "dry_run", Value: true}, {Name: "would_write", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }

@@ -56,6 +56,15 @@ func (m *importer) setOldRejectsAside() {
 	}
 }
 
+// rejectRecord rejects a record that has been read well.
+func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) error {
+	members, err := membersOf(r)
+	if err != nil {
+		return err
+	}
+	return m.reject(&transfer.Malformed{Line: line, Cause: cause}, members)
+}
+
 // reject appends members to the rejects file, with the line and the cause. The file is created at the
 // first reject and never truncated, so the rejects of a batch that is repeated appear twice.
 func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {

@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"io"
 	"os"
 	"path/filepath"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
-	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -27,14 +25,17 @@ import (
 const sampleRows = 1000
 
 // importPlan has the choices that depend on all rows of all files. A dry run shows it, and a resume file keeps it.
-// The delimiter, the header and the names depend only on the beginning of each file, and never on the plan.
+// The delimiter, the header and the names depend on the beginning of each file, and never on the key or the types.
 type importPlan struct {
 	KeyColumn     string `json:"key_column,omitempty"` // empty unless the import has chosen it
 	GeneratesKeys bool   `json:"generates_keys,omitempty"`
 	WhyGenerated  string `json:"why_generated,omitempty"` // empty if the user has asked for it
-	// Types are those of --types auto, and TypeList describes them.
-	Types    transfer.InferredTypes `json:"types"`
-	TypeList []string               `json:"type_list"`
+	// WhyRejected is the flaw of a KeyColumn that was kept because the table has records under its values.
+	WhyRejected string `json:"why_rejected,omitempty"`
+	// Types are those of --types auto. TypeList describes them, and TypeFlags ask for them.
+	Types     transfer.InferredTypes `json:"types"`
+	TypeList  []string               `json:"type_list"`
+	TypeFlags []string               `json:"type_flags,omitempty"`
 }
 
 // applyTo returns the options for reading by the plan.
@@ -51,12 +52,18 @@ func (p *importPlan) applyTo(o transfer.Options) transfer.Options {
 
 // settlePlan makes the plan, unless a resume file has brought it, and sets the options by it.
 func (m *importer) settlePlan(ctx context.Context) (err error) {
+	if m.options.Document {
+		m.options.StoredFields = func() []string { return m.storedFields(ctx) }
+	}
 	if m.state.Plan == nil {
 		if m.state.Plan, err = m.makePlan(ctx); err != nil {
 			return err
 		}
 	}
 	m.options = m.state.Plan.applyTo(m.options)
+	if m.state.Plan.WhyRejected != "" {
+		m.census = m.takeCensus(ctx, m.options, m.state.Records)
+	}
 	if m.options.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
 		m.options.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
 	}
@@ -81,66 +88,10 @@ func (m *importer) makePlan(ctx context.Context) (plan *importPlan, err error) {
 		o.Survey = &transfer.TypeSurvey{}
 		m.survey(ctx, plan.applyTo(o), nil)
 		plan.Types, plan.TypeList = o.Survey.Found()
+		plan.TypeFlags = o.Survey.Flags()
 		m.warnings = append(m.warnings, o.Survey.Warnings()...)
 	}
 	return plan, ctx.Err()
-}
-
-// chooseKey takes the usual column, or else an id that tells all rows apart. Failing both, it generates keys.
-func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
-	trial := m.options
-	trial.Types = transfer.Types{} // a cell of the wrong type must not change the keys
-	if m.yieldsRecords(ctx, trial) {
-		return &importPlan{}, nil
-	}
-	reason := "no row has an id"
-	for _, name := range transfer.IDColumns {
-		plan := &importPlan{KeyColumn: name}
-		if !m.yieldsRecords(ctx, plan.applyTo(trial)) {
-			continue
-		}
-		flaw, err := m.flawOfKey(ctx, plan.applyTo(trial))
-		if flaw == "" || err != nil {
-			return plan, err
-		}
-		reason = flaw
-	}
-	return &importPlan{GeneratesKeys: true, WhyGenerated: reason}, nil
-}
-
-// maxComparedKeys keeps their hashes within 40 MB. docs/reference/limits.md states it.
-const maxComparedKeys = 5_000_000
-
-// flawOfKey says why a column does not tell all rows apart, or returns "" if it does.
-func (m *importer) flawOfKey(ctx context.Context, o transfer.Options) (flaw string, _ error) {
-	seed := maphash.MakeSeed()
-	var hashes []uint64
-	m.survey(ctx, o, func(r transfer.Record, err error) bool {
-		if err == nil {
-			hashes = append(hashes, maphash.Bytes(seed, appendIdentity(nil, r)))
-		}
-		if transfer.LacksKey(err) {
-			flaw = "some rows have no " + o.HashKey
-		}
-		return flaw == "" && len(hashes) <= maxComparedKeys
-	})
-	if len(hashes) > maxComparedKeys {
-		return "", cli.Usagef(fmt.Sprintf("there are too many rows to see whether the column %s tells them apart; "+
-			"give --hash_key_column %[1]s, or --generate_keys", o.HashKey))
-	}
-	slices.Sort(hashes)
-	if len(slices.Compact(hashes)) < len(hashes) {
-		flaw = "values of the column " + o.HashKey + " repeat"
-	}
-	return flaw, nil
-}
-
-func (m *importer) yieldsRecords(ctx context.Context, o transfer.Options) (found bool) {
-	m.survey(ctx, o, func(_ transfer.Record, err error) bool {
-		found = err == nil
-		return !found
-	})
-	return found
 }
 
 // trialPrefix stands for the prefix of generated keys while nothing is written.
@@ -242,25 +193,4 @@ func keyPrefix(path string) (string, error) {
 	sum := sha256.New()
 	_, err = io.Copy(sum, io.MultiReader(strings.NewReader(absolute+"\x00"), file))
 	return hex.EncodeToString(sum.Sum(nil))[:transfer.KeyPrefixLen], err
-}
-
-// addChoices tells in a summary what the import has chosen by itself.
-func (m *importer) addChoices(s *render.Summary) {
-	plan := m.state.Plan
-	if plan.WhyGenerated != "" && m.state.Written > 0 {
-		m.warnings = append(m.warnings, "the keys are generated, because "+plan.WhyGenerated+
-			"; --hash_key_column names the columns of a key, and --generate_keys ends this warning")
-	}
-	if plan.KeyColumn != "" {
-		s.Text += "; the key is the column " + plan.KeyColumn
-		s.Fields = append(s.Fields, render.Field{Name: "key_column", Value: plan.KeyColumn})
-	}
-	if !m.options.Types.Auto {
-		return
-	}
-	found := plan.TypeList
-	s.Fields = append(s.Fields, render.Field{Name: "types", Value: found})
-	if len(found) > 0 {
-		s.Text += "; inferred types: " + render.SafeText(strings.Join(found, ", "))
-	}
 }

@@ -1,0 +1,174 @@
+package bulk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// This file has what an import learns from the records that its table already has.
+
+const (
+	// sampledDocuments show the fields of a table. maxStoredFields bounds the names that a resume file keeps.
+	sampledDocuments, maxStoredFields = 20, 2000
+	// lookupsAtOnce bounds the memory that the values of one round trip take.
+	lookupsAtOnce = 100
+)
+
+// sample returns the first values of the table. It returns none to a user who may only write.
+func (m *importer) sample(ctx context.Context, count int) (values [][]byte, err error) {
+	wantsMore := func(value []byte) bool {
+		values = append(values, value)
+		return len(values) < count
+	}
+	err = m.c.Brief(ctx, func(ctx context.Context) error { return m.scanValues(ctx, wantsMore) })
+	if errors.Is(err, io.EOF) || mayNotRead(err) {
+		return values, nil
+	}
+	return values, err
+}
+
+func mayNotRead(err error) bool {
+	return errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrDisabled)
+}
+
+func (m *importer) scanValues(ctx context.Context, wantsMore func([]byte) bool) error {
+	if m.model == setting.ModelOrdered {
+		for r, err := range m.table.Ordered().Scan(ctx, "", "") {
+			if err != nil || !wantsMore(r.Value) {
+				return err
+			}
+		}
+		return nil
+	}
+	scanners, err := m.table.UnorderedScanners(ctx, 1, client.ScanOptions{PageSize: sampledDocuments})
+	if err != nil {
+		return err
+	}
+	defer scanners[0].Close()
+	for {
+		r, err := scanners[0].Next(ctx)
+		if err != nil || !wantsMore(r.Value) {
+			return err
+		}
+	}
+}
+
+// fieldsOf returns the sorted names of a document's fields. Any other value has none.
+func fieldsOf(value []byte) []string {
+	var document map[string]json.RawMessage
+	_ = json.Unmarshal(value, &document)
+	return slices.Sorted(maps.Keys(document))
+}
+
+// storedFields reads the table once, so that every pass over a file finds the same header, also after a resume.
+func (m *importer) storedFields(ctx context.Context) []string {
+	if m.state.StoredFields != nil {
+		return m.state.StoredFields
+	}
+	values, err := m.sample(ctx, sampledDocuments)
+	if err != nil {
+		m.warnings = append(m.warnings, "the header could not be compared with the table's documents: "+err.Error())
+	}
+	fields := []string{}
+	for _, value := range values {
+		fields = append(fields, fieldsOf(value)...)
+	}
+	slices.Sort(fields)
+	fields = slices.Compact(fields)
+	m.state.StoredFields = fields[:min(len(fields), maxStoredFields)]
+	return m.state.StoredFields
+}
+
+// refreshesTable reports whether the table has an earlier edition of some row under that row's key.
+func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (found bool, _ error) {
+	values, err := m.sample(ctx, 1)
+	if len(values) > 0 {
+		var rows []transfer.Record
+		m.survey(ctx, o, func(r transfer.Record, fault error) bool {
+			if fault == nil {
+				rows = append(rows, r)
+			}
+			fileEnds := fault != nil && !errors.As(fault, new(*transfer.Malformed))
+			if len(rows) == lookupsAtOnce || fileEnds {
+				found, err = m.hasEdition(ctx, rows, o.HashKey)
+				rows = nil
+			}
+			return !found && err == nil
+		})
+	}
+	if err != nil {
+		return false, fmt.Errorf("cannot see whether the table has the file's ids, so give %s %s or --generate_keys: %w",
+			m.keyFlag(), o.HashKey, err)
+	}
+	return found, nil
+}
+
+func (m *importer) hasEdition(ctx context.Context, rows []transfer.Record, keyColumn string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, m.c.Session.Timeout)
+	defer cancel()
+	var lookups []func() ([]byte, error)
+	for _, r := range rows {
+		lookups = append(lookups, m.lookUp(ctx, r))
+	}
+	for i, result := range lookups {
+		stored, err := result()
+		switch {
+		case errors.Is(err, client.ErrNotFound), isFinal(err), mayNotRead(err):
+		case err != nil:
+			return false, err
+		case areAlike(fieldsOf(stored), fieldsOf(rows[i].Value), keyColumn):
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// lookUp begins to read the value that a record would replace.
+func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func() ([]byte, error)) {
+	if m.model != setting.ModelOrdered {
+		pending := m.table.GetAsync(ctx, r.HashKey, r.SortKey)
+		return func() ([]byte, error) { return pending.Wait(ctx) }
+	}
+	pending := m.table.Ordered().GetAsync(ctx, string(r.HashKey))
+	return func() ([]byte, error) {
+		stored, err := pending.Wait(ctx)
+		return stored.Value, err
+	}
+}
+
+// areAlike tells two editions of a document from unrelated ones, whose ids are both 1 by chance.
+func areAlike(a, b []string, keyColumn string) bool {
+	return slices.ContainsFunc(a, func(name string) bool {
+		return slices.Contains(b, name) && (!strings.EqualFold(name, keyColumn) || len(a) == 1)
+	})
+}
+
+// warnOfEarlierRecords is for imports that may treat a table's records otherwise than the user expects.
+func (m *importer) warnOfEarlierRecords(ctx context.Context) {
+	var effect string
+	switch {
+	case m.c.Flags.Changed("resume"):
+		return
+	case transfer.IsRDB(m.in):
+		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
+	case m.state.Plan.KeyColumn != "":
+		effect = "each row replaces any record whose key is its " + m.state.Plan.KeyColumn +
+			"; --generate_keys adds the rows instead"
+	default:
+		return
+	}
+	values, _ := m.sample(ctx, 1) // the import does not depend on it
+	if len(values) > 0 {
+		m.warnings = append(m.warnings, "the table is not empty, and "+effect)
+	}
+}

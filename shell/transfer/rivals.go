@@ -1,0 +1,119 @@
+package transfer
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The rows above what looks like a header may be a table themselves. This file keeps them from being skipped as a
+// preamble. Both can have the very same shape, so the documents that the table already has decide first.
+
+// sureCaption matches the labels of a preamble. Unlike caption, it omits names of columns such as "date" and "author".
+var sureCaption = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
+
+// rivalOf returns the row from first on that is the header in place of row i, or else i.
+func (o outline) rivalOf(first, i int, m *mapper) int {
+	if o[first : i+1].isOneBlock() {
+		return o.chooseByFields(first, i, o[first].outranks(o[i:]), m)
+	}
+	for top := i - 1; top >= first; top-- {
+		belowCaption := o[top].afterGap && sureCaption.MatchString(o[first].cell(0))
+		begins := top == first || belowCaption || o[first:top].mostFilled() < o[top].filled()
+		if begins && o[top:i].isTable(o[i:]) {
+			return o.chooseByFields(top, i, !o[top:i].describes(o[i:]), m)
+		}
+	}
+	return i
+}
+
+// chooseByFields returns the row that names more fields of the stored documents. prefersUpper settles a tie.
+func (o outline) chooseByFields(upper, lower int, prefersUpper bool, m *mapper) int {
+	lead := 0
+	if m.StoredFields != nil {
+		fields := m.StoredFields()
+		lead = o[upper].countNames(fields) - o[lower].countNames(fields)
+	}
+	if lead > 0 || (lead == 0 && prefersUpper) {
+		return upper
+	}
+	return lower
+}
+
+func (r outlineRow) countNames(fields []string) (n int) {
+	for _, name := range r.cells {
+		if slices.Contains(fields, name) {
+			n++
+		}
+	}
+	return n
+}
+
+// isOneBlock reports whether all rows are equally wide, and only the first may be a comment.
+func (o outline) isOneBlock() bool {
+	fits := func(r outlineRow) bool { return len(r.cells) == len(o[0].cells) && !r.isComment() }
+	return o[1:].count(fits) == len(o)-1
+}
+
+// outranks reports whether r is the header, although an empty line or a # sets it off from equally wide rows.
+func (r outlineRow) outranks(lower outline) bool {
+	if strings.HasPrefix(r.cell(0), "# ") || caption.MatchString(r.cell(0)) || slices.ContainsFunc(r.cells, isValue) {
+		return false
+	}
+	data := lower[1:]
+	onlyValues := data.columnHasOnly(0, isValue) && data.columnHasOnly(1, isValue)
+	if len(r.cells) == 2 && (onlyValues || data.columnHasOnly(0, isDate)) {
+		return false
+	}
+	hasCommonName := func(r outlineRow) bool { return slices.ContainsFunc(r.cells, commonName.MatchString) }
+	return hasCommonName(r) || !hasCommonName(lower[0])
+}
+
+func isDate(text string) bool { return sortedDate.MatchString(text) || unsortedDate.MatchString(text) }
+
+// isTable reports whether a row of names stands above several rows of its width, with a column of numbers or dates.
+// Mere texts must be wider than the pairs of a preamble, or outnumber the rows below.
+func (o outline) isTable(below outline) bool {
+	names := o[0]
+	rows := slices.DeleteFunc(slices.Clone(o[1:]), func(r outlineRow) bool {
+		endsBlank := len(r.cells) < len(names.cells) && r.width >= len(names.cells) && r.hasValues()
+		return (len(r.cells) != len(names.cells) && !endsBlank) || r.isComment()
+	})
+	if len(names.cells) < 2 || names.hasValues() || len(rows) < 2 {
+		return false
+	}
+	for at := range names.cells {
+		dates := rows.count(func(r outlineRow) bool { return isDate(r.cell(at)) })
+		numbers := rows.count(func(r outlineRow) bool { return isValue(r.cell(at)) && !isDate(r.cell(at)) })
+		if 4*max(dates, numbers) >= 3*len(rows) {
+			return true
+		}
+	}
+	isCaption := func(r outlineRow) bool { return caption.MatchString(r.cell(0)) }
+	return rows.count(isCaption) == 0 && (len(names.cells) > 2 || len(rows) >= max(3, len(below)))
+}
+
+// longestSummary is how many times longer than its table a summary can be, if that table has more than two rows.
+const longestSummary = 3
+
+// describes reports whether a table is only the preamble of the rows below, as the balances of a bank statement are.
+func (o outline) describes(below outline) bool {
+	hasCaption := sureCaption.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
+	longest := len(o) - 1
+	if longest > 2 {
+		longest *= longestSummary
+	}
+	return hasCaption || o[1:].columnHasOnly(0, sureCaption.MatchString) || len(below)-1 > longest
+}
+
+// warnOfRivals names the rows below the header that have lost against it.
+func (o outline) warnOfRivals(chosen int, m *mapper) {
+	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
+		if len(o[i].cells) > 1 && o.followsPreamble(i) {
+			m.countedSince(countsRivalHeaders)
+			m.warnings.add(o[i].line, fmt.Sprintf("the row is read as data; if it is the header, give --header_line %d",
+				o[i].line))
+		}
+	}
+}

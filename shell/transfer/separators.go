@@ -1,0 +1,49 @@
+package transfer
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+)
+
+// 1.200 is read with a decimal point unless --decimal_comma is given. This file warns where a file suggests that such
+// points separate thousands: it has semicolons, or other cells have decimal commas.
+
+// evidentDecimalComma matches a number whose comma cannot separate thousands.
+var evidentDecimalComma = regexp.MustCompile(
+	`^[-+\p{Sc}\pZ]*(0,\d+|\d+([.\pZ]\d{3})*,(\d\d?|\d{4,})|\d+(\.\d{3})+,\d+)[%\p{Sc}\pZ]*$`)
+
+// noteComma looks for a decimal comma in a cell of any type.
+func (m *mapper) noteComma(cell []byte) {
+	if !m.decimalCommas && len(cell) <= longestNumber && bytes.IndexByte(cell, ',') > 0 {
+		m.decimalCommas = evidentDecimalComma.Match(cell)
+	}
+}
+
+// notePoint takes a cell that is read as a number with a decimal point.
+func (m *mapper) notePoint(r *row, c *cell, text string) {
+	switch {
+	case r.json, c.number, c.decimalPoints && !m.semicolons:
+	case !pointedThousands.MatchString(text):
+		c.decimalPoints = true
+	case c.doubtfulPoint == 0:
+		c.doubtfulPoint = r.line
+		m.doubtfulPoints = append(m.doubtfulPoints, c.column)
+	}
+}
+
+func (m *mapper) warningsOfPoints() []string {
+	var all warnings
+	for _, c := range m.doubtfulPoints {
+		if !m.semicolons && (!m.decimalCommas || c.decimalPoints) {
+			continue
+		}
+		flags := "--decimal_comma"
+		if m.Document && m.Types.given[c.folded] == "" {
+			flags += " --types " + shellWord("auto,"+typeItem(c.name, typeNumber))
+		}
+		all.add(c.doubtfulPoint, fmt.Sprintf("the point in the column %.60q is read as a decimal point; with %s it is not",
+			c.name, flags))
+	}
+	return all.list()
+}
