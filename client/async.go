@@ -26,6 +26,7 @@ type spawned[T any] struct {
 func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
 	ch := &s.d.chain
 	stop := s.task.start(ctx, ch)
+	ch.arrived = time.Now() // the result is due no earlier, even if the deadline has passed
 	intended := ch.writes.Load()
 	go func() {
 		s.d.resolveWith(func() (T, error) {

@@ -63,7 +63,7 @@ func (o *ownDeferred[T]) cancel(cause error) {
 		if o.canceller != nil {
 			o.canceller()
 		}
-		return zero, deferredError(ErrCanceled, cause)
+		return zero, unrepeatable(deferredError(ErrCanceled, cause)) // the work may go on
 	}).run()
 }
 

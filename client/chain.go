@@ -156,14 +156,6 @@ func (ch *chain) inherit(from *chain) {
 	}
 }
 
-// errorOfWhole returns what the failure of one call means for this chain.
-func (ch *chain) errorOfWhole(err error) error {
-	if ch.writes.Load() > 0 {
-		return afterWrites(err)
-	}
-	return err
-}
-
 // lockIfUnfired reports whether the first result is still to come. If so, fireAndUnlock must follow.
 func (ch *chain) lockIfUnfired() bool {
 	ch.mu.Lock()

@@ -136,6 +136,8 @@ func TestFailuresThatNobodyReadsAreReported(t *testing.T) {
 	log := new(failureLog)
 	simulate(t, func(t *testing.T, s *sim) {
 		ctx := t.Context()
+		cancelled, cancel := context.WithCancel(ctx)
+		cancel()
 		failing := func(text string) *number {
 			return s.incr(ctx).AddCallback(func(int64) (int64, error) { return 0, errors.New(text) })
 		}
@@ -150,6 +152,7 @@ func TestFailuresThatNobodyReadsAreReported(t *testing.T) {
 		late := failing("handled late")
 		<-late.Done()
 		late.AddErrback(func(error) (int64, error) { return 0, nil })
+		s.tab.GetAsync(cancelled, b("h"), nil)
 		kept := failing("read after Drain")
 
 		time.Sleep(time.Second)

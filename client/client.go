@@ -122,7 +122,7 @@ func newClient(cfg config, metas []string) *Client {
 	c.feeds, c.endFeeds = context.WithCancel(context.Background())
 	c.work.sealed = make(chan struct{})
 	h := &c.cfg.hooks
-	c.unhandled.hooks = h
+	c.unhandled.hooks, c.unhandled.closed = h, &c.closed
 	greet := c.cfg.login
 	if cfg.prove == nil {
 		greet = nil
@@ -234,6 +234,7 @@ func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, r
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	defer c.work.begin().end()
+	taskOf(ctx).join(c)
 	if c.isClosed() {
 		return ErrClosed
 	}
@@ -253,6 +254,7 @@ func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCf
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	defer c.work.begin().end()
+	taskOf(ctx).join(c)
 	if c.isClosed() {
 		return nil, ErrClosed
 	}
@@ -264,6 +266,7 @@ func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Mess
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	defer c.work.begin().end()
+	taskOf(ctx).join(c)
 	if c.isClosed() {
 		return ErrClosed
 	}

@@ -197,6 +197,9 @@ func (d *Deferred[T]) invoke(c callback) (*chain, callback) {
 	case onErrorAsync:
 		return d.await(c.target.(func(error) *Deferred[T])(err))
 	}
+	if err == nil || !errors.Is(d.chain.err, err) {
+		d.chain.err = d.chain.errorOfCallback(d.chain.err)
+	}
 	return nil, callback{}
 }
 

@@ -10,7 +10,8 @@ import (
 
 // Drain waits for the calls in flight, their callbacks, and the calls that those callbacks make. Then it closes the
 // client. Until that moment it accepts new calls, so stop taking new work first. A callback must not call Drain, which
-// would wait for that callback.
+// would wait for that callback. A function of Async belongs to no client before its first call, so wait for it first,
+// or return its Deferred from a step of a chain.
 //
 // Change feeds end with ErrClosed at their next page. Consume finishes the change at hand, commits its progress, and
 // returns ErrClosed. Drain waits for the pages that scanners have requested, but not for the rest of their scans.
@@ -19,6 +20,8 @@ import (
 // If ctx ends first, Drain fails the remaining calls as Close does, and its error matches the context's. On a closed
 // client, Drain waits for the callbacks of such calls.
 func (c *Client) Drain(ctx context.Context) error {
+	c.unhandled.drains.Add(1)
+	defer c.unhandled.drains.Add(-1)
 	defer c.unhandled.flush()
 	defer c.Close()
 	c.endFeeds()

@@ -22,7 +22,10 @@ func convert[T, U any](d *Deferred[T], u *Deferred[U], f func(T) (U, error)) {
 			var zero U
 			return u.resolve(zero, u.chain.errorOfWhole(err))
 		}
-		return u.resolveWith(func() (U, error) { return f(v) })
+		return u.resolveWith(func() (U, error) {
+			out, err := f(v)
+			return out, u.chain.errorOfCallback(err)
+		})
 	})
 }
 
@@ -70,13 +73,14 @@ func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 		if err == nil {
 			return nil
 		}
-		return all.resolve(nil, all.chain.errorAmongMembers(err))
+		all.chain.leaveMembersRunning()
+		return all.resolve(nil, all.chain.errorOfWhole(err))
 	}, func() *chain { return all.resolve(out, nil) })
 	return all
 }
 
-// errorAmongMembers is errorOfWhole for a gathering chain whose other members may still be running.
-func (ch *chain) errorAmongMembers(err error) error {
+// leaveMembersRunning lets a gathering chain that fires early answer for what its other members may write.
+func (ch *chain) leaveMembersRunning() {
 	ch.mu.Lock()
 	source := ch.source
 	ch.mu.Unlock()
@@ -84,7 +88,6 @@ func (ch *chain) errorAmongMembers(err error) error {
 	if s.wrote || (s.live && s.mayStart) {
 		ch.writes.Add(1)
 	}
-	return ch.errorOfWhole(err)
 }
 
 // GatherFirst fires with the first value, or, when every one has failed, with
@@ -97,6 +100,7 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 	first, errs := new(Deferred[T]), make([]error, len(ds))
 	watch(&first.chain, ds, func(i int, v T, err error) *chain {
 		if err == nil {
+			first.chain.leaveMembersRunning()
 			return first.resolve(v, nil)
 		}
 		errs[i] = err

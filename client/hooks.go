@@ -177,10 +177,3 @@ func (h *hooks) onRoute(table string, took time.Duration, err error) {
 		x.OnRoute(table, took, err)
 	}
 }
-
-func (h *hooks) onUnhandled(err error) {
-	h.logf(LevelWarn, "unhandled failure of a Deferred", "error", err)
-	for _, x := range h.unhandled {
-		x.OnUnhandled(err)
-	}
-}

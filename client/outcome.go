@@ -68,6 +68,23 @@ func unrepeatable(err error) error {
 
 func isPartial(err error) bool { return anyError(err, func(e *Error) bool { return e.partial }) }
 
+// errorOfWhole returns what the failure of one call means for this chain.
+func (ch *chain) errorOfWhole(err error) error {
+	if ch.writes.Load() > 0 {
+		return afterWrites(err)
+	}
+	return err
+}
+
+// errorOfCallback is errorOfWhole for an error that a callback has brought in. Unless it invites a repetition, it stays
+// as the application has made it.
+func (ch *chain) errorOfCallback(err error) error {
+	if IsRetryable(err) {
+		return ch.errorOfWhole(err)
+	}
+	return err
+}
+
 // task is the context of a function or a batch that runs behind a Deferred. Through it, the calls that are made on
 // behalf of that Deferred report their client and their writes.
 type task struct {
@@ -118,7 +135,7 @@ type survey struct {
 	mayStart bool      // a step that is still to run may make further calls
 	live     bool      // the context of a current step has not ended
 	shared   bool      // a call was made with the waiter's context
-	arrived  time.Time // of the latest result; the present if one is outstanding
+	since    time.Time // when the latest result has arrived, or was due
 	err      error     // of a call whose callbacks are unfinished
 }
 
@@ -139,32 +156,32 @@ func (s *survey) addLocked(ch *chain, now time.Time) {
 	s.wrote = s.wrote || ch.starting
 	s.mayStart = s.mayStart || (ch.foreign && !ch.fired) || ch.first.isAsync() ||
 		slices.ContainsFunc(ch.more, callback.isAsync)
-	arrived := now
 	switch ch.source.(type) {
 	case *chain, members:
 		return
-	case nil:
-		arrived = ch.arrived
-		if s.err == nil {
-			s.err = ch.arrivedErr
-		}
 	}
-	if !hasEnded(ch.ctx, now) {
-		s.live = true
-		return
+	since, ended := endOf(ch.ctx, now)
+	s.live = s.live || !ended
+	if ch.fired || ch.arrived.After(since) {
+		since = ch.arrived
 	}
-	if arrived.After(s.arrived) {
-		s.arrived = arrived
+	if ended && ch.owner != nil && since.After(s.since) {
+		s.since = since
+	}
+	if s.err == nil {
+		s.err = ch.arrivedErr
 	}
 }
 
-// hasEnded also looks at the deadline, since the timer of ctx may be late.
-func hasEnded(ctx context.Context, now time.Time) bool {
+// endOf returns the latest time at which a context can have ended. The timer of its deadline may be late.
+func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 	if ctx == nil {
-		return false
+		return now, false
 	}
-	deadline, ok := ctx.Deadline()
-	return ctx.Err() != nil || (ok && !now.Before(deadline))
+	if deadline, ok := ctx.Deadline(); ok && !now.Before(deadline) {
+		return deadline, true
+	}
+	return now, ctx.Err() != nil
 }
 
 // callbackGrace is how long Wait gives a result to pass through the callbacks once the call's context has ended. It
@@ -179,7 +196,7 @@ func (ch *chain) lockOrExplain(ctx context.Context) error {
 	if s.live && !s.shared {
 		return ctx.Err()
 	}
-	grace, cancel := context.WithDeadline(context.Background(), s.arrived.Add(callbackGrace))
+	grace, cancel := context.WithDeadline(context.Background(), s.since.Add(callbackGrace))
 	defer cancel()
 	settled := ch.lockWhenSettled(grace)
 	if settled {
@@ -192,5 +209,5 @@ func (ch *chain) lockOrExplain(ctx context.Context) error {
 	if s.wrote {
 		return afterWrites(s.err)
 	}
-	return s.err
+	return unrepeatable(s.err) // an errback may be repeating the call
 }

@@ -27,6 +27,13 @@ func TestWaitDoesNotWaitForBlockedCallbacks(t *testing.T) {
 				return 0, nil
 			}))
 		}
+		for range 100 {
+			all = append(all, client.Async(ctx, func(ctx context.Context) (int64, error) {
+				s.incr(ctx)
+				<-t.Context().Done()
+				return 0, nil
+			}))
+		}
 		for _, d := range all {
 			err := errOf(d.Wait(ctx))
 			require.ErrorIs(t, err, client.ErrTimeout)
@@ -61,6 +68,18 @@ func TestOnlyWritesChangeTheErrorOfAChain(t *testing.T) {
 		require.True(t, client.IsRetryable(errOf(client.GatherValues(get(0), get(0)).Wait(ctx))))
 		err = errOf(client.ThenAsync(s.incr(ctx).Chain(count), get).Wait(ctx))
 		require.True(t, errors.Is(err, client.ErrBusy) && client.IsUnknownOutcome(err), "%v", err)
+
+		blocking := func(int64) (int64, error) { return 0, errOf(s.tab.Get(ctx, b("h"), nil)) }
+		other := func() *number { return s.tab.IncrAsync(ctx, b("other"), nil, 1) }
+		require.True(t, client.IsRetryable(errOf(count(0).AddCallback(blocking).Wait(ctx))))
+		require.True(t, client.IsUnknownOutcome(errOf(other().AddCallback(blocking).Wait(ctx))))
+		require.True(t, client.IsUnknownOutcome(errOf(client.Then(other(), blocking).Wait(ctx))))
+		left := other()
+		err = errOf(client.ThenAsync(client.GatherFirst(left, client.Succeed[int64](1)), get).Wait(ctx))
+		require.True(t, client.IsUnknownOutcome(err))
+		must(left.Wait(ctx))
+		own, _ := client.NewDeferred[int64]()
+		require.False(t, client.IsRetryable(errOf(own.AddTimeout(time.Second).Wait(ctx))), "its work may go on")
 
 		later, _ := client.NewDeferred[int64]()
 		err = errOf(client.GatherValues(get(0), client.ThenAsync(later, get)).Wait(ctx))

@@ -98,6 +98,7 @@ type Scanner struct {
 	at       position   // of the fetching, which is ahead of the delivery
 	source   pageSource // nil before the first fetch
 	queue    []*pageRequest
+	requests int
 	ended    bool
 	closed   bool
 }
@@ -281,6 +282,10 @@ func (s *Scanner) Close() error {
 	return nil
 }
 
+// requestsPerYield is how often a request is served by another goroutine. A slow loop of NextAsync and ThenAsync would
+// otherwise find every result ready, and recurse through the whole scan.
+const requestsPerYield = 128
+
 func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{chain: chain{exec: s.t.c.exec}}}
 	r.d.chain.source = r
@@ -292,6 +297,11 @@ func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 		return r.d
 	}
 	s.queue = append(s.queue, r)
+	s.requests++
+	if s.requests%requestsPerYield == 0 {
+		go s.serveAndUnlock()
+		return r.d
+	}
 	s.serveAndUnlock()
 	return r.d
 }

@@ -50,6 +50,7 @@ func (t *Table) routing(ctx context.Context) (*route.Snapshot, error) {
 		return s, nil
 	}
 	defer t.c.work.begin().end()
+	taskOf(ctx).join(t.c)
 	if t.c.isClosed() {
 		return nil, t.routingError("routing", ErrClosed)
 	}

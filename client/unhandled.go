@@ -1,10 +1,12 @@
 package client
 
 import (
+	"errors"
 	"maps"
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"weak"
 )
 
@@ -12,6 +14,10 @@ import (
 // time, so an error is reported only once its Deferred has become unreachable.
 type unhandledFailures struct {
 	hooks *hooks
+	// closed ends the reports to the logger, which a program may dispose of after Close. drains counts the running calls
+	// of Drain, which still make them.
+	closed *atomic.Bool
+	drains atomic.Int32
 
 	mu     sync.Mutex
 	unread map[*unreadFailure]struct{}
@@ -28,6 +34,9 @@ type unreadFailure struct {
 // watch notes the error of a chain. It returns nil if nobody wants reports.
 func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 {
+		return nil
+	}
+	if errors.Is(ch.err, ErrCanceled) && !IsUnknownOutcome(ch.err) { // the program has asked for that
 		return nil
 	}
 	f := &unreadFailure{err: ch.err, chain: weak.Make(ch)}
@@ -54,8 +63,14 @@ func (u *unhandledFailures) report(f *unreadFailure) {
 	u.reporting.Lock()
 	defer u.reporting.Unlock()
 	watched := u.forget(f)
-	if watched {
-		u.hooks.onUnhandled(f.err)
+	if !watched {
+		return
+	}
+	if u.drains.Load() > 0 || !u.closed.Load() {
+		u.hooks.logf(LevelWarn, "unhandled failure of a Deferred", "error", f.err)
+	}
+	for _, hook := range u.hooks.unhandled {
+		hook.OnUnhandled(f.err)
 	}
 }
 
