@@ -126,7 +126,11 @@ class AdminSteps(OnTable):
         target = f"{self._table.path}/indexes/{segment(name)}"
         yield from _create(self._cluster, target, to_json({"paths": paths, "sort_key_prefix": sort_key_prefix}))
         while wait:
-            index = yield from self._cluster.read(Request("GET", target, attempt_timeout=PAGED))
+            try:
+                index = yield from self._cluster.read(Request("GET", target, attempt_timeout=PAGED))
+            except ArionError as error:
+                error.args = (f"the index was created, but was not seen to become ready: {error}",)
+                raise
             if index["ready"]:
                 return
             yield INDEX_POLL_SECONDS

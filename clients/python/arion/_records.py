@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, NamedTuple
 from urllib.parse import quote_from_bytes, unquote
+from zlib import crc32
 
 from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
@@ -36,8 +37,12 @@ class Handle(NamedTuple):
     codec: Codec
     max_age_ms: int = 0
 
-    def target(self, resource: str, hash_key: Key, sort_key: Key) -> str:
-        return f"{self.path}/{resource}?hash_key={_escape(hash_key)}&sort_key={_escape(sort_key)}"
+    def request(
+        self, method: str, resource: str, keys: tuple[Key, Key], params: str = "", body: bytes = b"", headers: str = ""
+    ) -> Request:
+        """Return a request on one record."""
+        target = f"{self.path}/{resource}?hash_key={_escape(keys[0])}&sort_key={_escape(keys[1])}{params}"
+        return Request(method, target, body, headers + _key_check(*keys))
 
     def aged(self, request: Request) -> Request:
         return request.with_params(f"max_age_ms={self.max_age_ms}") if self.max_age_ms else request
@@ -68,6 +73,12 @@ def _escape(key: Key) -> str:
     if type(key) is str and not _needs_escape(key):
         return key
     return quote_from_bytes(key_bytes(key), ":/")
+
+
+def _key_check(*keys: Key) -> str:
+    """Return the header by which a server notices that a proxy has changed the keys of a URL."""
+    sums = ".".join([f"{crc32(key_bytes(key)):08x}" for key in keys])
+    return f"Arion-Key-Check: {sums}\r\n"
 
 
 def version_of(response: Response) -> int:
@@ -105,7 +116,7 @@ class RecordSteps(OnTable, Generic[V]):
 
     def _fetch(self, hash_key: Key, sort_key: Key) -> Steps[Response | None]:
         table = self._table
-        return table.fetch(table.aged(Request("GET", table.target("record", hash_key, sort_key))))
+        return table.fetch(table.aged(table.request("GET", "record", (hash_key, sort_key))))
 
     def _write(self, request: Request, hash_key: Key, sort_key: Key, **operation: object) -> Steps[Response]:
         return self._table.write(request, lambda: [with_keys(operation, hash_key, sort_key)])
@@ -134,30 +145,30 @@ class RecordSteps(OnTable, Generic[V]):
     ) -> Steps[int]:
         """Store a value, and return its version. With `if_version=0` the record must not exist."""
         table = self._table
-        target = table.target("record", hash_key, sort_key) + _ttl_param(ttl)
-        request = Request("PUT", target, table.codec.encode(value), _precondition(if_version))
-        response = yield from table.write(request, lambda: [_as_put(hash_key, sort_key, request.body, ttl)])
+        body, headers = table.codec.encode(value), _precondition(if_version)
+        request = table.request("PUT", "record", (hash_key, sort_key), _ttl_param(ttl), body, headers)
+        response = yield from table.write(request, lambda: [_as_put(hash_key, sort_key, body, ttl)])
         return version_of(response)
 
     @public
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
         """Delete a record, if there is one."""
-        target = self._table.target("record", hash_key, sort_key)
-        request = Request("DELETE", target, headers=_precondition(if_version))
+        request = self._table.request("DELETE", "record", (hash_key, sort_key), headers=_precondition(if_version))
         yield from self._write(request, hash_key, sort_key, op="delete")
 
     @public
     def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
         """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
-        target = self._table.target("record", hash_key, sort_key) + (_ttl_param(ttl) or "&ttl=none")
-        yield from self._write(Request("PATCH", target), hash_key, sort_key, op="expire")
+        request = self._table.request("PATCH", "record", (hash_key, sort_key), _ttl_param(ttl) or "&ttl=none")
+        yield from self._write(request, hash_key, sort_key, op="expire")
 
     @public
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
         """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
         by = operator.index(by)
-        target = self._table.target("record/increment", hash_key, sort_key) + f"&by={by:d}&decimal" + _ttl_param(ttl)
-        response = yield from self._write(Request("POST", target), hash_key, sort_key, op="increment", by=by)
+        params = f"&by={by:d}&decimal" + _ttl_param(ttl)
+        request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
+        response = yield from self._write(request, hash_key, sort_key, op="increment", by=by)
         return int(response.body)
 
     @public
@@ -191,5 +202,6 @@ class RecordSteps(OnTable, Generic[V]):
         if bool(everything) == bool(bounds):
             raise TypeError("give either bounds of the sort keys, or everything=True")
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
-        request = Request("DELETE", f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}")
+        target = f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}"
+        request = Request("DELETE", target, headers=_key_check(hash_key))
         yield from self._table.write(request, lambda: [{**bounds, "op": "delete_range", "hash_key": hash_key}])

@@ -63,8 +63,8 @@ class TransactionSteps(Operations[V]):
             try:
                 table_id = yield from self._cluster.table_id(self._table.path)
                 self._table_id = self._table_id or table_id
-                target = self._table.target("record", hash_key, sort_key) + f"&table_id={self._table_id}"
-                response = yield from self._table.fetch(Request("GET", target))
+                request = self._table.request("GET", "record", (hash_key, sort_key), f"&table_id={self._table_id}")
+                response = yield from self._table.fetch(request)
             except ArionError as error:
                 self._failed_read = error  # It ends the run even if the function catches it.
                 raise
