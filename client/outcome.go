@@ -203,7 +203,7 @@ func (ch *chain) lockOrExplain(ctx context.Context) error {
 		return nil
 	}
 	s = surveyOf(ch, nil)
-	if !isInterruption(s.err) { // the callbacks may yet make something else of a value or an answer
+	if !errors.Is(s.err, ctx.Err()) { // the callbacks may already have made something else of an earlier result
 		s.err = ctx.Err()
 	}
 	if s.wrote {
