@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -245,18 +245,13 @@ func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 	return err
 }
 
-// Seconds parses a TTL: a number of seconds, or a Duration. Only
-// a plain 0 yields zero, which means no expiry; a duration below one second is refused rather than
-// rounded to it. The upper bound is that of the protocol's 32-bit field.
+// Seconds parses a TTL; see duration.TTL.
 func Seconds(name, text string) (time.Duration, error) {
-	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n >= 0 {
-		return time.Duration(n) * time.Second, nil
-	}
-	d, err := Duration(text)
-	if err != nil || d < time.Second || d > math.MaxInt32*time.Second {
+	d, ok := duration.TTL(text)
+	if !ok {
 		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a form such as 90s, 15m, 2h, 7d, 4w", name, text))
 	}
-	return d.Truncate(time.Second), nil
+	return d, nil
 }
 
 // Moment parses a flag that is either a time in RFC 3339 or an age. An age is subtracted from the
