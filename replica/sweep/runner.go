@@ -1,5 +1,5 @@
 // Package sweep deletes records and changes their expiry by the rules of a
-// table's env user_specified_compaction. See docs/design/0003.
+// table's env user_specified_compaction. See docs/design/0040.
 //
 // It also deletes the records that drops and wipes hide.
 //
