@@ -45,6 +45,9 @@ func (i Inspection) ReadSubstitute(ctx context.Context, engines engine.Opener) (
 
 // Continues returns nil if the log can bring a database that has applied an index up to date.
 func (l LogEnd) Continues(applied uint64) error {
+	if applied == 0 { // even a whole log lacks the records that a shard has got from a split or a restore
+		return errors.New("the copy belongs to a replica that never received the shard's data; use another kept copy")
+	}
 	if applied < l.DataIndex || applied > l.Index {
 		return fmt.Errorf("the copy ends with log entry %d, but the raft log can continue only from entries %d to %d",
 			applied, l.DataIndex, l.Index)
