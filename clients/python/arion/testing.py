@@ -15,7 +15,8 @@ from pathlib import Path
 
 import pytest  # type: ignore[import-not-found,unused-ignore]
 
-from . import Client, InvalidArgument, Table, connect
+from . import Client, Table, connect
+from .errors import InvalidArgument as _InvalidArgument
 
 _SERVERS = 3
 _START_SECONDS = 120
@@ -74,7 +75,7 @@ def _table(arion_client: Client) -> Iterator[Table]:
     yield arion_client.table(name)
     try:
         arion_client.drop_table(name, reserve=1)
-    except InvalidArgument:  # Servers before 1.0 keep it for seven days.
+    except _InvalidArgument:  # Servers before 1.0 keep it for seven days.
         arion_client.drop_table(name)
 
 
