@@ -142,7 +142,8 @@ func (r *replica) unmarkedMS() (ms uint64) {
 }
 
 func completedPages(t *testing.T) *loggedReplica {
-	r, copiedMS, writtenMS := indexedReplica(t, 16), stampAt(now-100), stampAt(now-1)
+	r := indexedReplica(t, 16)
+	copiedMS, writtenMS := stampAt(now-100), stampAt(now-1)
 	page := func(from, to int) kv.Write {
 		w := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Track: kv.Track{On: true, UnmarkedMS: copiedMS}}
 		for i := from; i < to; i++ {

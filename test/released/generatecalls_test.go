@@ -7,7 +7,8 @@ import (
 
 // This file generates statements of the shell, and sequences of calls of the Python client.
 
-// documentField has the JSON of its values. similar are paths that a filter may name beside it, by design or by mistake.
+// documentField has the JSON of its values. similar are paths that a filter may name beside it, by design or by
+// mistake.
 type documentField struct {
 	name    string
 	values  []string

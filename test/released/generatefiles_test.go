@@ -214,7 +214,8 @@ func workbook(rows grid) (string, error) {
 	for _, part := range [][2]string{
 		{"_rels/.rels", fmt.Sprintf(link, "officeDocument", "xl/workbook.xml")},
 		{"xl/_rels/workbook.xml.rels", fmt.Sprintf(link, "worksheet", "sheet.xml")},
-		{"xl/workbook.xml", `<workbook xmlns:r="` + relations + `"><sheets><sheet name="May" r:id="r1"/></sheets></workbook>`},
+		{"xl/workbook.xml", `<workbook xmlns:r="` + relations + `">` +
+			`<sheets><sheet name="May" r:id="r1"/></sheets></workbook>`},
 		{"xl/sheet.xml", "<worksheet><sheetData>" + sheet.String() + "</sheetData></worksheet>"},
 	} {
 		out, err := archive.CreateHeader(&zip.FileHeader{Name: part[0]})
