@@ -63,7 +63,7 @@ func (r *request) query(ctx context.Context, s *selection) error {
 		if cursor != "" && s.needsFormerCursor(shards.Level()) {
 			cursor = r.formerCursor(s, run.Left, shards.LastRange())
 		}
-		r.writePage(records, s.NoValue, pageEnd{Cursor: shards.Cursor(cursor), workJSON: workOf(s, run)})
+		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})
 		return nil
 	})
 }

@@ -68,9 +68,7 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	s.MaxBytes = gateway.MaxPageBytes
 	change := query.Change{Update: update, DryRun: dryRun, Write: r.writeMatch, Timeout: changeTime, Options: s.Options}
 	return r.onOneTable(ctx, func(t *route.Description) error {
-		shards := r.shared().NewShardReader(t, &s.Selection)
-		tally, err := change.Run(ctx, shards.QueryTable(), s.Query)
-		tally.Cursor = shards.Cursor(tally.Cursor)
+		tally, err := change.Run(ctx, r.shared().NewShardReader(t, &s.Selection).QueryTable(), s.Query)
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errOutOfTime
 		}

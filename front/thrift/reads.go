@@ -119,7 +119,7 @@ func (c *call) page(s *gateway.Selection, r *store.Range) error {
 	if err := narrow(s, cmp.Or(r, new(store.Range))); err != nil {
 		return err
 	}
-	return c.request.Read(c.ctx, s, func(run *query.Run, shards *gateway.ShardReader) error {
+	return c.request.Read(c.ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		found, cursor, err := run.Page(c.ctx)
 		if err != nil {
 			return err
@@ -132,7 +132,7 @@ func (c *call) page(s *gateway.Selection, r *store.Range) error {
 			page.Records[i] = &records[i]
 		}
 		if cursor != "" {
-			page.Cursor = new(shards.Cursor(cursor))
+			page.Cursor = &cursor
 		}
 		c.reply(&store.StoreScanResult{Success: page}) // multi_get_range has the same result
 		return nil

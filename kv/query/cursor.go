@@ -82,7 +82,7 @@ func (r *Run) identify(where *expr.Filter) []byte {
 // cursor returns the text by which the query goes on. paused says that time has ended the page, rather than a record.
 func (r *Run) cursor(ctx context.Context, paused bool) string {
 	q := &r.request
-	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound}
+	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound, Note: r.table.Note}
 	switch {
 	case r.ordering.has(needsSort) && r.order.paths == nil: // ranks are stored keys, so no index is needed
 		t.Index, t.Bound = 0, boundOf(r.order.ranks, q.Reverse)
@@ -112,7 +112,7 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 
 // cursorAt returns the cursor by which the query goes on at a bound of stored keys, without an index.
 func (r *Run) cursorAt(bound []byte) string {
-	return Token{Table: TagOf(r.description.Number), Bound: bound}.Encode(r.selection)
+	return Token{Table: TagOf(r.description.Number), Bound: bound, Note: r.table.Note}.Encode(r.selection)
 }
 
 // encodeProgress returns the places of the streams whose work is worth keeping. If time has ended the page, any is.

@@ -40,6 +40,8 @@ type Table struct {
 	SealKey func(ctx context.Context, fresh bool) []byte
 	// OwnCursors says that no server reads the cursors, so they have the newest form at any level.
 	OwnCursors bool
+	// Note, unless nil, goes into the cursors, where NoteOf finds it.
+	Note *string
 	// DropsHints says that Ask keeps kv.Hints from servers that do not know them, so it is told the Turn at any level.
 	DropsHints bool
 }

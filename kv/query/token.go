@@ -19,8 +19,9 @@ var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
 
 const tokenVersion = 0x10
 
-// NoteSeparator stands between a token and what a server has noted behind it. DecodeToken ignores the note.
-const NoteSeparator = "~"
+// noteMark precedes a note, in the place of the setbacks. Earlier releases take the rest for progress that they cannot
+// open, and go on at the bound.
+const noteMark = 0xFF
 
 // Token is where a read of several records goes on. It outlasts splits and failovers, since no server keeps anything
 // for it. See docs/formats/queries.md.
@@ -37,12 +38,17 @@ type Token struct {
 	Sealed []byte
 	// Setbacks counts the pages since Bound that could not open their progress. It is kept only with Sealed.
 	Setbacks uint8
+	// Note is the Table.Note of the page that has made the token.
+	Note *string
 }
 
 // Encode returns the token as URL-safe text. selection is all that has to be the same when the read goes on.
 func (t Token) Encode(selection []byte) string {
 	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
 	b = appendField(binary.AppendUvarint(b, t.Index), t.Bound)
+	if t.Note != nil {
+		b = appendField(append(b, noteMark), []byte(*t.Note))
+	}
 	if len(t.Sealed) > 0 {
 		b = append(append(b, t.Setbacks), t.Sealed...)
 	}
@@ -51,14 +57,35 @@ func (t Token) Encode(selection []byte) string {
 
 // DecodeToken reads the result of Encode. The error is ErrToken.
 func DecodeToken(text string, selection []byte) (Token, error) {
-	text, _, _ = strings.Cut(text, NoteSeparator)
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size
 	if err != nil || end < 1 || b[0] != tokenVersion || binary.BigEndian.Uint32(b[end:]) != checksum(selection, b[:end]) {
 		return Token{}, ErrToken
 	}
-	c := cursor.New(b[1:end], ErrToken)
+	return readToken(b[1:end])
+}
+
+// NoteOf returns the note in the cursor of a query or a change, or nil. Only the run verifies the cursor.
+func NoteOf(text string) *string {
+	token := strings.TrimPrefix(strings.TrimPrefix(text, sweepCursorMark), keyCursorMark)
+	b, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || len(b) <= crc32.Size || b[0] != tokenVersion {
+		return nil
+	}
+	t, err := readToken(b[1 : len(b)-crc32.Size])
+	if err != nil {
+		return nil
+	}
+	return t.Note
+}
+
+func readToken(fields []byte) (Token, error) {
+	c := cursor.New(fields, ErrToken)
 	t := Token{Table: TableTag(c.UpTo(math.MaxUint32)), Index: c.Uint(), Bound: c.Field()}
+	if c.Len() > 0 && c.Unread()[0] == noteMark {
+		c.Byte()
+		t.Note = new(string(c.Field()))
+	}
 	if c.Len() > 0 {
 		t.Setbacks = c.Byte()
 		t.Sealed = c.Rest()

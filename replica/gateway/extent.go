@@ -1,9 +1,6 @@
 package gateway
 
 import (
-	"encoding/base64"
-	"strings"
-
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
@@ -18,15 +15,11 @@ const maxCursorExtent = 1 << 10
 // beginExtent notes what the user could read at the first page. A cursor without an extent begins with the present one.
 func (r *ShardReader) beginExtent() {
 	s := r.selected
-	if s.extent != nil {
+	if s.extent != nil || !r.gate.Guard().On() || len(s.HashKey) > 0 {
 		return
 	}
-	token, note, noted := strings.Cut(s.Cursor, query.NoteSeparator)
-	extent, err := base64.RawURLEncoding.DecodeString(note)
-	switch {
-	case noted && token != "" && err == nil:
-		s.Cursor, s.extent = token, new(acl.Extent(extent))
-	case r.gate.Guard().On() && len(s.HashKey) == 0:
+	s.extent = (*acl.Extent)(query.NoteOf(s.Cursor))
+	if s.extent == nil {
 		s.extent = new(r.presentExtent())
 	}
 }
@@ -43,12 +36,11 @@ func (r *ShardReader) checkExtent() error {
 	return nil
 }
 
-// Cursor returns the form in which a client gets the cursor of a run.
-func (r *ShardReader) Cursor(ofRun string) string {
-	began := r.selected.extent
-	if ofRun == "" || began == nil || !release.Extents.In(r.level) {
-		return ofRun
+// cursorNote returns the query.Table.Note.
+func (r *ShardReader) cursorNote() *string {
+	if r.selected.extent == nil || !release.Extents.In(r.level) {
+		return nil
 	}
-	extent := []byte(*began)
-	return ofRun + query.NoteSeparator + base64.RawURLEncoding.EncodeToString(extent[:min(len(extent), maxCursorExtent)])
+	extent := string(*r.selected.extent)
+	return new(extent[:min(len(extent), maxCursorExtent)])
 }

@@ -96,6 +96,7 @@ func (r *ShardReader) Level() int32 { return r.level }
 // QueryTable returns the table as a run needs it.
 func (r *ShardReader) QueryTable() query.Table {
 	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey, DropsHints: true}
+	t.Note = r.cursorNote()
 	if r.byRanges() {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)
 		return t
