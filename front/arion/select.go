@@ -37,5 +37,5 @@ func (c *nativeRequest) Query(key.Slots) (kv.Query, error) {
 // Rows implements gate.Caller.
 func (c *nativeRequest) Rows(rows kv.Rows) {
 	defer rows.Release()
-	c.Reply(&kvcode.SelectReply{Rows: rows, Extent: c.pass.Extent()})
+	c.Reply(&kvcode.SelectReply{Rows: rows, Extent: string(c.pass.Extent())})
 }

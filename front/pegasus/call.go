@@ -151,7 +151,7 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 	}
 	reply := reads.RowsReply{Origin: c.origin(), Rows: rows, Scan: c.kind.scan, EndSlot: c.end}
 	if c.kind.scan && c.Reroutes { // it is Arion's own client
-		reply.Extent = c.pass.Extent()
+		reply.Extent = string(c.pass.Extent())
 	}
 	c.Reply(&reply)
 	reply.Release()

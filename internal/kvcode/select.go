@@ -7,7 +7,6 @@ import (
 
 	"github.com/apache/thrift/lib/go/thrift"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/kv"
 )
@@ -16,7 +15,7 @@ import (
 // written straight into the connection's buffer.
 type SelectReply struct {
 	kv.Rows
-	Extent acl.Extent
+	Extent string // an acl.Extent
 }
 
 var errSelectCodec = errors.New("the reply to a select is written by a binproto.Writer, and read as a blob")
@@ -52,7 +51,7 @@ func (r *SelectReply) Write(_ context.Context, to thrift.TProtocol) error {
 }
 
 // WriteExtent adds a field to the reply of a scan or a select, unless the user may read the whole table.
-func WriteExtent(w *binproto.Writer, e acl.Extent) {
+func WriteExtent(w *binproto.Writer, e string) {
 	const extentField = 101
 	if e != "" {
 		w.FieldHeader(thrift.STRING, extentField)

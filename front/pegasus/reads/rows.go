@@ -7,7 +7,6 @@ import (
 
 	"github.com/apache/thrift/lib/go/thrift"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
@@ -85,7 +84,7 @@ type RowsReply struct {
 	Scan bool // a scan_response
 	// EndSlot, unless 0, is behind the slots that the scan goes through.
 	EndSlot int32
-	Extent  acl.Extent
+	Extent  string // an acl.Extent
 }
 
 // contextID returns the cursor for the client's next scan call. A scan that failed or hit the time
