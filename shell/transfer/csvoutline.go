@@ -88,6 +88,7 @@ func outlineOf(lines []textfile.Piece, s splitter, candidates string) (o outline
 			used = 1
 		}
 		r := outlineRow{line: lines[0].Line, width: len(s.spans), afterGap: gap}
+		r.spaced = r.width > 1 && bytes.HasPrefix(text[s.spans[0].to:], []byte{s.delimiter, ' '})
 		for _, cell := range s.spans[:s.filled(text)] {
 			r.cells = append(r.cells, shortCell(text[cell.from:cell.to]))
 		}

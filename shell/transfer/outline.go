@@ -26,6 +26,7 @@ type outlineRow struct {
 	cells    []string // trimmed and shortened, without the blank ones at the end
 	width    int      // includes those blank cells
 	afterGap bool     // the line above is empty
+	spaced   bool     // a space follows the first delimiter
 }
 
 // guessesHeader reports whether no flag identifies the header.

@@ -13,6 +13,9 @@ import (
 // sureCaption matches the labels of a preamble. Unlike caption, it omits names of columns such as "date" and "author".
 var sureCaption = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
 
+// statementLabel matches the period and the sums above the rows of a bank statement.
+var statementLabel = regexp.MustCompile(`(?i)^(from|to|start|end|period|total)\b|\bbalance\b`)
+
 // rivalOf returns the row from first on that is the header in place of row i, or else i.
 func (o outline) rivalOf(first, i int, m *mapper) int {
 	if o[first : i+1].isOneBlock() {
@@ -22,7 +25,8 @@ func (o outline) rivalOf(first, i int, m *mapper) int {
 		belowCaption := o[top].afterGap && sureCaption.MatchString(o[first].cell(0))
 		begins := top == first || belowCaption || o[first:top].mostFilled() < o[top].filled()
 		if begins && o[top:i].isTable(o[i:]) {
-			return o.chooseByFields(top, i, !o[top:i].describes(o[i:]), m)
+			endsInSight := len(o) < outlineRows // otherwise the rows below are too many for a summary
+			return o.chooseByFields(top, i, endsInSight && !o[top:i].describes(o[i:]), m)
 		}
 	}
 	return i
@@ -59,6 +63,9 @@ func (o outline) isOneBlock() bool {
 // outranks reports whether r is the header, although an empty line or a # sets it off from equally wide rows.
 func (r outlineRow) outranks(lower outline) bool {
 	if strings.HasPrefix(r.cell(0), "# ") || caption.MatchString(r.cell(0)) || slices.ContainsFunc(r.cells, isValue) {
+		return false
+	}
+	if r.spaced && !lower[0].spaced { // a title such as "Acme, Inc."
 		return false
 	}
 	data := lower[1:]
@@ -104,7 +111,8 @@ func (o outline) describes(below outline) bool {
 	if longest > 2 {
 		longest *= longestSummary
 	}
-	return hasCaption || o[1:].columnHasOnly(0, sureCaption.MatchString) || len(below)-1 > longest
+	isLabel := func(text string) bool { return sureCaption.MatchString(text) || statementLabel.MatchString(text) }
+	return hasCaption || o[1:].columnHasOnly(0, isLabel) || len(below)-1 > longest
 }
 
 // warnOfRivals names the rows below the header that have lost against it.
