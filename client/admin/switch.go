@@ -331,7 +331,7 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 			obstacle = err
 		}
 		if obstacle != nil {
-			return true, nil
+			return true, nil //nolint:nilerr // the wait is over
 		}
 		reports, err := h.here.duplicationReports(ctx)
 		if errors.Is(err, client.ErrDenied) { // the servers do not say which right it is

@@ -67,7 +67,7 @@ var spared = map[string]selection{
 		"TestUnmountedDiskCostsOnlyItsReplicasAndOnlyUntilItReturns", "TestWriteThatExceedsAFrameIsConsumed",
 		"TestWriteThatExceedsAFrameIsDuplicatedAndArchived",
 	),
-	"test/trust": only("TestSelectionsAgreeInAllInterfaces"),
+	"test/trust": only("TestLimitsFollowTheEffectOfEveryCall", "TestSelectionsAgreeInAllInterfaces"),
 
 	// These have one caller, and are long because of their sizes or their many cases.
 	"client/embedded":     only("TestRandom"),

@@ -60,19 +60,19 @@ func (d *damagedShard) write(records int) {
 
 // damage gives a replica a bad sector that nobody has read yet.
 func (d *damagedShard) damage(replica int) (dir string, undo func()) {
-	dirs, undo := d.failReads(d.place.site, d.servers[replica], d.id, faulty.Next, faulty.Checkpoint)
+	dirs, undo := d.failReads(d.site, d.servers[replica], d.id, faulty.Next, faulty.Checkpoint)
 	return filepath.Dir(dirs[0]), undo
 }
 
 // damageVisibly is damage that the replica notices.
 func (d *damagedShard) damageVisibly(replica int) (dir string, undo func()) {
-	defer d.readReplicas(d.place.site, d.servers[replica])
+	defer d.readReplicas(d.site, d.servers[replica])
 	return d.damage(replica)
 }
 
 func (d *damagedShard) awaitDoctor(holds func(*reply) bool) (said *reply) {
 	require.NoError(d.t, d.within(settleBound, "doctor tells", func() error {
-		said = d.place.site.ask(d.ctx, "doctor --watch_for 0")
+		said = d.site.ask(d.ctx, "doctor --watch_for 0")
 		if !holds(said) {
 			return errors.New(said.String())
 		}
@@ -103,12 +103,12 @@ func TestRepairFindsDamageThatARestartHasHidden(t *testing.T) {
 		_, passThird := d.damageVisibly(2)
 		d.sleep(2 * repairDelay)
 		for _, server := range d.servers[:2] {
-			d.succeeds(errors.Join(d.place.site.TryStop(server), d.place.site.start(server)))
+			d.succeeds(errors.Join(d.site.TryStop(server), d.site.start(server)))
 		}
 		d.sleep(3 * repairDelay)
 		passThird()
 		d.sleep(repairDelay)
-		require.Len(d.t, d.command(d.place.site, "full_scan --table t --limit 1000").Rows, d.written)
+		require.Len(d.t, d.command(d.site, "full_scan --table t --limit 1000").Rows, d.written)
 		passSecond() // there is no fourth server, which the replacement of two replicas needs
 	})
 }
@@ -130,7 +130,7 @@ func TestRepairDelayBeginsWhenTheFirstReplicaRecovers(t *testing.T) {
 
 func TestDoctorNamesTheErrorThatHasStoppedAShard(t *testing.T) {
 	withDamagedShard(t, 1, func(d *damagedShard) {
-		s := d.place.site
+		s := d.site
 		_, pass := d.failReads(s, d.servers[0], d.id, failingReads["all"]...)
 		require.False(d.t, d.shell(s, "incr counter n --table t").ok())
 		d.written++ // it is in the log
@@ -145,7 +145,7 @@ func TestDoctorNamesTheErrorThatHasStoppedAShard(t *testing.T) {
 // loseTheSource has the leader's disk fail after the follower was removed, and before its replacement is filled.
 // It returns the command that doctor advises. The simulated servers can read each other's directories.
 func (d *damagedShard) loseTheSource() (command string, mendLeader func()) {
-	s := d.place.site
+	s := d.site
 	_, allowSnapshots := d.failReads(s, d.servers[0], d.id, faulty.Checkpoint)
 	kept, pass := d.damageVisibly(1)
 	d.sleep(2 * repairDelay)
@@ -163,8 +163,8 @@ func TestDoctorsCommandBringsBackAllRecordsFromAKeptCopy(t *testing.T) {
 	withDamagedShard(t, 2, func(d *damagedShard) {
 		command, _ := d.loseTheSource()
 		d.write(20) // the copy lacks these
-		d.command(d.place.site, "%s", command)
-		require.False(d.t, d.shell(d.place.site, "%s", command).ok(), "a sound replica is left alone")
+		d.command(d.site, "%s", command)
+		require.False(d.t, d.shell(d.site, "%s", command).ok(), "a sound replica is left alone")
 	})
 }
 
@@ -172,7 +172,7 @@ func TestKeptCopyThatWouldLoseWritesIsRefused(t *testing.T) {
 	withDamagedShard(t, 2, func(d *damagedShard) {
 		command, mendLeader := d.loseTheSource()
 		d.write(snapshotEntries)
-		require.Contains(d.t, d.shell(d.place.site, "%s", command).output, "the raft log can continue only from")
+		require.Contains(d.t, d.shell(d.site, "%s", command).output, "the raft log can continue only from")
 		mendLeader()
 	})
 }
