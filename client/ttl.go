@@ -5,6 +5,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -49,9 +51,7 @@ func (p prepared[T]) living(ttls kv.TTLs) prepared[T] {
 // known yet. With Apache Pegasus and older servers it is this machine's time.
 func (t *Table) Now(ctx context.Context) (time.Time, error) {
 	if known := t.route.Current(); known != nil && known.Simulated { // a test may have moved the clock
-		if r, err := t.c.QueryRouting(ctx, t.name); err == nil && r.NowUnixMs != nil {
-			t.route.SetClock(*r.NowUnixMs)
-		}
+		t.rereadClock(ctx)
 	}
 	if _, err := t.routing(ctx); err != nil {
 		return time.Time{}, err
@@ -60,6 +60,19 @@ func (t *Table) Now(ctx context.Context) (time.Time, error) {
 		return time.UnixMilli(int64(clock.UnixMS(t.c.wheel.Now()))), nil
 	}
 	return time.Now(), nil
+}
+
+// rereadClock asks each meta server at most once. If none answers, the known time stays.
+func (t *Table) rereadClock(ctx context.Context) {
+	request := &admin.QueryCfgRequest{AppName: t.name, WantsNumber: new(true)}
+	for _, addr := range t.c.KnownMetaServers() {
+		reply := admin.NewQueryCfgResponse()
+		err := t.c.NodeCall(ctx, addr, frame.RPCQueryConfig, request, reply)
+		if err == nil && reply.NowUnixMs != nil {
+			t.route.SetClock(*reply.NowUnixMs)
+			return
+		}
+	}
 }
 
 // NowAsync is Now without waiting.
