@@ -34,7 +34,7 @@ var decoders = []struct {
 	}},
 	{&rrdb.ScanResponse{Error: 7, ContextID: 5, Kvs: []*rrdb.KeyValue{{Key: blob("k"), Value: blob("v")}}}, `{7 5 0} ["k"="v"]`, func(body []byte) (string, error) {
 		list, rows, err := readRows(body)
-		return fmt.Sprint(rows, list), err
+		return fmt.Sprintf("{%d %d %d%s} %v", rows.Status, rows.Context, rows.EndSlot, rows.Extent, list), err
 	}},
 	{&rrdb.BatchGetResponse{Error: 7, Data: []*rrdb.FullData{{HashKey: blob("h"), SortKey: blob("s"), Value: blob("v")}}}, "7 [{h s v}]", func(body []byte) (string, error) {
 		status, found, err := DecodeFound(body)
