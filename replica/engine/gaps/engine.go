@@ -19,6 +19,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -30,7 +31,7 @@ type Engine struct {
 	clockSec atomic.Uint32 // the last of SetClock
 
 	// writeMu is held for the whole of a write, and is taken before mu.
-	writeMu sync.Mutex
+	writeMu wait.Mutex
 	tally   tally
 	sampler sampler
 	fence   *fence // of the survey that is running, or nil
