@@ -48,7 +48,7 @@ type remains struct {
 
 // due reports whether to compact them now.
 func (m *remains) due(c shard.Contents, limits feedLimits, now time.Time) bool {
-	if limits != m.limits && m.limits != (feedLimits{}) {
+	if limits != m.limits { // also at the first look, since they may have changed while the replica was closed
 		m.changedAt = now
 	}
 	m.limits = limits

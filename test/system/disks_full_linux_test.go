@@ -187,6 +187,17 @@ func TestRemovedStateGivesItsSpaceBack(t *testing.T) {
 	}
 }
 
+func TestAFeedThatIsShortenedDuringAStopGivesItsSpaceBack(t *testing.T) {
+	r := newSmallRig(t, 1)
+	r.growFeed()
+	r.reopen()
+	r.Stop(server)
+	r.run("envs set changes.max_bytes 1048576")
+	r.Restart(server)
+	r.await("a=4")
+	r.regains(r.capacity() - r.stored + 8<<20)
+}
+
 func TestADeleteWithOldValuesFreesAFullDisk(t *testing.T) {
 	r := newSmallRig(t, 1)
 	for n := range 60 {
