@@ -169,7 +169,7 @@ func (d *cursorData) moveBounds(r *Range) bool {
 }
 
 func (t *Table) scannerAt(d *cursorData) *Scanner {
-	s := &Scanner{t: t.pinnedTo(d.Number), origin: t, o: d.Options,
+	s := &Scanner{t: t.pinnedTo(d.Number).forResumedRead(), origin: t, o: d.Options,
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil

@@ -3,7 +3,7 @@ package client
 import "github.com/arionkv/arion/kv/query"
 
 // QueryTableForTest returns the table as package query sees it.
-func (t *Table) QueryTableForTest() query.Table { return t.queryTable() }
+func (t *Table) QueryTableForTest() query.Table { return t.Pinned().queryTable() }
 
 // TableForTest makes a table that cannot do I/O.
 func (c *Client) TableForTest(name string) *Table { return &Table{c: c, name: name} }

@@ -6,11 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/internal/route"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/mux/wheel"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // ErrTableReplaced is the cause of an ErrTableNotFound: the table's name has passed to another table
@@ -23,7 +20,6 @@ var ErrTableReplaced = errors.New("its name has passed to another table meanwhil
 //
 // Scans, queries, batches and other methods that take several requests pin themselves. Use Pinned for a job of several
 // methods, such as a scan that decides what to delete. It does no I/O, and returns t if that is pinned already.
-// If the user loses a part of the table after the first read across hash keys, further such reads fail with ErrDenied.
 // With Apache Pegasus it has no effect.
 func (t *Table) Pinned() *Table {
 	if t.pin != nil {
@@ -75,8 +71,8 @@ const noTableNumber = -1
 // calls in flight go to one candidate. Otherwise the parts of a batch could be applied to two tables.
 type pin struct {
 	number atomic.Int64 // 0 until the pin is settled
-	// extent is what the user could read at the first page across hash keys, or nil before it.
-	extent atomic.Pointer[acl.Extent]
+	// lastExtent belongs to the read across hash keys that the handle has begun last.
+	lastExtent atomic.Pointer[firstExtent]
 
 	mu        sync.Mutex
 	candidate int64
@@ -140,22 +136,4 @@ func (c *pendingCall) holdBackAndUnlock(snap *route.Snapshot, now wheel.Time) {
 	default:
 		c.failAndUnlock(ErrTableReplaced)
 	}
-}
-
-// checkExtent fails a page across hash keys if the user's rights have left out records that the first page could have.
-func (c *pendingCall) checkExtent(present acl.Extent) error {
-	if c.snap == nil || !release.Extents.In(c.snap.Level) || c.t.pin == nil { // older servers tell no extent
-		return nil
-	}
-	first := &c.t.pin.extent
-	if first.Load() == nil {
-		first.CompareAndSwap(nil, new(present))
-	}
-	if present.Covers(*first.Load()) {
-		return nil
-	}
-	e := c.describe()
-	e.Class, e.Kind = code.ClassPermanent, ErrDenied
-	e.Cause = acl.ErrNarrowed
-	return e
 }

@@ -113,7 +113,7 @@ func matchOf(r *query.Record) Match {
 
 // queryCall copies q at once, and returns the function that runs it.
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
-	r, err := query.New(t.queryTable(), q)
+	r, err := query.New(t.forQuery(&q).queryTable(), q)
 	return func(ctx context.Context) (none T, _ error) {
 		defer t.c.work.begin().end()
 		if err != nil {

@@ -17,9 +17,8 @@ import (
 
 // This file carries the requests of a query.Run.
 
-// queryTable returns the table for the requests of one query.
+// queryTable returns the table for the requests of one query. t comes from forQuery.
 func (t *Table) queryTable() query.Table {
-	t = t.Pinned()
 	return query.Table{
 		Name: t.name, Layout: t.layout, Ask: t.askShard,
 		Describe: t.describeForQuery, Refresh: t.refreshRouting, ServerOf: t.leaderOf,

@@ -165,7 +165,9 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 	for i := range n {
 		const all = key.SlotCount
 		scanners[i] = t.scanSlots(key.Slots{From: uint32(i * count / n * (all / count)), To: uint32((i + 1) * count / n * (all / count))}, o)
-		scanners[i].t = scanners[0].t
+	}
+	for _, s := range scanners { // together they are one read
+		s.t = scanners[n-1].t
 	}
 	return scanners, nil
 }
@@ -183,7 +185,7 @@ func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) 
 }
 
 func (t *Table) scanSlots(slots key.Slots, o ScanOptions) *Scanner {
-	s := &Scanner{t: t.Pinned(), origin: t, o: o.owned(), slots: slots}
+	s := &Scanner{t: t.forNewRead(), origin: t, o: o.owned(), slots: slots}
 	s.beginAt(place{Slot: slots.From})
 	return s
 }

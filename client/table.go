@@ -28,7 +28,8 @@ type Table struct {
 	name   string
 	route  *route.Table
 	layout *query.Layout
-	pin    *pin // nil if the handle follows its name; see Pinned
+	pin    *pin         // nil if the handle follows its name; see Pinned
+	extent *firstExtent // nil unless the handle serves one read; see forNewRead
 }
 
 // Name is the table's name.

@@ -84,7 +84,7 @@ func failingBulk(err error) bulkCall {
 }
 
 func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bulkCall {
-	w := &guardedWriter{t: t.Pinned(), spec: spec}
+	w := &guardedWriter{t: t.forQuery(&q), spec: spec}
 	change := &query.Change{DryRun: o.DryRun, Write: w.write, Batch: o.Batch, Checkpoint: o.Checkpoint}
 	q, err := ownedQuery(q)
 	if err == nil && u != nil {

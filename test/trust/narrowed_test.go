@@ -36,7 +36,8 @@ func TestAScanEndsOnlyIfItsUserLosesAPart(t *testing.T) {
 	} {
 		first := grant(user, "reader", "temp", tc.first)
 		w.apply(t, first, grant(user, "reader", "temp", "eu:*"))
-		scans := w.scansOf(t, user)
+		pinned := w.as(t, user).Table("temp").Pinned()
+		scans := w.scansOf(t, user, pinned)
 		for name, next := range scans {
 			require.NoError(t, next(), name)
 		}
@@ -49,7 +50,7 @@ func TestAScanEndsOnlyIfItsUserLosesAPart(t *testing.T) {
 				require.ErrorIs(t, endOf(next), io.EOF, "%s, %s", user, name)
 			}
 		}
-		for name, next := range w.scansOf(t, user) {
+		for name, next := range w.scansOf(t, user, pinned) {
 			require.ErrorIs(t, endOf(next), io.EOF, "a new scan of %s, %s", user, name)
 		}
 	}
@@ -63,22 +64,28 @@ func endOf(next func() error) (err error) {
 }
 
 // scansOf returns the ways to read the whole table. Each function takes one step, or returns io.EOF.
-func (w *world) scansOf(t *testing.T, user string) map[string]func() error {
+func (w *world) scansOf(t *testing.T, user string, pinned *client.Table) map[string]func() error {
 	ctx, c := t.Context(), w.as(t, user)
-	scanner := func() *client.Scanner {
-		all, err := c.Table("temp").UnorderedScanners(ctx, 1, client.ScanOptions{PageSize: 500})
+	scanner := func(table *client.Table) *client.Scanner {
+		all, err := table.UnorderedScanners(ctx, 1, client.ScanOptions{PageSize: 500})
 		require.NoError(t, err)
 		return all[0]
 	}
-	filtered, err := scanner().Where("exists($value)")
+	filtered, err := scanner(c.Table("temp")).Where("exists($value)")
 	require.NoError(t, err)
 	thrift := w.thrift(t, w.Replicas()[0], user)
 	scanners, err := thrift.GetUnorderedScanners(ctx, "temp", 1)
 	require.NoError(t, err)
 	return map[string]func() error{
-		"scanner":  stepsOf(t, scanner().Rows(ctx)),
-		"filtered": stepsOf(t, filtered.Rows(ctx)),
-		"query":    stepsOf(t, c.Table("temp").QueryAll(ctx, client.Query{Scan: true})),
+		"scanner":        stepsOf(t, scanner(c.Table("temp")).Rows(ctx)),
+		"filtered":       stepsOf(t, filtered.Rows(ctx)),
+		"query":          stepsOf(t, c.Table("temp").QueryAll(ctx, client.Query{Scan: true})),
+		"pinned scanner": stepsOf(t, scanner(pinned).Rows(ctx)),
+		"pinned query":   stepsOf(t, pinned.QueryAll(ctx, client.Query{Scan: true})),
+		"pinned pages": pagesOf(func(cursor string) (string, error) {
+			page, err := pinned.Query(ctx, client.Query{Scan: true, Limit: 500, Cursor: cursor})
+			return page.Cursor, err
+		}),
 		"Thrift": pagesOf(func(cursor string) (string, error) {
 			page, err := thrift.Scan(ctx, "temp", scanners[0], &store.Range{Limit: new(int32(1000)), Cursor: &cursor})
 			if err != nil {
