@@ -8,6 +8,7 @@
 //   - [github.com/arionkv/arion/config] loads and checks the settings of servers.
 //   - [github.com/arionkv/arion/idl/pegasus/code] has the error codes of the protocol, and
 //     [github.com/arionkv/arion/idl/code] is its earlier name.
+//   - [github.com/arionkv/arion/idl/thrift/store] is the generated client of the Thrift service.
 //   - [github.com/arionkv/arion/test/fakekv] is a cluster in memory for tests, which fails on demand.
 //   - [github.com/arionkv/arion/test/onebox] starts real servers for a test.
 //

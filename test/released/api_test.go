@@ -41,7 +41,8 @@ func readFile(t *testing.T, path ...string) string {
 func TestReleasedGoAPI(t *testing.T) {
 	exports, public := map[string]string{}, []string{}
 	list := output(t, "go", "-C", Root(t), "list", "-trimpath", "-e", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.DepOnly}} {{.Export}}",
-		"./client/...", "./config", "./idl/code", "./idl/pegasus/code", "./test/fakekv", "./test/onebox")
+		"./client/...", "./config", "./idl/code", "./idl/pegasus/code", "./idl/thrift/store",
+		"./test/fakekv", "./test/onebox")
 	for line := range strings.Lines(list) {
 		f := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 4)
 		exports[f[0]] = f[3]
