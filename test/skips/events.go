@@ -27,14 +27,13 @@ func (s skip) String() string {
 
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
 
-// parseEvents finds the skips in the output of go test -json.
-func parseEvents(events []byte) ([]skip, error) {
-	var skips []skip
+// parseEvents finds the skips in the output of go test -json, and counts the tests that have run to their end.
+func parseEvents(events []byte) (skips []skip, ran int, _ error) {
 	messages := map[string][]string{}
 	for line := range bytes.Lines(events) {
 		var event struct{ Action, Package, Test, Output string }
 		if err := json.Unmarshal(line, &event); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		name := event.Package + " " + event.Test
 		if logged := logLine.FindStringSubmatch(event.Output); logged != nil {
@@ -44,6 +43,9 @@ func parseEvents(events []byte) ([]skip, error) {
 		if event.Action == "skip" && event.Test != "" {
 			skips = append(skips, skip{strings.TrimPrefix(event.Package, module), event.Test, messages[name]})
 		}
+		if (event.Action == "pass" || event.Action == "fail") && event.Test != "" {
+			ran++
+		}
 	}
-	return skips, nil
+	return skips, ran, nil
 }

@@ -1,4 +1,5 @@
-// Command skips names the tests that have skipped in a run. With -check, it fails unless allowed.txt lists them all.
+// Command skips names the tests that have skipped in a run. With -check, it fails unless allowed.txt lists them all,
+// and if no test has run.
 //
 //	go run ./test/skips [-check ci|release] FILE
 //
@@ -22,7 +23,7 @@ func main() {
 	if err != nil {
 		log.Fatal("error: ", err)
 	}
-	skips, err := parseEvents(events)
+	skips, ran, err := parseEvents(events)
 	if err != nil {
 		log.Fatalf("error: %s: %v", flag.Arg(0), err)
 	}
@@ -31,6 +32,9 @@ func main() {
 	}
 	if *kind == "" {
 		return
+	}
+	if ran == 0 {
+		log.Fatal("error: no test has run")
 	}
 	if err := check(skips, allowedText, *kind); err != nil {
 		log.Fatal("error: ", err)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestSkipsAreFoundAmongParallelTests(t *testing.T) {
-	skips, err := parseEvents([]byte(`{"Action":"skip","Package":"untested"}
+	skips, ran, err := parseEvents([]byte(`{"Action":"skip","Package":"untested"}
 {"Action":"output","Package":"` + module + `a","Test":"TestA/x","Output":"    seed.go:24: repeat with 1\n"}
 {"Action":"output","Package":"` + module + `a","Test":"TestA/x","Output":"    a_test.go:9: needs root\n"}
 {"Action":"output","Package":"b","Test":"TestA/x","Output":"    b_test.go:9: another test\n"}
@@ -18,13 +18,15 @@ func TestSkipsAreFoundAmongParallelTests(t *testing.T) {
 {"Action":"skip","Package":"` + module + `a","Test":"TestA/x"}
 {"Action":"pass","Package":"b","Test":"TestA/x"}
 {"Action":"skip","Package":"b","Test":"TestB"}
+{"Action":"pass","Package":"b"}
 `))
 	require.NoError(t, err)
+	require.Equal(t, 1, ran, "neither a skip nor a package counts")
 	require.Len(t, skips, 2)
 	require.Equal(t, "a TestA/x: needs root", skips[0].String())
 	require.Equal(t, "b TestB: no reason is given", skips[1].String())
 
-	_, err = parseEvents([]byte(`{"Action":"sk`))
+	_, _, err = parseEvents([]byte(`{"Action":"sk`))
 	require.Error(t, err)
 }
 
