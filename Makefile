@@ -250,6 +250,8 @@ test-migration: setup ## build commit 849759f, and copy a stopped and a killed c
 
 # The release from which `make test-upgrade` starts, and with which `make test-compare` compares.
 LAST_RELEASE ?= 87902cb3
+# Further releases from which `make test-upgrade` starts: 0.12.0.
+EARLIER_RELEASES ?= e1ef9cf4
 
 .PHONY: test-compare
 test-compare: setup ## give generated files, statements and Python calls to LAST_RELEASE and to this program, and compare the results
@@ -264,9 +266,11 @@ record-generated: setup ## record the results of LAST_RELEASE for those cases, w
 	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
 
 .PHONY: test-upgrade
-test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
-	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
-	  scripts/test.sh program upgrade ./test/released -run TestRollingUpgrade -released.last="$$last"
+test-upgrade: setup ## upgrade clusters of LAST_RELEASE and EARLIER_RELEASES one server at a time under load, take servers back, and finalize
+	for release in $(LAST_RELEASE) $(EARLIER_RELEASES); do \
+	  former=$$(scripts/build-commit.sh $$release); \
+	  scripts/test.sh program upgrade ./test/released -run TestRollingUpgrade -released.last="$$former"; \
+	done
 
 .PHONY: test-failover
 test-failover: setup ## check that no call with the default timeouts fails in a failover (needs a quiet machine)

@@ -19,5 +19,10 @@ expect clients/python/arion/__init__.py "__version__ = \"$version\""
 expect clients/python-ikv/setup.py "    version=\"$version\","
 expect deploy/helm/arion/Chart.yaml "version: $version"
 expect deploy/helm/arion/Chart.yaml "appVersion: $version"
+# The manual names the files and the image of this release.
+if git grep -noE '\barion(_ikv)?[-_:][0-9]+\.[0-9]+\.[0-9]+' -- '*.md' ':!test' | grep -v "[-_:]${version%%-*}\$" >&2; then
+  echo "error: internal/version/version.go has the version $version, but the lines above name another" >&2
+  status=1
+fi
 echo "$version"
 exit $status

@@ -15,10 +15,15 @@ import (
 var versionFiles = []string{
 	"internal/version/version.go", "clients/c/Makefile", "clients/python/arion/__init__.py",
 	"clients/python-ikv/setup.py", "deploy/helm/arion/Chart.yaml",
+	"clients/python-ikv/README.md", "docs/operating/kubernetes.md", "docs/start/install.md",
 }
 
 // fakeMakefile records its targets. A target also runs the command in the variable on_TARGET.
 const fakeMakefile = `
+CHAOS_RUN ?= .
+CHAOS_SPLITS ?= 6
+CHAOS_TIME ?= 10m
+EARLIER_RELEASES ?= e1ef9cf4
 release-files:
 	echo $@ >>.build/made
 	mkdir -p bin/static bin/packages
@@ -89,7 +94,11 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 	before := c.made()
 	require.Equal(t, []string{"released", "release-files", "test-failover", "test-upgrade"}, before)
 
-	require.Contains(t, c.passes("CHAOS_TIME=1m scripts/release.sh"), "To release")
+	c.fails("scripts/release.sh", "write the cause into .build/release/upgrade.cause")
+	require.Empty(t, c.made())
+
+	c.passes("echo it had to do with a full disk >.build/release/upgrade.cause")
+	require.Contains(t, c.passes("CHAOS_TIME=1h scripts/release.sh"), "To release")
 	after := c.made()
 	require.Equal(t, "test-upgrade", after[0])
 	require.Equal(t, "test-deep", after[len(after)-1])
@@ -99,9 +108,25 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 		require.Contains(t, string(makefile), "\n"+target+":")
 	}
 
-	require.Regexp(t, `faults +passed +\d+ s CHAOS_TIME=1m\n`, c.passes("scripts/release.sh"))
+	summary := c.passes("scripts/release.sh")
+	require.Regexp(t, `faults +passed +\d+ s CHAOS_TIME=1h\n`, summary)
+	require.Contains(t, summary, "upgrade: it had to do with a full disk\n")
 	require.Empty(t, c.made())
 	c.fails("echo >bin/packages/arion.deb; scripts/release.sh", "bin/packages has changed")
+}
+
+func TestAShortenedStageIsStillToDo(t *testing.T) {
+	c := newCheckout(t)
+	require.NotContains(t, c.passes("CHAOS_RUN=None EARLIER_RELEASES= scripts/release.sh"), "To release")
+	for variable, stage := range map[string]string{
+		"CHAOS_TIME=599s": "faults", "CHAOS_TIME=900ms": "faults", "CHAOS_SPLITS=5": "splits",
+	} {
+		require.Regexp(t, stage+` +to do; shortened +\d+ s `+variable, c.passes(variable+" scripts/release.sh "+stage))
+	}
+	c.made()
+	const whole = "CHAOS_TIME=9m60s CHAOS_SPLITS=10 CHAOS_RUN=. ARION_SEED=7"
+	require.Contains(t, c.passes(whole+" scripts/release.sh"), "To release")
+	require.Equal(t, []string{"test-upgrade", "chaos-faults", "chaos-splits"}, c.made())
 }
 
 func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
@@ -119,7 +144,7 @@ func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
 	c := newCheckout(t)
 	c.passes(`on_test_helm='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh helm`)
 	c.fails("on_test=false scripts/release.sh ci", "the stage ci has failed")
-	c.passes(".ci/run")
+	c.passes(".ci/run; echo a full disk >.build/release/ci.cause")
 	c.passes("on_test=false scripts/release.sh ci")
 }
 
@@ -146,6 +171,7 @@ func TestReleaseRefusesATreeThatIsNotReady(t *testing.T) {
 	c.passes("scripts/release.sh --check")
 	c.fails("scripts/release.sh chaos", "one of the stages: build")
 	c.fails("ROCKSDB=system scripts/release.sh", "unset ROCKSDB")
+	c.fails("GOFLAGS='-trimpath -short' scripts/release.sh", "would leave out tests")
 	for _, name := range versionFiles {
 		c.fails("sed -i 's/"+version.Release+"/&1/' "+name+"; scripts/release.sh --check", name)
 		c.passes("git checkout .")
