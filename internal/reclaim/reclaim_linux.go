@@ -4,14 +4,17 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 func worthSteps(f *os.File) bool {
-	var disk unix.Statfs_t
 	var file unix.Stat_t
-	fd := int(f.Fd())
-	return unix.Fstat(fd, &file) == nil && file.Size > StepBytes &&
-		unix.Fstatfs(fd, &disk) == nil && disk.Bavail*uint64(disk.Bsize) >= LeastFreeBytes && unreachable(f)
+	if unix.Fstat(int(f.Fd()), &file) != nil || file.Size <= StepBytes {
+		return false
+	}
+	free, err := fsys.Available(f)
+	return err == nil && free >= LeastFreeBytes && unreachable(f)
 }
 
 // unreachable reports whether f is all that leads to its file. Linux grants a write lease only if the file has no

@@ -4,6 +4,7 @@ package fsys
 
 import (
 	"io/fs"
+	"os"
 	"syscall"
 )
 
@@ -16,9 +17,19 @@ func realSpace(path string) (capacity, available int64, _ error) {
 	return capacity, available, nil
 }
 
+// Available returns the free bytes of the file system that holds f, as Space counts them. f may have been deleted.
+func Available(f *os.File) (int64, error) {
+	var st syscall.Statfs_t
+	if err := syscall.Fstatfs(int(f.Fd()), &st); err != nil {
+		return 0, &fs.PathError{Op: "fstatfs", Path: f.Name(), Err: err}
+	}
+	_, available := spaceOf(&st)
+	return available, nil
+}
+
 // spaceOf counts as df does, so that both show the same percentage.
 func spaceOf(st *syscall.Statfs_t) (capacity, available int64) {
-	block := int64(st.Bsize) //nolint:unconvert // the types differ between systems
+	block := blockBytes(st)
 	used, free := int64(st.Blocks-st.Bfree), int64(st.Bavail)
 	return (used + free) * block, free * block
 }
