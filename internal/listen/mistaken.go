@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/thrift/dialect"
 )
 
 // A client that has come to the wrong port would see nothing but a closed connection. The cause is
@@ -43,6 +44,10 @@ func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	case IsThrift(first):
 		advice = "this port does not serve plain Thrift" + remedy
 		return advice, thriftRefusal(nc, first, advice)
+	case isThriftJSON(first):
+		return "Thrift's JSON protocol is not served: " + dialect.ErrUnknown.Error(), nil
+	case isZlib(first):
+		return "Thrift's zlib transport is not served: " + dialect.ErrUnknown.Error(), nil
 	case aerospike.Detect(first):
 		return "this port does not serve Aerospike" + remedy, nil // its clients show no text from a seed
 	}

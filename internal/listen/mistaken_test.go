@@ -2,6 +2,8 @@ package listen
 
 import (
 	"bufio"
+	"bytes"
+	"compress/zlib"
 	"crypto/tls"
 	"io"
 	"testing"
@@ -44,4 +46,23 @@ func TestClientsOfOtherPortsAreSentThere(t *testing.T) {
 
 	advice, _ := misdirected(nil, []byte{2, 1, 0, 0, 0})
 	require.Contains(t, advice, "Aerospike")
+}
+
+func TestUnsupportedThriftIsNamed(t *testing.T) {
+	advice, _ := misdirected(nil, []byte(`[1,"`))
+	require.Regexp(t, "JSON .* binary or compact", advice)
+
+	for level := zlib.NoCompression; level <= zlib.BestCompression; level++ {
+		var stream bytes.Buffer
+		w, err := zlib.NewWriterLevel(&stream, level)
+		require.NoError(t, err)
+		require.NoError(t, w.Close())
+		advice, _ = misdirected(nil, stream.Next(FirstBytes))
+		require.Regexp(t, "zlib .* framed or buffered", advice)
+	}
+
+	for _, other := range []string{"xadd", "[1,2"} {
+		advice, _ = misdirected(nil, []byte(other))
+		require.Empty(t, advice, other)
+	}
 }

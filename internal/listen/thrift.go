@@ -3,6 +3,7 @@ package listen
 import (
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -27,4 +28,13 @@ func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
 		return nil
 	}
 	return dialect.Refusal(io.LimitReader(&Peeked{Conn: nc, First: first}, partingBytes), advice)
+}
+
+// isThriftJSON reports whether the first bytes are those of Thrift's JSON protocol, without a frame.
+func isThriftJSON(first []byte) bool { return string(first) == `[1,"` }
+
+// isZlib reports whether the first bytes are a header of RFC 1950, with the usual window and no dictionary. The second
+// byte depends on the level of compression.
+func isZlib(first []byte) bool {
+	return first[0] == 0x78 && slices.Contains([]byte{0x01, 0x5e, 0x9c, 0xda}, first[1])
 }

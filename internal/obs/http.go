@@ -16,6 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
+// indexPattern matches the path / and nothing below it.
+const indexPattern = "/{$}"
+
 // HTTPOptions are what NewHTTP shows. Registry, Ready and Health may be nil.
 type HTTPOptions struct {
 	Registry prometheus.Gatherer
@@ -50,7 +53,7 @@ type HTTP struct {
 func NewHTTP(o HTTPOptions) *HTTP {
 	h := &HTTP{mux: http.NewServeMux(), help: map[string]string{}}
 	started := cmp.Or(o.Start, time.Now()).Format(time.DateTime)
-	h.mux.HandleFunc("/{$}", h.index)
+	h.mux.HandleFunc(indexPattern, h.index)
 	h.help["/"] = "this index"
 	h.Route("/healthz", "200 while the process is fit to live", verdict(o.Health, nil))
 	h.Route("/readyz", "200 while the server can serve requests; below, what it cannot serve", verdict(o.Ready, o.Notes))
@@ -72,7 +75,13 @@ func (h *HTTP) Route(pattern, help string, handler http.Handler) {
 	h.help[pattern] = help
 }
 
-func (h *HTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.mux.ServeHTTP(w, r) }
+func (h *HTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if h.isThriftCall(r) {
+		refuseThriftCall(w, r)
+		return
+	}
+	h.mux.ServeHTTP(w, r)
+}
 
 func (h *HTTP) routeProfiles() {
 	h.Route("/debug/pprof/", "profiles of the process", http.HandlerFunc(pprof.Index))
