@@ -24,13 +24,16 @@ jobs:
       # If this Go is not of the wanted series, it fetches that one.
       image: golang:1.26-bookworm
       # The tests make network namespaces and mount file systems.
-      options: --privileged --init --shm-size 2g
+      # The volume puts their files on the runner's ext4. Tests of direct reads need RWF_NOWAIT, which overlayfs lacks.
+      options: --privileged --init --shm-size 2g --volume /tmp
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the linters and the upgrade tests need earlier commits
           persist-credentials: false
       - run: git config --global safe.directory "$GITHUB_WORKSPACE"
+      # A container does not see the loop devices that the kernel adds after its start.
+      - run: for n in $(seq 0 63); do test -e "/dev/loop$n" || mknod "/dev/loop$n" b 7 "$n"; done
       - uses: actions/setup-node@v5
         with:
           node-version: 20
