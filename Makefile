@@ -37,9 +37,13 @@ PORT ?=
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
+# A machine that cannot run the targets that were asked for learns so before anything is built.
+LINUX_GOALS := $(filter check lint test% chaos% release package wheel,$(MAKECMDGOALS))
+
 .PHONY: setup
 setup: ## install what this machine lacks for building
-	@scripts/bootstrap.sh
+	@$(if $(LINUX_GOALS),scripts/require-linux.sh 'make $(LINUX_GOALS)')
+	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),$(TEST_PACKAGES))
 
 .PHONY: build
 build: setup ## build bin/arion
@@ -103,10 +107,13 @@ gen: ## generate the Go code of the Thrift files and of Oxia's protocol (needs t
 
 TEST_FLAGS = -p $(TEST_JOBS) -timeout $(TEST_TIMEOUT)
 
+TEST_PACKAGES = curl iproute2 nodejs procps python3 python3-httptools python3-pip python3-pytest python3-redis \
+  python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler
+
 .PHONY: setup-test
 setup-test: setup
-	@scripts/bootstrap.sh curl iproute2 mold procps python3 python3-httptools python3-pip python3-pytest python3-redis \
-	  python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler $$(command -v node >/dev/null || echo nodejs)
+	@scripts/bootstrap.sh $(TEST_PACKAGES)
+	@scripts/bootstrap.sh --optional mold
 	@scripts/unpack-servers.sh redis-server redis-tools
 
 .PHONY: test

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Installs what this machine lacks for building Arion: a C++ compiler, RocksDB, Lua and Go. It uses
 # apt, dnf or Homebrew, and elsewhere lists what is missing. Quick and silent when nothing is.
-# Arguments are further packages, by Debian's names; only apt installs those.
+#
+#   bootstrap.sh [PACKAGE]...          further packages, by Debian's names; only apt installs those
+#   bootstrap.sh --optional PACKAGE    installs only that, and only if it takes no password
 #
 # This runs under the bash 3.2 of macOS too, so it has no associative arrays and no mapfile.
 set -euo pipefail
@@ -17,6 +19,8 @@ lua_mended=8
 # As in the Makefile.
 PATH=$PWD/.build/go/bin:$PATH:/usr/local/go/bin
 export LIBRARY_PATH=$PWD/.build/lib${LIBRARY_PATH:+:$LIBRARY_PATH}
+
+in_container='Or use a container: see docs/start/install.md, On other systems.'
 
 fail() {
   printf 'error: %s\n' "$1" >&2
@@ -96,14 +100,39 @@ have_go() {
   have go && found=$(go env GOVERSION 2>/dev/null) && at_least "$go_wanted" "${found#go}"
 }
 
+installed() { [[ $(dpkg-query -W -f='${Status}' "$1" 2>/dev/null) == 'install ok installed' ]]; }
+
+# probe PACKAGE looks for what make test uses of a package, wherever it came from. It prints found or missing, and
+# unknown for any other package. The tests take the system's Python.
+probe() {
+  local check
+  case $1 in
+    curl) check=(have curl) ;;
+    iproute2) check=(have ip) ;;
+    nodejs) check=(have node) ;;
+    procps) check=(have ps) ;;
+    thrift-compiler) check=(have thrift) ;;
+    python3) check=(have /usr/bin/python3) ;;
+    python3-httptools | python3-pip | python3-pytest | python3-redis | python3-setuptools | python3-thrift | \
+      python3-twisted | python3-wheel)
+      check=(/usr/bin/python3 -c "from importlib.util import find_spec; exit(find_spec('${1#python3-}') is None)")
+      ;;
+    *) echo unknown && return ;;
+  esac
+  if "${check[@]}" 2>/dev/null; then echo found; else echo missing; fi
+}
+
 # install PACKAGE... returns 1 if the package manager fails.
 install() {
   local sudo=env
-  if [[ $manager != brew ]] && ((EUID != 0)); then
-    have sudo || fail "packages are missing and this is not root: $*" "run as root: $manager install $*"
-    sudo='sudo env'
-  fi
   echo "installing: $*"
+  if [[ $manager != brew ]] && ((EUID != 0)); then
+    sudo='sudo env'
+    if ! have sudo || ! $sudo >/dev/null; then
+      fail 'installing needs root, and sudo is missing or has refused' "Run as root: $manager install $*" \
+        'Or see docs/reference/platforms.md, Building without root.' "$in_container"
+    fi
+  fi
   case $manager in
     apt) $sudo apt-get update -q && $sudo DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" ;;
     dnf) $sudo dnf install -y "$@" ;;
@@ -161,24 +190,36 @@ need() {
   esac
 }
 
+if [[ ${1:-} == --optional ]]; then
+  if [[ $manager != apt ]] || installed "$2"; then exit 0; fi
+  if ((EUID == 0)) || sudo -n env &>/dev/null; then install "$2" || echo "note: going on without $2" >&2; fi
+  exit 0
+fi
+
 # What works is accepted, wherever it came from.
-missing='' wanted=''
+missing='' wanted='' unknown=''
+for name; do
+  if installed "$name"; then continue; fi
+  case $manager:$(probe "$name") in
+    *:found) ;;
+    apt:* | *:missing) wanted+=" $name" ;;
+    *) unknown+=" $name" ;;
+  esac
+done
+if [[ $manager != apt && -n $wanted ]]; then
+  fail "this step needs what Debian calls$wanted" "Install this system's packages for them, and try again." "$in_container"
+fi
+[[ -z $unknown ]] || echo "note: this step also uses what Debian calls$unknown; install whatever of it is missing" >&2
+
 for part in tools rocksdb lua go; do
   if "have_$part"; then continue; fi
   missing+=" $part" packages=packages_$part
   [[ -z ${!packages:-} ]] || wanted+=" ${!packages}"
 done
-if [[ $manager == apt ]]; then
-  for name; do
-    [[ $(dpkg-query -W -f='${Status}' "$name" 2>/dev/null) == 'install ok installed' ]] || wanted+=" $name"
-  done
-elif (($#)); then
-  echo "note: this step also uses what Debian calls $*; install whatever of it is missing" >&2
-fi
 
 # shellcheck disable=SC2086
 if [[ -n $wanted ]] && ! install $wanted; then
-  fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL; see docs/start/install.md'
+  fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL.' "$in_container"
 fi
 if [[ $missing == *go ]] && have go && ! GOTOOLCHAIN=local have_go; then fetch_go; fi
 
@@ -189,7 +230,11 @@ done
 if ((${#lacks[@]})); then
   why="$manager does not provide all that the build needs"
   [[ $manager != none ]] || why='this system has none of apt, dnf and Homebrew, so nothing was installed'
-  fail "$why; missing:" "${lacks[@]}" 'docs/start/install.md tells how to use libraries in other directories.'
+  if [[ $(uname -s) == Linux ]] && ! have_rocksdb; then
+    lacks+=('scripts/fetch-rocksdb.sh downloads a newer RocksDB into this clone.')
+  fi
+  fail "$why; missing:" "${lacks[@]}" \
+    'To build with libraries in other directories, see docs/reference/platforms.md, Building without root.' "$in_container"
 fi
 
 if ! go_is_tested; then
@@ -202,8 +247,9 @@ if ! go_is_tested; then
   fi
 fi
 
-# An older Lua builds too, and the server then warns of it.
+# An older Lua builds too, and the server then warns of it. Only builds for Linux look for a fetched one.
+fetch_lua() { [[ $(uname -s) == Linux ]] && "$BASH" scripts/fetch-lua.sh --daily; }
 lua_found=$(macro lua.h LUA_VERSION_RELEASE | tr -d '"')
-if ! at_least "$lua_mended" "$lua_found" && ! "$BASH" scripts/fetch-lua.sh --daily; then
+if ! at_least "$lua_mended" "$lua_found" && ! fetch_lua; then
   echo "warning: Lua 5.4.$lua_found has known faults; docs/reference/platforms.md tells how to use a later one" >&2
 fi

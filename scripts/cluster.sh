@@ -20,6 +20,9 @@
 set -euo pipefail
 umask 077 # records and settings are nobody else's business
 
+# Processes are started with setsid, and watched through /proc.
+[[ $(uname -s) == Linux ]] || exec "$(dirname "$0")/require-linux.sh" scripts/cluster.sh
+
 arion=${ARION:-$(cd "$(dirname "$0")/.." && pwd)/bin/arion}
 ready_timeout=60 # seconds until every server must be ready
 stop_timeout=15  # seconds a server may take to stop before kill -9
@@ -30,7 +33,7 @@ fail() {
 }
 
 usage() {
-  sed -n '2,/^set /{/^#/s/^# \{0,1\}//p}' "$0" >&2
+  sed -n '2,/^set /{/^#/s/^# \{0,1\}//p;}' "$0" >&2
   exit 2
 }
 
@@ -160,7 +163,7 @@ write_settings() {
   local file=$dir/$1.toml quoted certs=
   if [[ -e $file ]]; then return; fi
   if [[ -e $dir/certs ]]; then certs=$dir/certs/nodes/$1; fi
-  quoted=$(meta_list)
+  quoted=$(meta_list | sed 's/,/", "/g')
   cat >"$file" <<TOML
 [node]
 dir = "$dir/$1"
@@ -170,7 +173,7 @@ name = "$1"
 listen = "$(address_of "$1")"
 
 [meta]
-servers = ["${quoted//,/\", \"}"]
+servers = ["$quoted"]
 
 [backup]
 dir = "$dir/backups"
@@ -225,12 +228,11 @@ cmd_start() {
   dir=$(cd "$dir" && pwd)
   if [[ -r $dir/cluster.conf ]]; then load_layout; else save_layout; fi
   if [[ -n $secure ]]; then make_certs; fi
-  local all
-  mapfile -t all < <(names)
   # A start that fails leaves nothing behind, unless some of the cluster was running before.
   if [[ $(cmd_status) != *running* && $(cmd_status) != *paused* ]]; then trap cmd_stop EXIT; fi
-  for name in "${all[@]}"; do launch "$name"; done
-  wait_ready "${all[@]}"
+  cmd_launch
+  # shellcheck disable=SC2046 # one word for each name
+  wait_ready $(names)
   trap - EXIT
   echo "READY $(meta_list)"
 }
@@ -319,10 +321,10 @@ number() {
 while (($#)); do
   case $1 in
     --dir) dir=${2:-} && shift 2 || usage ;;
-    --metas) metas=$(number "$1" "${2:-}") && shift 2 ;;
-    --replicas) replicas=$(number "$1" "${2:-}") && shift 2 ;;
-    --meta-port) meta_port=$(number "$1" "${2:-}") && shift 2 ;;
-    --replica-port) replica_port=$(number "$1" "${2:-}") && shift 2 ;;
+    --metas) metas=$(number "$1" "${2:-}") && shift 2 || exit ;;
+    --replicas) replicas=$(number "$1" "${2:-}") && shift 2 || exit ;;
+    --meta-port) meta_port=$(number "$1" "${2:-}") && shift 2 || exit ;;
+    --replica-port) replica_port=$(number "$1" "${2:-}") && shift 2 || exit ;;
     --secure) secure=yes && shift ;;
     --convert) convert=yes && shift ;;
     -h | --help) usage ;;

@@ -2,10 +2,12 @@
 # Prints the directory that has a RocksDB of conda-forge, with the C++ library that it was built for. It is
 # downloaded once, which needs micromamba.
 #
-#   scripts/fetch-rocksdb.sh VERSION|newest
+#   scripts/fetch-rocksdb.sh [VERSION|newest]    the default is the version in the packages
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+source scripts/versions.sh
+(($#)) || set -- "$rocksdb_release"
 prefix=$PWD/.build/rocksdb/$1 wanted="rocksdb=${1/newest/*}=*default"
 case $(uname -m) in
 x86_64) platform=linux-64 ;;

@@ -1,0 +1,106 @@
+package deploy
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// runOn runs a command line with the Makefile and the scripts, as a user who is not root. The made-up Linux system has
+// all that the build needs, and no package manager. programs adds stand-ins to it, or replaces them.
+func runOn(t *testing.T, programs map[string]string, line string) (string, error) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "scripts"), os.DirFS("../../scripts")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte(read(t, "../../Makefile")), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "state"), []byte("rocksdb liblua5.4\n"), 0o600))
+	defaults := map[string]string{
+		"uname": "echo Linux", "go": fakeGo, "git": "", "gcc": "", "clang": "",
+		"g++": fakeCompiler, "clang++": fakeCompiler, "scripts/build.sh": "echo BUILT",
+	}
+	for _, set := range []map[string]string{defaults, programs} {
+		for name, script := range set {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o700))
+		}
+	}
+	for _, name := range []string{"bash", "cat", "dirname", "env", "grep", "make", "sed", "sort", "tee", "tr"} {
+		path, err := exec.LookPath(name)
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(path, filepath.Join(dir, name)))
+	}
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", line)
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + dir, "STATE=" + filepath.Join(dir, "state"), "ROCKSDB=7 . 8", "EUID=1000"}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func TestMacIsSentToAContainerBeforeTheBuild(t *testing.T) {
+	mac := map[string]string{"uname": "echo Darwin"}
+	for _, line := range []string{"make test", "make -j4 -k test", "make check", "scripts/cluster.sh start --dir d"} {
+		said, err := runOn(t, mac, line)
+		require.Error(t, err, line)
+		require.Contains(t, said, "needs Linux")
+		require.NotContains(t, said, "BUILT")
+		commands := regexp.MustCompile(`(docker run|git config) .*`).FindAllString(said, -1)
+		require.Len(t, commands, 2)
+		for _, command := range commands {
+			require.Contains(t, read(t, "../../docs/start/install.md"), command)
+		}
+	}
+	said, err := runOn(t, mac, "make build")
+	require.NoError(t, err, said)
+	require.Contains(t, said, "BUILT")
+}
+
+func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
+	fedora := map[string]string{"dnf": fakeManager, "curl": ""}
+	said, err := runOn(t, fedora, "make test")
+	require.Error(t, err)
+	require.Regexp(t, `(?s)needs what Debian calls iproute2 .*thrift-compiler.*container`, said)
+	require.NotContains(t, said, "BUILT")
+
+	said, err = runOn(t, fedora, "scripts/bootstrap.sh curl fio")
+	require.NoError(t, err, said)
+	require.Contains(t, said, "also uses what Debian calls fio;")
+}
+
+func TestSetUpWithoutRoot(t *testing.T) {
+	for _, debian := range []map[string]string{{"apt-get": fakeManager}, {"apt-get": fakeManager, "sudo": "exit 1"}} {
+		said, err := runOn(t, debian, "scripts/bootstrap.sh curl")
+		require.Error(t, err)
+		require.Regexp(t, `(?s)apt install curl.*Building without root`, said)
+		require.NotContains(t, said, "universe")
+
+		debian["curl"] = ""
+		said, err = runOn(t, debian, "scripts/bootstrap.sh curl && scripts/bootstrap.sh --optional mold")
+		require.NoError(t, err, said)
+		require.Empty(t, said)
+	}
+}
+
+func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
+	debian := map[string]string{"apt-get": `echo "$@"; [ "$1" = update ]`, "sudo": `[ "$1" = -n ] || "$@"`}
+	said, err := runOn(t, debian, "scripts/bootstrap.sh --optional mold")
+	require.NoError(t, err, said)
+	require.Regexp(t, "install -y .* mold\nnote: going on without mold", said)
+}
+
+func TestSetUpOffersANewerRocksDB(t *testing.T) {
+	said, _, ok := system(t, "Linux", "6 . 11", "apt-get")
+	require.False(t, ok)
+	require.Regexp(t, `(?s)fetch-rocksdb.sh.*platforms.md, Building without root`, said)
+	require.Contains(t, read(t, "../../docs/reference/platforms.md"), "\n## Building without root\n")
+}
+
+func TestClusterScriptRefusesABadNumber(t *testing.T) {
+	for _, flag := range []string{"--metas", "--replicas", "--meta-port", "--replica-port"} {
+		// sed ends a script that repeats its message.
+		said, err := runOn(t, nil, "set -o pipefail; scripts/cluster.sh start --dir d "+flag+" x 2>&1 | sed 2q")
+		require.Error(t, err)
+		require.Equal(t, "error: "+flag+" needs a number, not 'x'\n", said)
+	}
+}
