@@ -55,6 +55,17 @@ test_redis() {
   (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -trimpath -vet=off -count=1 -v .)
 }
 
+# The guide's example has no login, so it gets an open cluster. The shell must find its record under the same key.
+test_node_example() (
+  local meta=$((port + 10)) replica=$((port + 210))
+  "$CLUSTER_SCRIPT" start --dir "$work/open" --metas 1 --replicas 1 --meta-port $meta --replica-port $replica
+  trap '"$CLUSTER_SCRIPT" --dir "$work/open" stop' EXIT
+  "$ARION" --meta 127.0.0.1:$meta table create temp
+  awk '/^```/ { inside = $0 == "```js"; next } inside' "$root/docs/guides/thrift.md" | sed "s/34801/$replica/" >example.js
+  diff <(node example.js) - <<<'Łódka'
+  diff <("$ARION" --meta 127.0.0.1:$meta --table temp get Łódź river) - <<<'"Łódka"'
+)
+
 test_thrift() (
   local password=a-password-for-tests jars=/usr/share/java
   local target=("$((port + 200))" generated "$CLUSTER_DIR/certs/clients/root/ca.crt" thrift "$password")
@@ -68,6 +79,7 @@ test_thrift() (
   PYTHONPATH=gen-py "${PYTHON:-/usr/bin/python3}" "$root/test/thrifttest/test_python.py" blocking "${target[@]}"
   npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
   node calls.js "${target[@]}"
+  test_node_example
   javac -d classes -sourcepath gen-java Calls.java
   java Calls "${target[@]}"
 )

@@ -11,6 +11,15 @@
 // or not the earlier ones succeed. Only a write that has ended with OUTCOME_UNKNOWN may take effect
 // after later calls. A call has at most 20 MiB, and a list at most 10,000 items.
 //
+// Apache's generated code has traps, some of which give wrong data without an error:
+//   Node  Pass each binary as a Buffer. Of a string, only one byte of each character is sent.
+//   C++   Set optional fields with __set_NAME, or they are not sent. Give each call a new result:
+//         a reused Page keeps its cursor, and a reused GetReply its value.
+//   Java  Use the setters and getters. An optional number or bool that is assigned is not sent.
+//   PHP   Pass an empty WriteOptions or Range instead of null.
+//   Perl  Pass text through encode_utf8.
+//   Rust  Write None for unused fields. default() sets them to zero, which the server refuses.
+//
 // Later releases only add calls, optional fields and enum values. A server refuses a call with a
 // field that it does not know, so no option is ever ignored.
 
@@ -67,7 +76,7 @@ struct Credentials {
   3: optional string token
 }
 
-/** The last argument of each write. It may be null. */
+/** The last argument of each write. It may be empty, or null where the generated code allows that. */
 struct WriteOptions {
   /**
    * From 1 second to 50 years. Without it a record gets the table's default TTL, if there is one,

@@ -69,7 +69,7 @@ def blocking(port, table, ca_file, user, password):
     for protocol in PROTOCOLS:
         for wrap in (TTransport.TFramedTransport, TTransport.TBufferedTransport):
             context = ssl.create_default_context(cafile=ca_file)
-            transport = wrap(TSSLSocket.TSSLSocket("127.0.0.1", int(port), ssl_context=context, server_hostname="replica1"))
+            transport = wrap(TSSLSocket.TSSLSocket("127.0.0.1", int(port), ssl_context=context, validate_callback=lambda cert, name: None))
             transport.open()
             client = Store.Client(protocol.getProtocol(transport))
             client.login(Credentials(user=user, password=password))

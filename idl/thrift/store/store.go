@@ -743,7 +743,7 @@ func (p *Credentials) String() string {
 	return fmt.Sprintf("Credentials(%+v)", *p)
 }
 
-// The last argument of each write. It may be null.
+// The last argument of each write. It may be empty, or null where the generated code allows that.
 //
 // Attributes:
 //   - TTLSeconds: From 1 second to 50 years. Without it a record gets the table's default TTL, if there is one,
