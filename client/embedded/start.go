@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // This file decides when Open returns. The process that gets the directory's lock follows the table
@@ -86,8 +87,7 @@ func (f *follower) open(ctx context.Context) (*Reader, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.w.close())
 	}
-	var disk syscall.Statfs_t
-	_ = syscall.Statfs(r.dir, &disk) // for the text of an error only
+	_, free, _ := fsys.Space(r.dir) // for the text of an error only
 	f.begin(r, f.run)
 	f.deadline = time.Now().Add(f.o.StartTimeout)
 	for err == nil {
@@ -96,7 +96,7 @@ func (f *follower) open(ctx context.Context) (*Reader, error) {
 			r.generation() // maps the copy, so that it can be read even if its files are removed
 			return r, nil
 		case <-f.stopped:
-			return nil, errors.Join(f.giveUp(&disk), r.Close())
+			return nil, errors.Join(f.giveUp(free), r.Close())
 		case <-time.After(time.Until(f.deadline)):
 			if f.overdue(r.dir) {
 				err = fmt.Errorf("the copy has not caught up after %v", f.o.StartTimeout)
@@ -202,12 +202,12 @@ func reportProgress(dir string, report func(received uint64)) (stop func()) {
 // giveUp returns the error that has ended following before there was a copy to serve. If the disk
 // ran full, it removes the unfinished copy and adds the sizes. The change feed does not tell the size
 // of a table, so only a lower bound is known, and only now.
-func (f *follower) giveUp(before *syscall.Statfs_t) error {
+func (f *follower) giveUp(freeBefore int64) error {
 	err := f.lastError()
 	if !errors.Is(err, syscall.ENOSPC) || f.w.removed() {
 		return err
 	}
 	f.w.sweep(f.w.load(generationAt))
 	return fmt.Errorf("the disk cannot hold table %s: its copy has at least %d MB, making it takes up to twice its size, and %d MB were free in %s: %w",
-		f.table, f.w.live>>20, uint64(before.Bavail)*uint64(before.Bsize)>>20, f.w.dir, err)
+		f.table, f.w.live>>20, freeBefore>>20, f.w.dir, err)
 }

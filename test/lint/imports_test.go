@@ -93,6 +93,7 @@ var rules = []rule{
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
+			"internal/env/fsys",
 			"internal/cursor", "internal/halving", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
 		},
 		instead: "client may use only the packages of this rule, so that users can import it without the servers",
