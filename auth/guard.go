@@ -14,8 +14,8 @@ import (
 )
 
 // Guard authenticates callers and decides what they may do. It is safe for concurrent use. The
-// checks of a nil Guard, or of one that is not on, allow everything. The methods that log a user in
-// or report usage need a Guard made by NewGuard.
+// checks of a nil Guard, or of one that is not on, allow everything, but see IsOutside. The methods
+// that log a user in or report usage need a Guard made by NewGuard.
 type Guard struct {
 	// These may be set before the first use.
 	Peer   func(net.Conn) cert.Peer                             // who a certificate names
@@ -23,6 +23,8 @@ type Guard struct {
 	Record func(Event)                                          // nil: there is no audit log
 	// AnonymousPort, unless it is 0, is the only local port on which callers without proof have rights.
 	AnonymousPort int
+	// IsOutside, if set, tells a Guard that is not on which callers may use records, but not administer.
+	IsOutside func(netip.Addr) bool
 
 	on    bool
 	rules func() *acl.Rules
@@ -156,7 +158,7 @@ func (g *Guard) May(c *Caller, want acl.Rights, table string) error {
 // Check the error first: the zero Parts that comes with it stands for the whole table.
 func (g *Guard) Parts(c *Caller, want acl.Rights, table string) (acl.Parts, error) {
 	if !g.On() || c.mayAll() {
-		return acl.Parts{}, nil
+		return acl.Parts{}, g.checkOutsider(c, want)
 	}
 	if c != nil {
 		if parts, ok := g.standingOf(c).Parts(want, table); ok {
@@ -197,7 +199,7 @@ func (g *Guard) Fenced(c *Caller) bool {
 // and ForNodes. For other scopes it returns nil, and the call's handler must check the rights.
 func (g *Guard) Enter(c *Caller, n needs.Need) error {
 	switch {
-	case !g.On() || c.mayAll():
+	case !g.Restricts(c) || c.mayAll():
 		return nil
 	case n.Scope == needs.OnServer:
 		return g.May(c, n.Want, "")
@@ -211,7 +213,7 @@ func (g *Guard) Enter(c *Caller, n needs.Need) error {
 // tables it covers and whether or not they exist. With want 0 any grant will do.
 func (g *Guard) MayAnywhere(c *Caller, want acl.Rights) bool {
 	if !g.On() || c.mayAll() {
-		return true
+		return g.checkOutsider(c, want) == nil
 	}
 	return c != nil && g.standingOf(c).Anywhere(want)
 }

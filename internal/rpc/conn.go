@@ -196,7 +196,7 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 		r.Fail(code.Busy)
 	case r.route.handler == nil && r.route.batch == nil:
 		r.Fail(code.HandlerNotFound)
-	case c.srv.opts.Guard.On() && c.refuses(r):
+	case c.srv.opts.Guard.Restricts(c.who) && c.refuses(r):
 	case err != nil:
 		r.Fail(code.InvalidParameters)
 	case c.srv.opts.Mux.misnamed(r):

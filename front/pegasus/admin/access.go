@@ -41,7 +41,7 @@ func (s *front) denial() code.Code {
 // refusal returns an error if who may not make request q. A request that names several tables, such
 // as a rename, needs the right on each of them. What the request changes may need more; see meta/rights.
 func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
-	if !s.Guard.On() {
+	if !s.Guard.Restricts(who) {
 		return nil
 	}
 	if !release.CheckedChanges.In(s.Group.State().Settings.ReleaseLevel) && sendsAway(q) {
