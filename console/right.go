@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -27,14 +29,34 @@ var (
 	crossing  = http.NewCrossOriginProtection()
 )
 
+// Access adjusts the rules for a cluster without logins. Nothing in it admits requests from other sites.
+type Access struct {
+	// Host is a name under which the console answers, besides IP addresses and localhost. The operator vouches that no
+	// other site has it.
+	Host string
+	// RemoteChanges lets callers on other machines make changes.
+	RemoteChanges bool
+	// Refusal, if set, replaces the advice that those callers get otherwise.
+	Refusal error
+}
+
+// SetAccess must be called before the first request.
+func (c *Console) SetAccess(a Access) { c.logins.access = a }
+
+// allowsHost takes the Host header of a request.
+func (a Access) allowsHost(host string) bool {
+	name := (&url.URL{Host: host}).Hostname()
+	return hostname.IsAddress(host) || (a.Host != "" && strings.EqualFold(name, a.Host))
+}
+
 // mayRead rejects requests that another site may have caused the browser to send.
 //
 // The check of the Host header defends against DNS rebinding, in which an attacker points a domain
-// at the server's address to get around the same-origin policy. Without logins, only IP addresses
-// and localhost are therefore accepted. With logins any name is safe, because the browser sends the
-// cookie only to the name that set it.
+// at the server's address to get around the same-origin policy. Without logins, only IP addresses,
+// localhost and Access.Host are therefore accepted. With logins any name is safe, because the
+// browser sends the cookie only to the name that set it.
 func (c *Console) mayRead(r *http.Request) error {
-	if !hostname.IsAddress(r.Host) && c.logins.authority == "" {
+	if !c.logins.access.allowsHost(r.Host) && c.logins.authority == "" {
 		return errName
 	}
 	if crossing.Check(r) != nil || strings.Contains(r.URL.Path, "/api/") && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
@@ -47,12 +69,12 @@ func (c *Console) mayRead(r *http.Request) error {
 // authenticated user are left to the servers. An anonymous request must come from the server's
 // own machine and carry no proxy headers, since a local reverse proxy makes every client look local.
 func (v *visitor) mayChange(r *http.Request) error {
-	if v.named() {
+	if v.named() || v.access.RemoteChanges {
 		return nil
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !sameMachine(r, from.Addr()) || isProxied(r) {
-		return errRemote
+		return cmp.Or(v.access.Refusal, errRemote)
 	}
 	return nil
 }

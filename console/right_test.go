@@ -179,3 +179,29 @@ func TestBrowserOnAServerThatListensOnItsOwnAddress(t *testing.T) {
 		require.Equal(t, want, new(visitor).mayChange((&http.Request{RemoteAddr: from}).WithContext(ctx)), from)
 	}
 }
+
+func TestRemoteChangesAdmitNoOtherSite(t *testing.T) {
+	c := New(nil, unsecured)
+	c.SetAccess(Access{Host: "arion", RemoteChanges: true})
+	for _, tc := range []struct {
+		host, origin string
+		want         error
+	}{
+		{"arion:34601", "http://arion:34601", nil},
+		{"ARION", "", nil},
+		{"127.0.0.1:34601", "http://127.0.0.1:34601", nil},
+		{"arion:34601", "http://arion:8080", errSite},
+		{"arion:34601", "null", errSite},
+		{"127.0.0.1:34601", "http://evil.example", errSite},
+		{"arion.evil.example:34601", "http://arion.evil.example:34601", errName},
+		{"evil.arion:34601", "http://evil.arion:34601", errName},
+	} {
+		r := httptest.NewRequest(http.MethodPost, "http://"+tc.host+API+"run", nil)
+		r.Header.Set("Origin", tc.origin)
+		require.Equal(t, tc.want, c.mayRead(r), tc)
+	}
+	remote := &http.Request{RemoteAddr: "192.0.2.1:5"}
+	require.NoError(t, c.logins.newVisitor(command.Proof{}).mayChange(remote))
+	c.SetAccess(Access{Host: "arion"})
+	require.Equal(t, errRemote, c.logins.newVisitor(command.Proof{}).mayChange(remote))
+}

@@ -33,6 +33,7 @@ type visitor struct {
 	sessions sessions
 	closed   atomic.Bool
 	log      auditLog
+	access   Access
 	user     atomic.Pointer[string] // see userName
 
 	mu     sync.Mutex
@@ -49,7 +50,7 @@ type opener func(context.Context, command.Proof) (*client.Client, error)
 
 func (l *logins) newVisitor(proof command.Proof) *visitor {
 	return &visitor{metas: l.metas, open: l.open, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
-		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now(), log: l.log}
+		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now(), log: l.log, access: l.access}
 }
 
 // named reports whether the visitor has credentials.
@@ -122,6 +123,7 @@ type logins struct {
 	authority string // empty: everybody is let in
 	open      opener
 	log       auditLog
+	access    Access
 
 	mu       sync.Mutex
 	visitors map[string]*visitor // by cookie, or by headerKey
