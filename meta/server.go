@@ -189,6 +189,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps, front Front) (_ *S
 		return nil, err
 	}
 	s.serve(s.startLoop(deps), deps, front)
+	if err := s.node.ServeLoopback(s.rpc); err != nil {
+		return nil, err
+	}
 	if err = s.node.ServeAnonymous(s.rpc); err != nil {
 		return nil, err
 	}

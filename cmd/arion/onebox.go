@@ -16,15 +16,23 @@ func newOnebox() *cobra.Command {
 	var o onebox.Options
 	var tables []string
 	var file string
+	var container bool
 	cmd := &cobra.Command{
 		Use:   "onebox --dir DIR",
 		Short: "Run a whole cluster in one process on 127.0.0.1",
 		Long: `Runs meta and replica servers on consecutive ports of 127.0.0.1. Prints READY
 and the meta list once every named table serves, and then the address and table for
-each kind of client. Data is kept in --dir and is there again at the next start.`,
+each kind of client. Data is kept in --dir and is there again at the next start.
+
+A onebox has no logins. With --listen, anyone who reaches it can read and write records.
+ARION_ONEBOX_LISTEN, ARION_ONEBOX_ADVERTISE, ARION_ONEBOX_REMOTE_ADMIN and ARION_ONEBOX_TABLES
+(a list with commas) stand in for flags that are not given. See docs/start/container.md.`,
 		Example: "  arion onebox --dir data/onebox --table temp",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := applyOneboxFallbacks(cmd.Flags(), container); err != nil {
+				return usageError{err}
+			}
 			// An existing directory remembers its layout. Only flags that were typed can contradict
 			// it; their defaults give way.
 			given := cmd.Flags().Changed
@@ -52,6 +60,12 @@ each kind of client. Data is kept in --dir and is there again at the next start.
 	f.Uint16Var(&o.AlsoPort, "also-port", 0, "a second port of the first replica server, such as Oxia's 6648")
 	f.StringArrayVar(&tables, "table", []string{"temp"}, "table to create if it is missing, name[:partitions[:replicas]]; repeatable")
 	f.StringVar(&file, "config", "", "settings for all servers; addresses and directories are set by the onebox")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1", "IP `address` of the ports for clients; 0.0.0.0 listens everywhere")
+	f.StringVar(&o.Advertise, "advertise", "",
+		"`host` that clients are told to dial; by default that of --listen, or 127.0.0.1 for 0.0.0.0")
+	f.BoolVar(&o.RemoteAdmin, "remote-admin", false, "let anyone who reaches the ports administer the cluster")
+	f.BoolVar(&container, "container", false, "use the image's defaults, which are --dir /data and --listen 0.0.0.0")
+	cmd.AddCommand(newOneboxHealth())
 	return cmd
 }
 

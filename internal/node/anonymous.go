@@ -14,13 +14,20 @@ func (n *Node) ServeAnonymous(s *listen.Server) error {
 	if port == 0 {
 		return nil
 	}
-	l, err := n.Env.Listen(net.JoinHostPort(host, strconv.Itoa(port)))
-	if err != nil {
+	if err := n.serveAt(s, net.JoinHostPort(host, strconv.Itoa(port)), "the port for anonymous clients"); err != nil {
 		return fmt.Errorf("tls.anonymous_port_offset: %w", err)
+	}
+	return nil
+}
+
+func (n *Node) serveAt(s *listen.Server, address, name string) error {
+	l, err := n.Env.Listen(address)
+	if err != nil {
+		return err
 	}
 	go func() {
 		if err := s.Serve(l); err != nil {
-			n.log("rpc").WithError(err).Error("the port for anonymous clients is no longer served")
+			n.log("rpc").WithError(err).Error(name + " is no longer served")
 		}
 	}()
 	return nil

@@ -22,6 +22,7 @@ const strangersInterval = time.Second
 func (n *Node) OpenGuard(rules func() *acl.Rules) {
 	n.Guard = auth.NewGuard(n.Trust.Required(), rules)
 	_, n.Guard.AnonymousPort = n.Config.AnonymousListen()
+	n.Guard.IsOutside = n.Onebox.IsOutside
 	if n.Trust.Certs != nil {
 		n.Guard.Peer = n.Trust.Certs.PeerOf
 	}

@@ -38,6 +38,8 @@ type Deps struct {
 	Env env.Env
 	// Fault interferes with outgoing raft messages, in tests only.
 	Fault raft.Fault
+	// Onebox is set for the servers of a onebox.
+	Onebox Onebox
 }
 
 // Registerer is the registry as an interface, nil when there is none: a nil pointer in

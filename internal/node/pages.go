@@ -16,7 +16,7 @@ import (
 // over plain HTTP: a GET of a public path is redirected to HTTPS, and anything else is refused.
 func (n *Node) guarded(pages http.Handler) http.Handler {
 	if !n.Guard.On() {
-		return pages
+		return n.oneboxPages(pages)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) { // the gate checks these, as for any other protocol

@@ -78,6 +78,8 @@ type Service struct {
 	Options
 	// Placeholders is nil, or is set before the first call.
 	Placeholders Placeholders
+	// AdvertisedHost is empty, or is set before the first call; see Advertised.
+	AdvertisedHost string
 	// Guard judges the caller that auth.WithCaller has put into the context of a call. nil allows everything.
 	Guard *auth.Guard
 

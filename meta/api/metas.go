@@ -37,6 +37,16 @@ func (s *Service) MetaServers() []string {
 	return out
 }
 
+// Advertised returns the address at which tools reach the meta server at address. The two differ only in a onebox,
+// whose meta servers keep their identities on loopback.
+func (s *Service) Advertised(address string) string {
+	_, port, _ := net.SplitHostPort(address) // empty while there is no leader
+	if s.AdvertisedHost == "" || port == "" {
+		return address
+	}
+	return net.JoinHostPort(s.AdvertisedHost, port)
+}
+
 // MetaServer is a present or former member of the meta group.
 type MetaServer struct {
 	ReplicaID uint64
@@ -59,7 +69,7 @@ func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []Me
 		} else if id == leader {
 			role = "leader"
 		}
-		all = append(all, MetaServer{id, m.NodeID, s.Address(id), m.State, role})
+		all = append(all, MetaServer{id, m.NodeID, s.Advertised(s.Address(id)), m.State, role})
 	}
 	return all
 }

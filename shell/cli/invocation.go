@@ -150,8 +150,10 @@ func (s *Session) adviseOnRight() string {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
 	switch who, err := admin.New(s.Client).WhoAmI(ctx); {
-	case err != nil || !who.Checked:
+	case err != nil:
 		return askForRight
+	case !who.Checked:
+		return "this cluster has no logins; a onebox takes administration from outside only with --remote-admin"
 	case who.User == "" || who.User == acl.Anonymous:
 		return logIn
 	default:

@@ -15,13 +15,19 @@ import (
 
 // Open starts a meta server with the front for Pegasus's clients and tools.
 func Open(ctx context.Context, cfg *config.Config, deps meta.Deps) (*meta.Server, error) {
-	return OpenWith(ctx, cfg, deps, nil)
+	return OpenWith(ctx, cfg, deps, Options{})
 }
 
-// OpenWith is Open for a cluster with placeholder tables.
-func OpenWith(ctx context.Context, cfg *config.Config, deps meta.Deps, p api.Placeholders) (*meta.Server, error) {
+// Options are the fields of api.Service that a onebox sets.
+type Options struct {
+	Placeholders   api.Placeholders
+	AdvertisedHost string
+}
+
+// OpenWith is Open for a onebox.
+func OpenWith(ctx context.Context, cfg *config.Config, deps meta.Deps, o Options) (*meta.Server, error) {
 	return meta.Open(ctx, cfg, deps, func(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) {
-		d.Placeholders = p
+		d.Placeholders, d.AdvertisedHost = o.Placeholders, o.AdvertisedHost
 		admin.Serve(d, mux, pages)
 	})
 }

@@ -78,7 +78,7 @@ func (o *Options) guide(tables []admin.Table) string {
 			databases = append(databases, number+" (table "+t.Name+")")
 		}
 	}
-	metas, replica := strings.Join(o.MetaList(), ","), o.replicas()[0].addr
+	metas, replica := strings.Join(o.advertisedMetas(), ","), o.advertised(o.replicas()[0])
 	rows := [][3]string{
 		{"Go, Pegasus, arion shell", metas, named("table", byModel["records"], "create NAME")},
 		{"Redis", replica, named("database", databases, "envs set "+setting.RedisDatabase+" 0")},
@@ -86,7 +86,7 @@ func (o *Options) guide(tables []admin.Table) string {
 		{"Oxia", replica, named("namespace", byModel["ordered"], "create NAME --model ordered")},
 		{"IKV", metas, named("store", stores, "create NAME --ikv FIELD")},
 		{"HTTP", "http://" + replica + "/api/v1/", named("table", byModel["records"], "create NAME")},
-		{"browser", "http://" + o.metas()[0].addr + "/console/", "all tables"},
+		{"browser", "http://" + o.advertised(o.metas()[0]) + "/console/", "all tables"},
 	}
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
@@ -94,6 +94,9 @@ func (o *Options) guide(tables []admin.Table) string {
 		_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", r[0], r[1], r[2]) // a Builder does not fail
 	}
 	_ = w.Flush()
+	if warning := o.warning(); warning != "" {
+		text.WriteString(warning + "\n")
+	}
 	return text.String()
 }
 

@@ -8,14 +8,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/engine/rowcache"
 )
@@ -33,22 +36,30 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 	if err := o.checkPorts(); err != nil {
 		return err
 	}
+	own, err := o.inspectNetwork(ctx)
+	if err != nil {
+		return err
+	}
 	if err := o.record(); err != nil {
 		return err
 	}
-	b := &box{options: o, shared: cfg, log: log}
-	err := b.convert()
-	if err != nil {
+	b := &box{options: o, shared: cfg, log: log, own: own}
+	if err := b.convert(); err != nil {
 		return err
 	}
 	if b.storage, err = server.OpenStorage(b.pooled()); err != nil {
 		return fmt.Errorf("storage engine: %w", err)
 	}
+	if warning := o.warning(); warning != "" {
+		log.Warn(warning)
+	}
 	err = b.start(ctx)
 	if err == nil {
+		b.serving.Store(true)
 		// One write: a program that reads the first line may close its pipe at once.
-		_, _ = fmt.Fprintf(out, "READY %s\n%s", strings.Join(o.MetaList(), ","), b.guide)
+		_, _ = fmt.Fprintf(out, "READY %s\n%s", strings.Join(o.advertisedMetas(), ","), b.guide)
 		<-ctx.Done()
+		b.serving.Store(false)
 		log.Info("stopping")
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
@@ -62,6 +73,8 @@ type box struct {
 	options *Options
 	shared  *config.Config
 	log     *logrus.Logger
+	own     machineAddresses
+	serving atomic.Bool // from READY until the stop
 
 	// storage holds the caches and memtables of all replica servers, so that a table with one shard
 	// can use the whole budget. Each server reports their figures, as it does those of the Go heap.
@@ -130,15 +143,35 @@ func (b *box) open(ctx context.Context, nodes []node, open server.Open) ([]serve
 }
 
 func (b *box) openMeta(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
-	return server.OpenMetaWith(ctx, cfg, log, b.givesWay)
+	return server.OpenMetaWith(ctx, cfg, log, b.additions(cfg))
 }
 
 func (b *box) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
-	o := server.ReplicaOptions{Storage: b.storage}
+	o := server.ReplicaOptions{Storage: b.storage, Onebox: b.additions(cfg)}
 	if cfg.Node.Name == b.options.replicas()[0].name {
 		o.AlsoPort = b.options.AlsoPort
 	}
 	return server.OpenReplica(ctx, cfg, log, o)
+}
+
+// additions returns what the server with these settings needs to know of the onebox.
+func (b *box) additions(cfg *config.Config) server.Onebox {
+	o := b.options
+	var added server.Onebox
+	added.Node.Ready = b.ready
+	added.Meta.Placeholders = b.givesWay
+	added.Console = console.Access{Host: o.Advertise, RemoteChanges: o.RemoteAdmin}
+	if host := o.advertisedHost(); host != loopback {
+		added.Meta.AdvertisedHost = host
+	}
+	if !o.listensOnLoopback() {
+		added.Node.Loopback = node{addr: cfg.RPC.Listen}.on(loopback)
+	}
+	if !o.listenIP().IsLoopback() && !o.RemoteAdmin {
+		added.Node.IsOutside = b.own.isOutside
+		added.Console.Refusal = auth.ErrOutside
+	}
+	return added
 }
 
 // pooled returns the settings of the shared storage: the budgets of all replica servers together.
@@ -167,6 +200,13 @@ func (b *box) config(n node) *config.Config {
 	c.Raft.Listen, c.Raft.Advertise = "", ""
 	c.Gossip.Listen, c.Gossip.Advertise = "", ""
 	c.Meta.Servers = b.options.MetaList()
+	if b.options.listening(n) != n.addr || b.options.advertised(n) != n.addr {
+		c.Raft.Listen, c.Gossip.Listen = c.RaftListen(), c.GossipListen() // still derived from loopback
+		c.RPC.Listen, c.RPC.Advertise = b.options.listening(n), n.addr
+		if !slices.Contains(c.Meta.Servers, n.addr) {
+			c.RPC.Advertise = b.options.advertised(n)
+		}
+	}
 	if dir, err := filepath.Abs(filepath.Join(b.options.Dir, "backups")); err == nil && c.Backup.Dir == "" {
 		c.Backup.Dir = dir
 	}
@@ -186,14 +226,16 @@ const (
 
 // waitReady waits until every server says that it can serve.
 func (b *box) waitReady(ctx context.Context) error {
-	return poll(ctx, func() error {
-		for _, s := range slices.Concat(b.metas, b.replicas) {
-			if err := s.Ready(); err != nil {
-				return fmt.Errorf("%s is not ready: %w", s.Addr(), err)
-			}
+	return poll(ctx, b.serversReady)
+}
+
+func (b *box) serversReady() error {
+	for _, s := range slices.Concat(b.metas, b.replicas) {
+		if err := s.Ready(); err != nil {
+			return fmt.Errorf("%s is not ready: %w", s.Addr(), err)
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // pollInterval is short against an election (0.5 s) and costs nothing.

@@ -80,6 +80,7 @@ func TestDataSurvivesARestart(t *testing.T) {
 		Tables: []Table{{Name: "temp", Partitions: 4}, {Name: "single", Partitions: 2, Replicas: 1}},
 	})
 	first := run(t, o)
+	require.NoError(t, AwaitHealthy(ctx, first.metas, startLimit))
 	for _, name := range []string{"temp", "single"} {
 		require.NoError(t, first.table(t, name).Set(ctx, []byte("h"), []byte("s"), []byte(name)))
 	}
@@ -101,7 +102,9 @@ func TestDataSurvivesARestart(t *testing.T) {
 	require.ErrorContains(t, err, "the table has the model records")
 	c.Close()
 	first.end(t)
+	require.ErrorContains(t, AwaitHealthy(ctx, first.metas, 0), "is not ready")
 
+	o.Advertise = "localhost" // the replica servers register under new addresses
 	second := run(t, o)
 	for _, name := range []string{"temp", "single"} {
 		value, err := second.table(t, name).Get(ctx, []byte("h"), []byte("s"))

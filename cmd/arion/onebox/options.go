@@ -24,6 +24,10 @@ type Options struct {
 	ReplicaPort int
 	AlsoPort    uint16 // a second one of the first replica server; 0 = none
 	Tables      []Table
+
+	Listen      string // IP address of the client ports; empty = 127.0.0.1
+	Advertise   string // host that clients are told to dial; empty = Listen, or 127.0.0.1 if that is unspecified
+	RemoteAdmin bool   // callers on other machines may administer
 }
 
 // Table is one --table flag.
@@ -108,7 +112,7 @@ func (o *Options) Validate() error {
 	if len(problems) == 0 {
 		problems = append(problems, o.checkOverlap())
 	}
-	return errors.Join(problems...)
+	return errors.Join(append(problems, o.checkHosts())...)
 }
 
 func validRange(first, count int) bool {
@@ -132,7 +136,7 @@ func (o *Options) checkOverlap() error {
 // node is one server to be started.
 type node struct {
 	name string // meta1, replica2
-	addr string // rpc
+	addr string // rpc, on loopback
 }
 
 func (o *Options) nodes() []node { return append(o.metas(), o.replicas()...) }
@@ -145,13 +149,13 @@ func consecutive(role string, port, count int) []node {
 	for i := range nodes {
 		nodes[i] = node{
 			name: role + strconv.Itoa(i+1),
-			addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i)),
+			addr: net.JoinHostPort(loopback, strconv.Itoa(port+i)),
 		}
 	}
 	return nodes
 }
 
-// MetaList is the list that clients and servers are given.
+// MetaList is the list that the servers, and clients on this machine, are given.
 func (o *Options) MetaList() []string {
 	var list []string
 	for _, n := range o.metas() {

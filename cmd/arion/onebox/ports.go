@@ -13,7 +13,11 @@ func (o *Options) checkPorts() error {
 	var taken []error
 	var hint error
 	for _, n := range o.nodes() {
-		for _, p := range n.ports() {
+		ports := n.ports()
+		if address := o.listening(n); address != n.addr {
+			ports = append(ports, server.Port{Use: "rpc", Address: address})
+		}
+		for _, p := range ports {
 			err := p.Try()
 			if err != nil {
 				taken = append(taken, fmt.Errorf("%s, the %s port of %s, cannot be used: %w", p.Address, p.Use, n.name, err))

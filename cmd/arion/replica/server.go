@@ -169,6 +169,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	s.serve(deps, endpoint)
+	if err := s.node.ServeLoopback(s.rpc); err != nil {
+		return nil, err
+	}
 	if err = s.node.ServeAnonymous(s.rpc); err != nil {
 		return nil, err
 	}

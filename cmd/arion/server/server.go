@@ -24,7 +24,6 @@ import (
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta"
-	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/engine/rowcache"
@@ -46,14 +45,21 @@ type Open func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Ser
 
 // OpenMeta starts a meta server.
 func OpenMeta(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Server, error) {
-	return OpenMetaWith(ctx, cfg, log, nil)
+	return OpenMetaWith(ctx, cfg, log, Onebox{})
 }
 
-// OpenMetaWith is OpenMeta for a cluster with placeholder tables.
-func OpenMetaWith(ctx context.Context, cfg *config.Config, log *logrus.Logger, p api.Placeholders) (Server, error) {
-	pages := newConsole(cfg)
-	deps := meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages}
-	srv, err := wiring.OpenWith(ctx, cfg, deps, p)
+// Onebox is what a onebox adds to the settings of its servers. Other servers have the zero value.
+type Onebox struct {
+	Node    node.Onebox
+	Meta    wiring.Options
+	Console console.Access
+}
+
+// OpenMetaWith is OpenMeta for a onebox.
+func OpenMetaWith(ctx context.Context, cfg *config.Config, log *logrus.Logger, o Onebox) (Server, error) {
+	pages := newConsole(cfg, o.Console)
+	deps := meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages, Onebox: o.Node}
+	srv, err := wiring.OpenWith(ctx, cfg, deps, o.Meta)
 	if err != nil {
 		pages.Close()
 		return nil, err
@@ -74,12 +80,14 @@ func (s *withConsole) Close(ctx context.Context) error {
 
 // newConsole creates the server's web console. It requires a login only in the TLS modes TLSRequire
 // and TLSOnly.
-func newConsole(cfg *config.Config) *console.Console {
+func newConsole(cfg *config.Config, access console.Access) *console.Console {
 	authority := ""
 	if cfg.TLS.Certs != "" && (cfg.TLS.Mode == config.TLSRequire || cfg.TLS.Mode == config.TLSOnly) {
 		authority = filepath.Join(cfg.TLS.Certs, cert.AuthorityFile)
 	}
-	return console.Following(func() []string { return node.Metas(cfg) }, authority)
+	pages := console.Following(func() []string { return node.Metas(cfg) }, authority)
+	pages.SetAccess(access)
+	return pages
 }
 
 // ReplicaOptions is what a process adds to the settings of a replica server.
@@ -90,6 +98,7 @@ type ReplicaOptions struct {
 	// Storage is shared with other servers of the process, and the caller closes it after the last
 	// of them. If it is nil, the server opens its own.
 	Storage *rowcache.Opener
+	Onebox  Onebox
 }
 
 // OpenReplica starts a replica server on RocksDB.
@@ -101,8 +110,8 @@ func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, o 
 			return nil, fmt.Errorf("--also-port: %w", err)
 		}
 	}
-	pages := newConsole(cfg)
-	deps.Console = pages
+	pages := newConsole(cfg, o.Onebox.Console)
+	deps.Console, deps.Onebox = pages, o.Onebox.Node
 	deps.Linger = o.Storage == nil // the servers of one process stop together
 	var srv Server
 	if o.Storage != nil {

@@ -42,8 +42,8 @@ func (s *front) clusterFacts(state *catalog.State) [][2]string {
 	leaders, replicas := s.spread(state)
 	moves, _ := json.MarshalIndent(s.balanceCounts(state), "", "    ")
 	return [][2]string{
-		{"meta_servers", strings.Join(s.MetaServers(), ",")},
-		{"primary_meta_server", leader},
+		{"meta_servers", strings.Join(replaced(s.MetaServers(), s.Advertised), ",")},
+		{"primary_meta_server", s.Advertised(leader)},
 		{"zookeeper_hosts", ""}, // there is none; the keys stay because tools look for them
 		{"zookeeper_root", ""},
 		{"meta_function_level", state.Settings.Level.String()},

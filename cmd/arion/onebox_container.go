@@ -1,0 +1,86 @@
+//go:build cgo && unix
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/cmd/arion/onebox"
+)
+
+// oneboxFallbacks give the flags of a onebox their values when they are not typed. CI systems pass variables to a
+// service container, but often no arguments. The image sets none of these variables itself, because they would also
+// open a onebox that is started with a command of its own.
+var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
+	{"dir", "", "/data"},
+	{"listen", "ARION_ONEBOX_LISTEN", "0.0.0.0"},
+	{"advertise", "ARION_ONEBOX_ADVERTISE", ""},
+	{"remote-admin", "ARION_ONEBOX_REMOTE_ADMIN", ""},
+	{"table", "ARION_ONEBOX_TABLES", ""},
+}
+
+// applyOneboxFallbacks treats an empty variable as unset.
+func applyOneboxFallbacks(flags *pflag.FlagSet, container bool) error {
+	for _, fallback := range oneboxFallbacks {
+		text := os.Getenv(fallback.variable)
+		if text == "" && container {
+			text = fallback.inContainer
+		}
+		flag := flags.Lookup(fallback.flag)
+		if flag.Changed || text == "" {
+			continue
+		}
+		var err error
+		if list, repeatable := flag.Value.(pflag.SliceValue); repeatable {
+			err = list.Replace(splitList(text))
+		} else {
+			err = flag.Value.Set(text)
+		}
+		if err != nil { // only a switch can refuse a text
+			return fmt.Errorf("%s is %q, not true or false", fallback.variable, text)
+		}
+	}
+	return nil
+}
+
+func newOneboxHealth() *cobra.Command {
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:   "health [HOST:PORT]",
+		Short: "Check that a onebox and its tables are ready",
+		Long: "Ends with status 0 if the onebox has printed READY and all its servers can serve, and otherwise with 1.\n" +
+			"The address is that of any of its servers, by default " + defaultMeta + ".",
+		Example: "  arion onebox health --wait 1m",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			address := defaultMeta
+			if len(args) > 0 {
+				address = args[0]
+			}
+			_, port, _ := net.SplitHostPort(address) // empty after an error
+			switch {
+			case port == "" || strings.Contains(address, "/"):
+				return usageError{fmt.Errorf("%q is not HOST:PORT", address)}
+			case wait < 0:
+				return usageError{errors.New("--wait must not be negative")}
+			case cmd.Root().Flags().NFlag() > 0 || cmd.Parent().Flags().NFlag() > 0:
+				return usageError{errors.New("health takes no flags before its name: use arion onebox health HOST:PORT")}
+			}
+			if err := onebox.AwaitHealthy(untilSignal(), address, wait); err != nil {
+				return err
+			}
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), "ready")
+			return err
+		},
+	}
+	cmd.Flags().DurationVar(&wait, "wait", 0, "keep asking for at most this long")
+	return cmd
+}
