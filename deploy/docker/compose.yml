@@ -19,6 +19,8 @@ x-server: &server
 
 x-settings: &settings
   ARION_NODE_DIR: /data
+  # Without this, each server would plan with half of the machine's memory.
+  ARION_SERVERS_PER_MACHINE: 6
   ARION_META_SERVERS: 172.30.34.11:34601,172.30.34.12:34601,172.30.34.13:34601
 
 services:
