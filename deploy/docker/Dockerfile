@@ -28,3 +28,5 @@ VOLUME /data
 # Clients speak to 34601 on meta servers and to 34801 on replica servers.
 EXPOSE 34601 34801
 ENTRYPOINT ["/usr/bin/arion"]
+# See docs/start/container.md. There is no HEALTHCHECK, because it would also apply to every other command.
+CMD ["onebox", "--container"]

@@ -101,6 +101,7 @@ func configOf(image v1.Image) *v1.ConfigFile {
 	c.Config = v1.Config{
 		Entrypoint: []string{"/usr/bin/arion"}, User: fmt.Sprint(nobody), Env: []string{"PATH=/usr/bin"},
 		Volumes: map[string]struct{}{"/data": {}}, ExposedPorts: map[string]struct{}{"34601/tcp": {}, "34801/tcp": {}},
+		Cmd: []string{"onebox", "--container"},
 	}
 	return c
 }
