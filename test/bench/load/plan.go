@@ -36,10 +36,13 @@ func (f Failure) Error() string { return string(f) }
 // Caller is one goroutine of a load.
 type Caller struct {
 	Number int // from 0
+	// Due is when the present call of Repeat was due.
+	Due time.Time
 	tally
-	ctx  context.Context
-	plan Plan
-	sent int
+	ctx   context.Context
+	plan  Plan
+	sent  int
+	sleep func(context.Context, time.Duration) bool // false ends the caller
 }
 
 // Run runs work for each caller, and returns what they have measured, also after an error.
@@ -49,7 +52,7 @@ func (p Plan) Run(ctx context.Context, work func(*Caller) error) (*Result, error
 	group, calling := errgroup.WithContext(ctx)
 	for i := range p.Callers {
 		group.Go(func() error {
-			c := &Caller{Number: i, tally: tally{recorder: all}, ctx: calling, plan: p}
+			c := &Caller{Number: i, sleep: wait.Sleep, tally: tally{recorder: all}, ctx: calling, plan: p}
 			defer c.flush()
 			return work(c)
 		})
@@ -67,10 +70,11 @@ func (p Plan) Repeat(ctx context.Context, call func(n int) error) (*Result, erro
 func (c *Caller) Repeat(call func(n int) error) error {
 	for now := time.Now(); ; {
 		n, due, more := c.next(now)
-		if !more || due.After(now) && !wait.Sleep(c.ctx, due.Sub(now)) {
+		if !more || (due.After(now) && !c.sleep(c.ctx, due.Sub(now))) {
 			return nil
 		}
 		c.sent++
+		c.Due = due
 		err := call(n)
 		now = time.Now()
 		if err := c.count(due, now, err); err != nil {
