@@ -12,8 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/arionkv/arion/cmd/arion/bench"
 )
 
 // PeakMemory is the most memory the largest replica server had resident since it
@@ -91,7 +89,7 @@ func (c *Cluster) IdleCPU(ctx context.Context, length time.Duration) (cores floa
 // CPU is the processor time that the servers have used.
 func (c *Cluster) CPU() (sum time.Duration) {
 	for _, s := range c.replicas {
-		sum += bench.ProcessCPU(s.PID())
+		sum += ProcessCPU(s.PID())
 		if c.forks {
 			sum += childrenCPU(s.PID())
 		}
@@ -117,7 +115,7 @@ func childrenCPU(pid int) (sum time.Duration) {
 			system, _ := strconv.Atoi(fields[endedSystem])
 			sum += time.Duration(user+system) * tick
 		case fields[parent] == strconv.Itoa(pid):
-			sum += bench.ProcessCPU(other)
+			sum += ProcessCPU(other)
 		}
 	}
 	return sum

@@ -1,0 +1,19 @@
+package rig
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// ProcessCPU is the processor time that a process has used, or 0 if it has ended. It reads the process's clock,
+// because /proc counts in steps of 10 ms, which is too coarse for a short run.
+func ProcessCPU(pid int) time.Duration {
+	const scheduledTime = 2
+	clock := ^int32(pid)<<3 | scheduledTime // as clock_getcpuclockid(3) computes it
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
+		return 0
+	}
+	return time.Duration(used.Nano())
+}
