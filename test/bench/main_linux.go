@@ -10,6 +10,8 @@ import (
 // These cases control the page cache or the network, with calls that only Linux has.
 func init() {
 	benchmarks = append(benchmarks,
+		benchmark{"mixes", records.Mixes, "mixed and steady loads, against Kvrocks and PostgreSQL"},
+		benchmark{"builds", records.Builds, "those loads on several builds of Arion, with a control"},
 		benchmark{"ranges", records.Ranges, "gets, ranges, counts, scans and writes, against Kvrocks and PostgreSQL"},
 		benchmark{"queries", records.Queries, "filters, updates of fields and indexes, against PostgreSQL's jsonb"},
 		benchmark{"replicated", records.Replicated, "three replicas, against three members of MongoDB"},

@@ -25,12 +25,13 @@ func (c *contest) newArion(name, dataSet string, replicas, shards int) *server {
 	return s
 }
 
-// arion launches a cluster with one table.
-func (c *contest) arion(binary string, replicas, shards int) launcher {
+// arion launches a cluster with the table to measure, and any others.
+func (c *contest) arion(binary string, replicas, shards int, others ...rig.Table) launcher {
 	return func(ctx context.Context, s *server) (err error) {
 		o := rig.Options{Arion: binary, Replicas: replicas, Memory: fmt.Sprint(c.memoryMB, "MB")}
 		if s.fresh {
 			o.Tables = []rig.Table{{Name: tableName, Shards: shards, Envs: map[string]string{setting.RedisDatabase: "0"}}}
+			o.Tables = append(o.Tables, others...)
 		}
 		if s.Cluster, err = s.lab.Start(ctx, o); err != nil {
 			return err

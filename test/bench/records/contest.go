@@ -41,12 +41,19 @@ func newContest(l *rig.Lab) *contest {
 	c := &contest{Lab: l, rates: report.NewTable("per second (µs of server CPU each)"), ratios: report.NewTable("ratio of speeds")}
 	l.StringVar(&c.keep, "keep", "", "directory that keeps the loaded data for later runs; rows that write leave it less compact")
 	l.StringVar(&c.before, "before", "", "another build of arion to measure")
-	l.IntVar(&c.callers, "callers", 32, "callers, each of which has its own connection and waits for its answer")
-	l.IntVar(&c.rounds, "rounds", 3, "runs for each cell, of which the median counts")
-	l.IntVar(&c.memoryMB, "memory", 1024, "node.memory in MB; the peers' caches get the two fifths of it that Arion's gets")
-	l.DurationVar(&c.duration, "duration", 3*time.Second, "length of a run")
-	l.DurationVar(&c.warmUp, "warm-up", 0, "calls before the runs of a cell, which fill caches; 0 = a quarter of a run")
+	l.DurationVar(&c.warmUp, "warm-up", 0,
+		"calls before the runs of a cell, which fill caches; 0 = a quarter of a run")
+	c.runFlags(3, 3*time.Second, 1024)
 	return c
+}
+
+// runFlags declares the flags that all cases have, with these defaults.
+func (c *contest) runFlags(rounds int, duration time.Duration, memoryMB int) {
+	c.IntVar(&c.callers, "callers", 32, "callers, each of which has its own connection and waits for its answer")
+	c.IntVar(&c.rounds, "rounds", rounds, "runs for each cell, of which the median counts")
+	c.IntVar(&c.memoryMB, "memory", memoryMB,
+		"node.memory in MB; the peers' caches get the two fifths of it that Arion's gets")
+	c.DurationVar(&c.duration, "duration", duration, "length of a run")
 }
 
 func (c *contest) cacheMB() int { return c.memoryMB * 2 / 5 }
@@ -123,11 +130,8 @@ func (c *contest) record(h heat, runs [][]*load.Result) error {
 }
 
 func (c *contest) runEntry(ctx context.Context, h heat, e entry, warmUp bool) (*load.Result, error) {
-	const nearlyAll = 0.97
 	s := e.server
-	if s.CachedShare() < nearlyAll {
-		s.CacheTables()
-	}
+	s.keepCached()
 	if warmUp {
 		if _, err := e.run(cmp.Or(c.warmUp, c.duration/4)); err != nil {
 			return nil, err

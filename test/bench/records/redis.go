@@ -14,9 +14,10 @@ import (
 	"github.com/arionkv/arion/test/bench/load"
 )
 
-func (c *contest) kvrocks(binary string) launcher {
+func (c *contest) kvrocks(binary string, settings ...any) launcher {
+	settings = append([]any{"--rocksdb.block_cache_size", c.cacheMB()}, settings...)
 	return func(_ context.Context, s *server) (err error) {
-		s.Cluster, err = s.lab.Kvrocks(binary, "--rocksdb.block_cache_size", c.cacheMB())
+		s.Cluster, err = s.lab.Kvrocks(binary, settings...)
 		return err
 	}
 }
@@ -84,9 +85,11 @@ func (c *redisFeeds) increment(_ context.Context, hashKey, sortKey []byte) (int6
 	return c.do("HINCRBY", hashKey, sortKey, []byte("1"))
 }
 
+// load sends a batch as one transaction, since a Kvrocks that syncs would do so for each command.
 func (c *redisFeeds) load(_ context.Context, rows []client.Row) error {
 	var fields [][]byte
 	commands := 0
+	c.out = load.AppendCommand(c.out, "MULTI")
 	for i, row := range rows {
 		fields = append(fields, row.SortKey, row.Value)
 		if i+1 == len(rows) || !bytes.Equal(row.HashKey, rows[i+1].HashKey) {
@@ -94,9 +97,10 @@ func (c *redisFeeds) load(_ context.Context, rows []client.Row) error {
 			fields, commands = fields[:0], commands+1
 		}
 	}
+	c.out = load.AppendCommand(c.out, "EXEC")
 	err := c.flush()
-	for ; commands > 0 && err == nil; commands-- {
-		_, err = c.number()
+	for replies := commands + 2; replies > 0 && err == nil; replies-- {
+		err = load.ReadReply(c.in)
 	}
 	return err
 }

@@ -101,6 +101,28 @@ func (s *server) rest(ctx context.Context, quiet time.Duration) error {
 	return fmt.Errorf("%s is still busy after %s without calls", s.name, patience)
 }
 
+// awaitMerges waits until the server has stopped writing files.
+func (s *server) awaitMerges(ctx context.Context) error {
+	const quiet = 5 * time.Second // Arion merges for its readers after three seconds without a put
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	watch := s.Watch(false)
+	defer watch.Stop()
+	time.Sleep(rig.WatchInterval) // for its first sample
+	if err := watch.AwaitRest(ctx, quiet); err != nil {
+		return fmt.Errorf("wait for the end of merges: %w", err)
+	}
+	return nil
+}
+
+// keepCached reads the table files again if the page cache has lost some.
+func (s *server) keepCached() {
+	const nearlyAll = 0.97
+	if s.CachedShare() < nearlyAll {
+		s.CacheTables()
+	}
+}
+
 func (s *server) onClose(closeClient func() error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
