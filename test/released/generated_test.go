@@ -120,7 +120,7 @@ func runRelease(t *testing.T) (releasedResults, []generatedCase) {
 	unpack.Dir = Root(t)
 	out, err := unpack.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	cases := newScriptBox(t, *writeWith).runGenerated(checkout)
+	cases := newScriptBox(t, *writeWith).runGenerated(checkout, allCases)
 	results := releasedResults{Commit: *scriptsOf, Inputs: checksumOfInputs(cases), Members: membersOfCases(cases)}
 	for some := range slices.Chunk(cases, 20) {
 		var sums []string
@@ -170,7 +170,11 @@ func acceptedDifferences(t *testing.T) (words []string) {
 }
 
 // With -released.scripts, the results come from the released program itself; see make test-compare.
-func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) {
+func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) { compareGenerated(t, allCases) }
+
+func TestGeneratedSampleEndsAsInTheLastRelease(t *testing.T) { compareGenerated(t, sampleOfCases) }
+
+func compareGenerated(t *testing.T, counts caseCounts) {
 	program := cluster.Binary(t)
 	t.Parallel()
 	var want releasedResults
@@ -182,13 +186,15 @@ func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, json.Unmarshal(text, &want))
 	}
+	all := slices.Concat(allCases.generate())
+	require.Equal(t, want.Inputs, checksumOfInputs(all), "the generators have changed: run make record-generated")
 	box := newScriptBox(t, program)
-	cases := box.runGenerated(Root(t))
-	require.Equal(t, want.Inputs, checksumOfInputs(cases), "the generators have changed: run make record-generated")
+	cases := box.runGenerated(Root(t), counts)
 
 	accepted, sums := acceptedDifferences(t), strings.Fields(strings.Join(want.Checksums, " "))
 	var differences []string
-	for i, c := range cases {
+	for _, c := range cases {
+		i := slices.IndexFunc(all, func(other generatedCase) bool { return other.name == c.name })
 		got := c.result(want.Members)
 		if checksum(got) == sums[i] {
 			continue
@@ -204,7 +210,9 @@ func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) {
 				difference, differencesFile, c.input(), got, want.Commit, was)
 		}
 	}
-	assert.Empty(t, missing(accepted, differences), "%s lists differences that do not occur", differencesFile)
+	if counts == allCases {
+		assert.Empty(t, missing(accepted, differences), "%s lists differences that do not occur", differencesFile)
+	}
 
 	checkRowsAreAccountedFor(t, cases)
 	box.checkPrintedFlags(cases)

@@ -63,9 +63,23 @@ func generate(kind string, count int, draw func(r dice, name string) generatedCa
 	return cases
 }
 
-// runGenerated returns all cases with their outputs. checkout has the Python client.
-func (b *scriptBox) runGenerated(checkout string) []generatedCase {
-	cases := slices.Concat(generate("file", 2000, fileCase), generate("statement", 500, statementCase))
+// caseCounts says how many cases of each kind are generated.
+type caseCounts struct{ files, statements, sequences int }
+
+var (
+	allCases = caseCounts{files: 2000, statements: 500, sequences: 200}
+	// The sample's files fill a table, so that the same cases run alone as among allCases.
+	sampleOfCases = caseCounts{files: casesPerTable, statements: 60, sequences: 25}
+)
+
+func (n caseCounts) generate() (ofShell, ofPython []generatedCase) {
+	ofShell = slices.Concat(generate("file", n.files, fileCase), generate("statement", n.statements, statementCase))
+	return ofShell, generate("python", n.sequences, pythonCase)
+}
+
+// runGenerated returns the cases with their outputs. checkout has the Python client.
+func (b *scriptBox) runGenerated(checkout string, counts caseCounts) []generatedCase {
+	cases, sequences := counts.generate()
 	for _, c := range cases {
 		for _, file := range c.files {
 			b.write(file)
@@ -74,7 +88,6 @@ func (b *scriptBox) runGenerated(checkout string) []generatedCase {
 	b.createTable("ordered --model ordered")
 	b.createTable("bins --model bins")
 	b.runInShells("first", cases)
-	sequences := generate("python", 200, pythonCase)
 	b.runInPython(checkout, sequences)
 	return append(cases, sequences...)
 }

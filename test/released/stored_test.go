@@ -1,6 +1,8 @@
 package released
 
 import (
+	"archive/tar"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,38 +28,51 @@ import (
 
 var errDifferent = errors.New("the records differ")
 
-// alwaysRestored are the fixtures on which make test runs all checks: the oldest and the newest.
-var alwaysRestored = []string{"0b606ae2/killed", "c89c4c08/killed"}
+// make test checks these two fixtures, and make test-deep all of them.
+const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdata/c89c4c08/killed.tar.gz"
 
-// TestStoredDataOpens gives this build everything that released builds have stored, and compares every record.
-func TestStoredDataOpens(t *testing.T) {
-	forEachFixture(t, func(t *testing.T, name, archive string) {
-		s, want := unpackFixture(t, archive)
-		if slices.Contains(alwaysRestored, name) {
-			s.checkFixture(want)
-			return
-		}
-		_, end := s.openFixture(want)
-		end(syscall.SIGKILL)
-	})
-}
+func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestFixture) }
 
-// TestEveryFixtureRestores also restores the backups, imports the files, and goes on working with the old data.
+// TestEveryFixtureRestores gives this build everything that released builds have stored.
 func TestEveryFixtureRestores(t *testing.T) {
-	forEachFixture(t, func(t *testing.T, _, archive string) {
-		s, want := unpackFixture(t, archive)
-		s.checkFixture(want)
-	})
-}
-
-func forEachFixture(t *testing.T, check func(t *testing.T, name, archive string)) {
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
-	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz", "testdata/8b1512bd/killed.tar.gz", "testdata/b1cd5b32/killed.tar.gz"})
+	require.Subset(t, archives, []string{
+		oldestFixture, "testdata/0b606ae2/stopped.tar.gz", "testdata/8b1512bd/killed.tar.gz",
+		"testdata/b1cd5b32/killed.tar.gz",
+	})
+	checkFixtures(t, archives...)
+}
+
+func TestOldestAndNewestFixturesAreNamed(t *testing.T) {
+	archives, err := filepath.Glob("testdata/*/killed.tar.gz")
+	require.NoError(t, err)
+	byTime := func(a, b string) int { return writtenAt(t, a).Compare(writtenAt(t, b)) }
+	require.Equal(t, oldestFixture, slices.MinFunc(archives, byTime))
+	require.Equal(t, newestFixture, slices.MaxFunc(archives, byTime), "set newestFixture to the new fixture")
+}
+
+// writtenAt returns the time of an archive's first entry.
+func writtenAt(t *testing.T, archive string) time.Time {
+	file, err := os.Open(archive)
+	require.NoError(t, err)
+	defer file.Close()
+	unzipped, err := gzip.NewReader(file)
+	require.NoError(t, err)
+	first, err := tar.NewReader(unzipped).Next()
+	require.NoError(t, err)
+	return first.ModTime
+}
+
+// checkFixtures compares every record, restores the backups, imports the files, and goes on working with the old data.
+func checkFixtures(t *testing.T, archives ...string) {
 	for _, archive := range archives {
 		name := strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz")
 		t.Run(name, func(t *testing.T) {
-			inOwnNetwork(t, func() { check(t, name, archive) })
+			inOwnNetwork(t, func() {
+				s, want := unpackFixture(t, archive)
+				s.checkFixture(want)
+			})
 		})
 	}
 }
