@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -364,8 +365,18 @@ func within(p string, dirs []string) bool {
 // sources parses the imports of every Go file of the tree, whatever build
 // tags it carries.
 func sources(t *testing.T) []source {
-	root, err := filepath.Abs("../..")
+	all, err := cachedSources()
 	require.NoError(t, err)
+	return slices.Clone(all)
+}
+
+var cachedSources = sync.OnceValues(readSources)
+
+func readSources() ([]source, error) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		return nil, err
+	}
 	var all []source
 	err = filepath.WalkDir(root, func(file string, d fs.DirEntry, err error) error {
 		switch {
@@ -384,8 +395,7 @@ func sources(t *testing.T) []source {
 		all = append(all, source{path: filepath.ToSlash(relative), imports: imports})
 		return err
 	})
-	require.NoError(t, err)
-	return all
+	return all, err
 }
 
 // linkedSources returns the files of some packages, and of all our packages that they import, directly or not.

@@ -26,6 +26,9 @@ func TestEveryCheckRunsSomewhere(t *testing.T) {
 	asks := regexp.MustCompile(`(==|!=|case) "-race"|"GORACE"`)
 	for _, f := range sources(t) {
 		text := f.text(t)
+		if !strings.Contains(text, "race") && !strings.Contains(text, "GORACE") {
+			continue // the patterns are slow
+		}
 		if f.path != "test/lint/tests_test.go" && asks.MatchString(text) || tagged.MatchString(text) && exported.MatchString(text) {
 			t.Errorf("%s: a package may learn of the race detector only from a file of its own with the build tag `race`", f.path)
 		}
