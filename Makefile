@@ -117,7 +117,7 @@ setup-test: setup
 	@scripts/unpack-servers.sh redis-server redis-tools
 
 .PHONY: test
-test: build setup-test ## run the tests of every package once, with clusters, a failover and every stored format
+test: build setup-test ## run the tests of every package once, with clusters, a failover, and the oldest and newest stored formats
 	@scripts/test.sh first $(TEST_FLAGS)
 
 .PHONY: test-quick
@@ -125,7 +125,7 @@ test-quick: setup ## run the tests that need no cluster, without the race detect
 	scripts/test.sh quick $(TEST_FLAGS)
 
 .PHONY: test-deep
-test-deep: setup-test ## run the linters, the second compiler, the race detector, the long fault runs, and the tests that need large installations
+test-deep: setup-test ## run the linters, the second compiler, the race detector, the long runs, and the tests that need large installations
 	@scripts/beside.sh '$(MAKE) lint purego test-other-go' $(MAKE) test-drivers test-race
 
 .PHONY: test-other-go
@@ -146,6 +146,12 @@ test-drivers: setup-test setup-console
 test-race: setup-test
 	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
+
+.PHONY: test-spared
+test-spared: TEST_TIMEOUT = 120m
+test-spared: setup-test ## run the long concurrent tests with the race detector, which make test-deep spares them
+	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
+	@scripts/test.sh spared $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-all
 test-all: test test-drivers test-race

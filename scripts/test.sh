@@ -2,6 +2,7 @@
 # Runs Go tests for the Makefile. The flags and packages go to go test.
 #
 #   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
+#   test.sh spared [FLAG]...                      make test-spared, without cached results
 #   test.sh short [FLAG]... PACKAGE...            make check
 #   test.sh uncached NAME PACKAGE [FLAG]...       one package, with its output and without cached results
 #   test.sh program NAME PACKAGE [FLAG]...        the same for tests that start $ARION_BIN, by default a new build
@@ -13,17 +14,19 @@ cd "$(dirname "$0")/.."
 
 # These take long, and much of that is waiting. They start first, so that other packages run
 # beside them; at the end of the list they would leave the processors idle.
-waiting=(./test/chaos ./test/split ./test/released ./test/system)
+waiting=(./test/chaos ./test/split ./test/released ./test/system ./test/docs ./test/wire ./test/oxia)
 
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
 
-# The linker and the tests spend less on garbage collection when their heaps may grow further.
+# The tests spend less on garbage collection when their heaps may grow further.
 export GOGC=${GOGC:-300}
+# The compiler and the linker end within seconds, so they collect no garbage below a limit. Their output is the same.
+tools='-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
 
 # A test that looks up a program depends on PATH for Go's cache. So directories that are repeated or missing
 # are left out, whichever make has added them.
-PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd :)
+PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd : -)
 
 # What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets. With -short, the
 # other packages skip their longest generated tests.
@@ -43,7 +46,7 @@ run() {
   local status=0
   mkdir -p "$events"
   scripts/tool.sh gotestsum --format "$format" --format-hide-empty-pkg --format-icons text --hide-summary skipped \
-    --jsonfile "$events/$1" -- -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$linker" "${@:2}" || status=$?
+    --jsonfile "$events/$1" -- -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$tools" "$linker" "${@:2}" || status=$?
   go run -trimpath ./test/skips -check "${SKIPS:-}" "$events/$1" || status=$?
   return $status
 }
@@ -82,26 +85,36 @@ plan() { go run -trimpath ./test/plan "$1"; }
 
 # run_tier LIST FLAG... tests the packages of a list of test/plan.
 run_tier() {
-  local packages skipped
+  local packages filter
   echo 'Building the program with the checks of its invariants.'
   ARION_BIN=$(build_program)
   export ARION_BIN
   packages=$(plan "$1")
   packages=$({ printf '%s\n' "${waiting[@]}" | grep -xF "$packages"; echo "$packages"; } | awk '!seen[$0]++')
-  skipped=$(plan "$1-skip")
-  echo "Testing $(wc -l <<<"$packages") packages. Each prints a line when it is done."
+  filter=$(plan "$1-filter")
+  echo "Testing $(grep -c . <<<"$packages") packages. Each prints a line when it is done."
   # shellcheck disable=SC2086 # one word for each package
-  run "$@" -skip "$skipped" $packages
+  run "$1" "$filter" "${@:2}" $packages
+}
+
+# run_tier_with_detector LIST FLAG...
+run_tier_with_detector() {
+  # Without this, each test program would sleep for a second before it exits.
+  export GORACE=atexit_sleep_ms=0
+  run_tier "$1" -race "${uninstrumented[@]}" "${@:2}"
 }
 
 mode=${1:-}
 shift || true
 case $mode in
   first) run_tier first "$@" ;;
-  deep)
-    # Without this, each test program would sleep for a second before it exits.
-    export GORACE=atexit_sleep_ms=0
-    run_tier race "$@" -race "${uninstrumented[@]}"
+  deep) run_tier_with_detector race "$@" ;;
+  spared)
+    run_tier_with_detector spared -count=1 "$@"
+    if ! grep -q '"Action":"pass".*"Test":' "$events/spared"; then
+      echo 'error: no test has run' >&2
+      exit 1
+    fi
     ;;
   drivers) run_tier drivers "$@" ;;
   quick)
@@ -118,7 +131,7 @@ case $mode in
     run_uncached "$@"
     ;;
   *)
-    echo "usage: test.sh first|deep|drivers|quick|short|uncached|program [ARGUMENT]..." >&2
+    echo "usage: test.sh first|deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
     exit 2
     ;;
 esac

@@ -66,7 +66,7 @@ func TestReadsAndScans(t *testing.T) {
 // TestRandom compares a copy with a map, over growth, restarts, and a torn end of the log.
 func TestRandom(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	dir := t.TempDir()
 	rnd := seed.Rand(t)
@@ -121,7 +121,7 @@ func TestRandom(t *testing.T) {
 // TestReadersDuringGrowth: whoever reads finds a record that is there all the time.
 func TestReadersDuringGrowth(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	w, r := openTest(t, t.TempDir())
 	put(t, w, "always", "s", "here", 0)

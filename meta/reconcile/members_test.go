@@ -273,7 +273,7 @@ func TestLively(t *testing.T) {
 // every step), and the cluster is whole once the trouble ends.
 func TestAnyTrouble(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	for seed := int64(1); seed <= 40; seed++ {
 		w := newWorld(t, seed, 5)

@@ -230,7 +230,7 @@ func TestExpiredPutCountsAsDelete(t *testing.T) {
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600) })
 	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300) })

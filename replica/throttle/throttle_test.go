@@ -64,7 +64,7 @@ func load(t *testing.T, rules setting.Throttling, rate, callers int, do func(*Ta
 
 func TestRates(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	write := func(t *Table) Pass { return t.Write(100) }
 	for _, rate := range []int{50, 400, 2000} {

@@ -1,12 +1,7 @@
 package main
 
-import (
-	"slices"
-	"strings"
-)
-
 // This file says what is spared the race detector, which makes a test several times slower. Such a test still runs
-// once: in `make test`, or, if it is one of deepTests, in `make test-drivers`.
+// once: in `make test`, or, if deep.go lists it, in `make test-drivers`.
 
 // drivers are the directories, with all below them, whose tests drive other processes: servers, a browser, compilers
 // and interpreters. The detector does not see into those.
@@ -119,8 +114,13 @@ var spared = map[string]selection{
 	),
 }
 
-func isDriver(dir string) bool {
-	return slices.ContainsFunc(drivers, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
+// alwaysSpared are the directories whose spared tests only drive other processes, or work in one goroutine.
+// `make test-spared` runs all other tests of that list under the detector.
+var alwaysSpared = []string{
+	"client/embedded", "cmd/arion/offline", "internal/raft/wal", "kv/query", "meta/reconcile", "replica/apply",
+	"replica/bulkload", "replica/engine/gaps", "replica/engine/rowcache", "test/chaos", "test/deploy",
 }
+
+func isDriver(dir string) bool { return isWithin(dir, drivers) }
 
 func isSpared(dir, test string) bool { return isDriver(dir) || spared[dir].has(test) }

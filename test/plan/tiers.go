@@ -6,34 +6,6 @@ import (
 	"strings"
 )
 
-// deepTests are left to `make test-deep`, by directory. `make test` runs all others.
-var deepTests = map[string]selection{
-	// These need a browser or another large installation.
-	"auth/kerberos": only("TestTicketsOfARealKDC"),
-	"internal/rpc":  only("TestKerberosPrincipalBecomesAUser"),
-	"test/backup":   only("TestRealS3Server"),
-	"test/console":  allBut(),
-	"test/deploy":   only("TestAlertsAreValid", "TestDashboardAgainstPrometheus"),
-	"test/docs":     only("TestTypeScriptExample", "TestPythonThroughKills"),
-	"test/helm":     allBut(),
-
-	"test/bench/records": only("TestQueriesAgreeWithPostgreSQL"),
-
-	// These are long runs, most of them under faults.
-	"test/chaos": allBut(
-		"TestDamagedFiles", "TestLinearizableUnderKills", "TestMutantsFit", "TestOneboxKilled", "TestSumsInOrder",
-	),
-	"replica/engine/rocks": only("TestPinnedTablesSlowWritersUntilTheyAreReleased"),
-	"test/duplicate":       only("TestTornBank"),
-	"test/split":           only("TestGrowFromThreeNodesToFive", "TestLinearizableDuringSplit", "TestOldClients"),
-	"test/released":        only("TestEveryFixtureRestores"),
-	"test/system":          only("TestErrorsOfInterruptedWritesAreTrue"),
-	"test/sim":             only("TestTwins", "TestRegressions"),
-}
-
-// patternOf returns a pattern for go test -skip.
-func patternOf(tests []string) string { return "^(" + strings.Join(tests, "|") + ")$" }
-
 // selection is some of the tests of a package.
 type selection struct {
 	names    []string
@@ -46,33 +18,72 @@ func allBut(names ...string) selection { return selection{names: names, inverted
 
 func (s selection) has(test string) bool { return slices.Contains(s.names, test) != s.inverted }
 
-// firstTier returns the directories that `make test` tests, and its pattern for go test -skip.
-func (t tree) firstTier() (dirs []string, skip string) {
-	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool { return !deepTests[dir].has(test) })
+func isWithin(dir string, roots []string) bool {
+	return slices.ContainsFunc(roots, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
 }
 
-// raceTier returns the same for `make test-race`.
-func (t tree) raceTier() (dirs []string, skip string) {
+// tier is one call of go test.
+type tier struct {
+	dirs []string
+	// runs and skips are the tests of those directories, by whether they belong to the tier.
+	runs, skips []string
+}
+
+// filter returns the flag of go test that selects the tests. It takes the shorter list, since the length of an
+// argument is limited. The flag holds for all packages, so it treats tests of one name alike.
+func (t tier) filter() string {
+	flag, tests := "-skip", t.skips
+	if len(t.runs) < len(t.skips) {
+		flag, tests = "-run", t.runs
+	}
+	return flag + "=^(" + strings.Join(tests, "|") + ")$"
+}
+
+// firstTier is what `make test` runs.
+func (t tree) firstTier() tier {
+	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool { return !isDeep(dir, test) })
+}
+
+// raceTier is what `make test-race` runs.
+func (t tree) raceTier() tier {
 	return t.tier(t.withDetector(), func(dir, test string) bool { return !isSpared(dir, test) })
 }
 
-// driverTier returns the same for `make test-drivers`, which runs the deep tests that are spared the detector.
-func (t tree) driverTier() (dirs []string, skip string) {
-	return t.tier(slices.Sorted(maps.Keys(deepTests)), func(dir, test string) bool {
-		return deepTests[dir].has(test) && isSpared(dir, test)
+// driverTier is what `make test-drivers` runs: the deep tests that do not run whole under the detector. In a package
+// that has files with the tag race, any test may be smaller under the detector, or absent.
+func (t tree) driverTier() tier {
+	concurrent := t.withDetector()
+	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool {
+		watchedWhole := slices.Contains(concurrent, dir) && !isSpared(dir, test) && !t[dir].raceTagged
+		return isDeep(dir, test) && !watchedWhole
 	})
 }
 
-// tier returns the candidates that have something to run, and a pattern of their other tests.
-func (t tree) tier(candidates []string, runs func(dir, test string) bool) (dirs []string, skip string) {
-	var skipped []string
+// sparedTier is what `make test-spared` runs.
+func (t tree) sparedTier() tier {
+	return t.tier(t.withDetector(), func(dir, test string) bool {
+		return isSpared(dir, test) && !slices.Contains(alwaysSpared, dir)
+	})
+}
+
+// tier selects tests of the candidates, and leaves out the directories that have nothing to run.
+func (t tree) tier(candidates []string, belongs func(dir, test string) bool) (selected tier) {
 	for _, dir := range candidates {
-		others := slices.DeleteFunc(slices.Clone(t[dir].testNames), func(test string) bool { return runs(dir, test) })
-		allSkipped := len(others) > 0 && len(others) == len(t[dir].testNames)
-		if t[dir].hasTests && !allSkipped {
-			dirs = append(dirs, dir)
-			skipped = append(skipped, others...)
+		var runs, skips []string
+		for _, test := range t[dir].testNames {
+			if belongs(dir, test) {
+				runs = append(runs, test)
+			} else {
+				skips = append(skips, test)
+			}
+		}
+		// A package that has only benchmarks is compiled in the tier that an unlisted test would belong to.
+		onlyCompiles := t[dir].hasTests && len(t[dir].testNames) == 0 && belongs(dir, "")
+		if len(runs) > 0 || onlyCompiles {
+			selected.dirs = append(selected.dirs, dir)
+			selected.runs = append(selected.runs, runs...)
+			selected.skips = append(selected.skips, skips...)
 		}
 	}
-	return dirs, patternOf(skipped)
+	return selected
 }

@@ -33,7 +33,7 @@ func TestPlan(t *testing.T) {
 	require.NoError(t, err)
 	race := tree.withDetector()
 	require.Equal(t, []string{"allocations", "importer", "library", "replica/engine/lsm", "server", "timer"}, race)
-	first, _ := tree.firstTier()
+	first := tree.firstTier().dirs
 	require.Subset(t, first, []string{"allocations", "pure", "replica/apply", "usestimer"})
 	require.NotContains(t, first, "untested")
 }

@@ -264,7 +264,7 @@ func (s *simulation) requireLevel(leader *node) {
 // TestSeeds runs a minute of random faults and requests for each seed. See world for what is checked.
 func TestSeeds(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	total := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+uint64(*seeds); seed++ {

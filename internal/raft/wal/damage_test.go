@@ -47,7 +47,7 @@ func openAny(d *memDisk, m model) error {
 // a file that is cut. Bytes of all kinds are tried.
 func TestChangedBytes(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	d, m := smallLog(t)
 	require.NoError(t, openAny(d.clone(), m))

@@ -31,7 +31,7 @@ func ratio(a, b uint64) float64 { return float64(a) / float64(b) }
 
 func TestLoadIsMergedFewTimesInLittleRoom(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	m := newModel(t)
 	for size := 1; size <= 10; size++ {
@@ -110,7 +110,7 @@ func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 
 func TestOverwritesTakeBoundedRoom(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	const size = 4 * gigabyte
 	m := loaded(t, size)

@@ -82,7 +82,7 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 // Without regard to the backlog, the rate swings between 2 and 60, and the database takes three times its size.
 func TestOverloadIsSlowedEvenly(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	const size = 6 * gigabyte
 	m := loaded(t, size)

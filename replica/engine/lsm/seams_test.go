@@ -39,7 +39,7 @@ func (m *model) writeBesideJobs(n int, pick func(int) entry) (sizes []uint64) {
 
 func TestJobsStaySmallWhenALoadIsOverwrittenWithoutRest(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test runs it")
+		t.Skip("takes seconds")
 	}
 	for _, size := range []int{1600, 3 * gigabyte} {
 		m := newModel(t)
