@@ -3,6 +3,8 @@ package obs
 import (
 	"net/http"
 	"strings"
+
+	"github.com/arionkv/arion/internal/hostname"
 )
 
 // RouteChange adds a path that changes state, and refuses requests to it from browsers. This
@@ -11,7 +13,7 @@ import (
 // count as well.
 func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 	h.Route(pattern, help, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if name := browserHeader(r.Header); name != "" {
+		if name := browserHeader(r); name != "" {
 			http.Error(w, "not from a browser (header "+name+"): use curl or the shell", http.StatusForbidden)
 			return
 		}
@@ -20,7 +22,8 @@ func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 }
 
 // browserHeader names a header that only browsers send, or is empty.
-func browserHeader(h http.Header) string {
+func browserHeader(r *http.Request) string {
+	h := r.Header
 	for name := range h {
 		if name == "Origin" || name == "Referer" || strings.HasPrefix(name, "Sec-") {
 			return name
@@ -28,6 +31,10 @@ func browserHeader(h http.Header) string {
 	}
 	if strings.HasPrefix(h.Get("User-Agent"), "Mozilla") {
 		return "User-Agent"
+	}
+	// Some browsers let a page replace User-Agent, but no page can remove this header. Rebinding needs a host name.
+	if h["Accept-Language"] != nil && !hostname.IsAddress(r.Host) {
+		return "Accept-Language"
 	}
 	return ""
 }

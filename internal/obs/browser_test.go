@@ -33,3 +33,14 @@ func TestBrowsersChangeNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestALanguageMarksABrowserOnlyUnderAHostName(t *testing.T) {
+	for host, want := range map[string]string{
+		"rebound.example:34601": "Accept-Language", "192.0.2.1:34601": "", "localhost:34601": "",
+	} {
+		r := httptest.NewRequest(http.MethodGet, "http://"+host+"/change", nil)
+		require.Empty(t, browserHeader(r), host)
+		r.Header.Set("Accept-Language", "")
+		require.Equal(t, want, browserHeader(r), host)
+	}
+}
