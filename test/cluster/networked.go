@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -537,8 +538,8 @@ const ballast = "ballast"
 // FillDisk leaves so many bytes on the disk of a server.
 func (n *Networked) FillDisk(name string, leave int64) error {
 	dir := n.host(name).disk
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
+	_, free, err := fsys.Space(dir)
+	if err != nil {
 		return err
 	}
 	f, err := os.Create(filepath.Join(dir, ballast))
@@ -546,7 +547,7 @@ func (n *Networked) FillDisk(name string, leave int64) error {
 		return err
 	}
 	defer f.Close()
-	err = syscall.Fallocate(int(f.Fd()), 0, 0, max(1, int64(st.Bavail)*st.Bsize-leave))
+	err = syscall.Fallocate(int(f.Fd()), 0, 0, max(1, free-leave))
 	if errors.Is(err, syscall.ENOSPC) { // the server was faster
 		return nil
 	}

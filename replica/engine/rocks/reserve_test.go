@@ -4,11 +4,11 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
@@ -58,9 +58,9 @@ func newCrowded(t *testing.T, deleted func(row int) bool) *crowded {
 
 // leave lets compactions take so many bytes more than the database has now.
 func (c *crowded) leave(t *testing.T, room int64) {
-	var st syscall.Statfs_t
-	require.NoError(t, syscall.Statfs(c.dir, &st))
-	c.opener.KeepFree(int64(st.Bavail)*int64(st.Bsize) - room) //nolint:unconvert // the types differ between systems
+	_, free, err := fsys.Space(c.dir)
+	require.NoError(t, err)
+	c.opener.KeepFree(free - room)
 }
 
 func (c *crowded) requireWhole(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/test/bench/chart"
 	"github.com/arionkv/arion/test/bench/load"
 	"github.com/arionkv/arion/test/bench/rig"
@@ -66,7 +67,11 @@ func checkRoom(dir string, needed int64) error {
 	if fs.Type == unix.TMPFS_MAGIC {
 		return fmt.Errorf("%s is in memory: name a directory on a disk", dir)
 	}
-	if free := int64(fs.Bavail) * fs.Bsize; free < needed {
+	_, free, err := fsys.Space(dir)
+	if err != nil {
+		return err
+	}
+	if free < needed {
 		return fmt.Errorf("%s has %s free, and this takes %s", dir, chart.Bytes(float64(free)), chart.Bytes(float64(needed)))
 	}
 	return nil
