@@ -153,7 +153,7 @@ func (s *Session) adviseOnRight() string {
 	case err != nil:
 		return askForRight
 	case !who.Checked:
-		return "this cluster has no logins; a onebox takes administration from outside only with --remote-admin"
+		return "run it on the onebox's own machine, as with docker exec, or start the onebox with --remote-admin"
 	case who.User == "" || who.User == acl.Anonymous:
 		return logIn
 	default:
