@@ -19,7 +19,8 @@ import (
 const (
 	// leastRemains is the number of bytes that are worth a compaction.
 	leastRemains = 256 << 10
-	// feedShrinks is how long after a change of its settings a feed's forgotten changes are compacted.
+	// feedShrinks is how long after a change of its settings a feed's forgotten changes are compacted. Opening the
+	// replica counts as a change, since the settings may have changed while it was closed.
 	feedShrinks = 2 * time.Minute
 )
 
@@ -48,7 +49,7 @@ type remains struct {
 
 // due reports whether to compact them now.
 func (m *remains) due(c shard.Contents, limits feedLimits, now time.Time) bool {
-	if limits != m.limits { // also at the first look, since they may have changed while the replica was closed
+	if limits != m.limits {
 		m.changedAt = now
 	}
 	m.limits = limits
