@@ -282,7 +282,7 @@ record-generated: setup ## record the results of LAST_RELEASE for those cases, w
 test-upgrade: setup ## upgrade clusters of LAST_RELEASE and EARLIER_RELEASES one server at a time under load, take servers back, and finalize
 	for release in $(LAST_RELEASE) $(EARLIER_RELEASES); do \
 	  former=$$(scripts/build-commit.sh $$release); \
-	  scripts/test.sh program upgrade ./test/released -run TestRollingUpgrade -released.last="$$former"; \
+	  scripts/test.sh program upgrade-$$release ./test/released -run TestRollingUpgrade -released.last="$$former"; \
 	done
 
 .PHONY: test-failover

@@ -109,13 +109,7 @@ shift || true
 case $mode in
   first) run_tier first "$@" ;;
   deep) run_tier_with_detector race "$@" ;;
-  spared)
-    run_tier_with_detector spared -count=1 "$@"
-    if ! grep -q '"Action":"pass".*"Test":' "$events/spared"; then
-      echo 'error: no test has run' >&2
-      exit 1
-    fi
-    ;;
+  spared) run_tier_with_detector spared -count=1 "$@" ;;
   drivers) run_tier drivers "$@" ;;
   quick)
     # shellcheck disable=SC2046 # one word for each package

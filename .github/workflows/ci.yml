@@ -1,4 +1,4 @@
-# What .ci/run does, in parallel jobs. All of make test runs with both compilers, which covers make test-other-go.
+# What .ci/run does, in parallel jobs. All tests run with both compilers, which covers make test-other-go.
 name: CI
 
 on:
@@ -22,7 +22,9 @@ jobs:
           - {targets: test, go: oldest}
           - {targets: test, go: newest}
           - {targets: test-drivers, go: oldest}
+          - {targets: test-drivers, go: newest}
           - {targets: test-race, go: oldest}
+          - {targets: test-race, go: newest}
           - {targets: lint purego, go: oldest}
     uses: ./.github/workflows/make.yml
     with:

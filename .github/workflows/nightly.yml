@@ -20,6 +20,7 @@ jobs:
           - sim soak
           - fuzz
           - test-failover test-upgrade test-migration
+          - test-spared
           - test-clients
           - test-engine test-asan
     uses: ./.github/workflows/make.yml

@@ -5,7 +5,7 @@ package main
 // deepPackages are directories, with all below them, whose tests `make test` does not even compile.
 var deepPackages = []string{
 	// These need a browser or another large installation.
-	"test/console", "test/helm",
+	"test/console", "test/helm", "test/image",
 	// These test the benchmarks, the harness and the packaging.
 	"test/bench", "test/cluster", "test/deploy",
 	// These take features through many scenarios in whole clusters. Each feature also has tests beside its code.

@@ -6,8 +6,8 @@ package main
 // drivers are the directories, with all below them, whose tests drive other processes: servers, a browser, compilers
 // and interpreters. The detector does not see into those.
 var drivers = []string{
-	"test/bench", "test/compat", "test/console", "test/docs", "test/helm", "test/onebox", "test/released",
-	"test/thrifttest",
+	"test/bench", "test/compat", "test/console", "test/docs", "test/helm", "test/image", "test/onebox",
+	"test/released", "test/thrifttest",
 }
 
 // sequential are packages that import concurrent code and run none of it in their tests. One that starts a goroutine
