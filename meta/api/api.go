@@ -80,6 +80,8 @@ type Service struct {
 	Placeholders Placeholders
 	// AdvertisedHost is empty, or is set before the first call; see Advertised.
 	AdvertisedHost string
+	// DistinctTableIDs may be set before the first call; see skippedTableIDs.
+	DistinctTableIDs bool
 	// Guard judges the caller that auth.WithCaller has put into the context of a call. nil allows everything.
 	Guard *auth.Guard
 

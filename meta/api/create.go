@@ -69,8 +69,19 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, e
 	}
 	// Bounded: a false report must not use the ids up.
 	c.Above = min(s.Tracker.HighestTable(), s.Group.State().Settings.NextTableID+maxLostTables)
+	c.Above = max(c.Above, s.skippedTableIDs())
 	r, err := s.commitTableCommand(ctx, c)
 	return r.TableID, err
+}
+
+// skippedTableIDs returns the number above which the ids of tables begin. Oneboxes behind forwarded ports all advertise
+// the same addresses, so a client of one may reach another. That one refuses its calls if it has no table of that id.
+func (s *Service) skippedTableIDs() int32 {
+	if !s.DistinctTableIDs {
+		return 0
+	}
+	const least, choices = 100_000, 900_000
+	return int32(least + uint64(s.Group.State().Settings.ClusterID)%choices)
 }
 
 // place chooses the nodes for each shard of a new table. It prefers nodes that answer a probe, and

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/launch"
 )
 
 // workVariable names the directory with the image and the clients, for the run inside the namespaces.
@@ -34,6 +35,7 @@ func TestOneboxOfTheImage(t *testing.T) {
 	t.Run("without options", i.testWithoutOptions)
 	t.Run("through forwarded ports", i.testForwardedPorts)
 	t.Run("by name", i.testByName)
+	t.Run("beside another onebox", i.testBesideAnotherOnebox)
 	t.Run("volume", i.testMovingVolume)
 }
 
@@ -91,6 +93,21 @@ func (i *image) testByName(t *testing.T) {
 	c := i.start(t, container{name: "arion", ip: firstIP, env: []string{remoteAdmin, "ARION_ONEBOX_ADVERTISE=arion"}})
 	c.Await("^READY arion:34601")
 	requireEverythingWorks(t, "arion")
+}
+
+// The container advertises 127.0.0.1, where the client finds another cluster with a table of the same name.
+func (i *image) testBesideAnotherOnebox(t *testing.T) {
+	i.mountNewVolume(t)
+	i.start(t, container{name: "arion", ip: firstIP, args: []string{"onebox", "--container", "--replicas", "1"}})
+	launch.Start(t, exec.Command("arion", "onebox", "--dir", t.TempDir(), "--replicas", "1")).Await("^READY")
+	run(t, "arion", "--table", "temp", "set", "whose", "record", "the host's")
+	for _, change := range []string{"set whose record stray", "clear_data --yes"} {
+		shell := exec.Command("arion", "--meta", firstIP+":34601", "--timeout", "1s", "shell", "-e", "use temp; "+change)
+		out, err := shell.CombinedOutput()
+		require.Error(t, err, "%s", out)
+		require.Contains(t, string(out), "on 127.0.0.1:34801")
+	}
+	require.Contains(t, run(t, "arion", "--table", "temp", "get", "whose", "record"), "the host's")
 }
 
 func requireEverythingWorks(t *testing.T, host string) {

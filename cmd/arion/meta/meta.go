@@ -20,14 +20,16 @@ func Open(ctx context.Context, cfg *config.Config, deps meta.Deps) (*meta.Server
 
 // Options are the fields of api.Service that a onebox sets.
 type Options struct {
-	Placeholders   api.Placeholders
-	AdvertisedHost string
+	Placeholders     api.Placeholders
+	AdvertisedHost   string
+	DistinctTableIDs bool
 }
 
 // OpenWith is Open for a onebox.
 func OpenWith(ctx context.Context, cfg *config.Config, deps meta.Deps, o Options) (*meta.Server, error) {
 	return meta.Open(ctx, cfg, deps, func(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) {
 		d.Placeholders, d.AdvertisedHost = o.Placeholders, o.AdvertisedHost
+		d.DistinctTableIDs = o.DistinctTableIDs
 		admin.Serve(d, mux, pages)
 	})
 }

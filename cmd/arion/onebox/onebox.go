@@ -160,6 +160,7 @@ func (b *box) additions(cfg *config.Config) server.Onebox {
 	var added server.Onebox
 	added.Node.Ready = b.ready
 	added.Meta.Placeholders = b.givesWay
+	added.Meta.DistinctTableIDs = !o.listenIP().IsLoopback()
 	added.Console = console.Access{Host: o.Advertise, RemoteChanges: o.RemoteAdmin}
 	if host := o.advertisedHost(); host != loopback {
 		added.Meta.AdvertisedHost = host
