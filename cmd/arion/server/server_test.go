@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/internal/identity"
 )
 
@@ -20,7 +21,7 @@ func TestConsoleAsksForALoginOnceTLSIsRequired(t *testing.T) {
 	for mode, login := range map[string]bool{config.TLSAccept: false, config.TLSSend: false, config.TLSRequire: true, config.TLSOnly: true} {
 		cfg := config.Default()
 		cfg.TLS.Certs, cfg.TLS.Mode, cfg.Meta.Servers = "certs", mode, nil
-		pages, answer := newConsole(cfg), httptest.NewRecorder()
+		pages, answer := newConsole(cfg, console.Access{}), httptest.NewRecorder()
 		pages.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "https://127.0.0.1/api/v1/cluster", nil))
 		pages.Close()
 		require.Equal(t, login, answer.Code == http.StatusUnauthorized, "%s: %d %s", mode, answer.Code, answer.Body)
