@@ -76,7 +76,7 @@ func TestSetUpWithoutRoot(t *testing.T) {
 		require.NotContains(t, said, "universe")
 
 		debian["curl"] = ""
-		said, err = runOn(t, debian, "scripts/bootstrap.sh curl && scripts/bootstrap.sh --optional mold")
+		said, err = runOn(t, debian, "scripts/bootstrap.sh curl && scripts/bootstrap.sh --optional ccache")
 		require.NoError(t, err, said)
 		require.Empty(t, said)
 	}
@@ -84,9 +84,9 @@ func TestSetUpWithoutRoot(t *testing.T) {
 
 func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
 	debian := map[string]string{"apt-get": `echo "$@"; [ "$1" = update ]`, "sudo": `[ "$1" = -n ] || "$@"`}
-	said, err := runOn(t, debian, "scripts/bootstrap.sh --optional mold")
+	said, err := runOn(t, debian, "scripts/bootstrap.sh --optional ccache")
 	require.NoError(t, err, said)
-	require.Regexp(t, "install -y .* mold\nnote: going on without mold", said)
+	require.Regexp(t, "install -y .* ccache\nnote: going on without ccache", said)
 }
 
 func TestSetUpOffersANewerRocksDB(t *testing.T) {
