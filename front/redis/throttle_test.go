@@ -76,6 +76,28 @@ func TestATransactionWithUnevenResultsPassesOnceAndIsCharged(t *testing.T) {
 	require.Contains(t, readAll(), "busy")
 }
 
+func TestAWritingTransactionOnALargeHashPassesOnceAndIsCharged(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Shards: 4})
+	c := s.dial()
+	fill := []string{"HSET", "large", "long", strings.Repeat("v", 200_000)}
+	for i := range hugeHash {
+		fill = append(fill, fmt.Sprint(i), "1")
+	}
+	c.do(fill...)
+	s.Set("replica.read_throttling_by_size", "10K*reject*0")
+	transact := func(commands ...string) string {
+		c.do("MULTI")
+		for _, command := range commands {
+			c.do(strings.Fields(command)...)
+		}
+		return fmt.Sprintf("%.80s", c.do("EXEC").String())
+	}
+	require.NotContains(t, transact("HGET large long", "HLEN large", "INCR n"), "ERR")
+	require.Contains(t, transact("HSET large new 1", "HGETALL large"), "busy", "a write is no way around the limit")
+	require.NotContains(t, transact("HSET large new 1", "INCR n"), "ERR")
+}
+
 func TestACommandBeyondATransactionIsRejectedWholeOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 4, Envs: map[string]string{"replica.write_throttling": "1*reject*0"}})

@@ -46,12 +46,13 @@ func witness(ops []byte) []byte {
 	return AppendOp(nil, GetFields, Lengths, 0, names...)
 }
 
-// WithoutWalks returns the witness of ops, and ops with a cheap read in the place of each walk.
+// WithoutWalks returns the witness of ops, and ops with a cheap read in the place of each walk. That read asks
+// for a value, so that the limits on reads judge the lock even if it also writes.
 func WithoutWalks(ops []byte) []byte {
 	cheap := witness(ops)
 	eachOp(ops, func(op *Op, encoded []byte) {
 		if op.walks() {
-			cheap = AppendOp(cheap, TypeOf, 0, 0)
+			cheap = AppendOp(cheap, GetFields, 0, 0, nil)
 		} else {
 			cheap = append(cheap, encoded...)
 		}

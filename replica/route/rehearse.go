@@ -88,9 +88,7 @@ func (a *attempt) rehearsePart(ctx context.Context, p largePart) error {
 	c := a.rt.calls.Get().(*Call)
 	defer c.Release()
 	c.Who, c.Peer, c.Table, c.Trace, c.Op, c.onlyTable = a.client.Who, a.client.Peer, a.client.Table, a.client.Trace, load.MultiGet, a.to.table
-	if a.aWrittenKey() == nil { // its locks have passed the limits on reads
-		c.Stage = gate.Locking
-	}
+	c.Stage = gate.Locking // its lock has passed the limits on reads
 	c.Query = &kv.Inspect{Ops: object.Rehearsal(p.Ops, result.Results), Want: kv.Want{HashKey: p.HashKey}}
 	if err := a.rt.Do(ctx, c); err != nil {
 		return err
