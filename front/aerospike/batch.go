@@ -16,6 +16,8 @@ const (
 	// rowsAtOnce is the most rows in flight together. Their answers stay in memory until the whole
 	// group has finished.
 	rowsAtOnce = 500
+	// repeatsAtOnce bounds the writes of one batch that keep their place. Other writes of their shard wait for them.
+	repeatsAtOnce = 64
 	// frameBytes is about the size of a frame with several answers.
 	frameBytes = 128 << 10
 )
@@ -83,26 +85,32 @@ func (s *session) checkFilter(filter []byte) uint8 {
 }
 
 // independent returns the length of the longest prefix of commands that may run concurrently. Reads
-// bypass the log, so the prefix must not have both a read and a write of the same record. The shard may postpone
-// the writes behind costly patterns, and later writes could overtake them. So two writes of a record then wait too.
+// bypass the log, so the prefix must not have both a read and a write of the same record.
+//
+// It also marks each write of the prefix that a later one to its record must not overtake. Costly patterns would
+// hold up the shard if they kept their place, so among them a second write to a record ends the prefix instead.
 func independent(commands []*command) int {
-	mayBePostponed := slices.ContainsFunc(commands, func(c *command) bool {
-		return c.writes() && (c.filter != nil || slices.ContainsFunc(c.ops, bins.MayHavePatterns))
-	})
-	mixed := slices.ContainsFunc(commands, func(c *command) bool { return c.writes() != commands[0].writes() })
-	if !mixed && !mayBePostponed {
+	if !slices.ContainsFunc(commands, (*command).writes) {
 		return len(commands)
 	}
-	writes := map[[aerospike.DigestLen]byte]bool{}
+	mayBeCostly := slices.ContainsFunc(commands, func(c *command) bool {
+		return c.writes() && (c.filter != nil || slices.ContainsFunc(c.ops, bins.MayHavePatterns))
+	})
+	latest := map[[aerospike.DigestLen]byte]*command{}
+	repeats := 0
 	for i, c := range commands {
 		if len(c.answer) > 0 { // refused, perhaps before its digest was read
 			continue
 		}
 		digest := [aerospike.DigestLen]byte(c.digest)
-		if earlier, ok := writes[digest]; ok && (earlier != c.writes() || (earlier && mayBePostponed)) {
-			return i
+		if earlier := latest[digest]; earlier != nil && (earlier.writes() || c.writes()) {
+			if earlier.writes() != c.writes() || mayBeCostly || repeats == repeatsAtOnce {
+				return i
+			}
+			earlier.keepsPlace = true
+			repeats++
 		}
-		writes[digest] = c.writes()
+		latest[digest] = c
 	}
 	return len(commands)
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -48,6 +49,24 @@ func TestBatchAgainstModel(t *testing.T) {
 			require.Equal(t, want[m.Timeout-100], number(m), "row %d", m.Timeout)
 		}
 	}
+}
+
+// One log entry has room for only a few of these writes, so the shard postpones the others.
+func TestWritesToALargeRecordKeepTheirOrder(t *testing.T) {
+	_, c := alone(t)
+	const text = 3
+	record := func() request { return add("s", 0, 1) }
+	c.expect(aerospike.OK, record().op(bins.OpWrite, text, "large", strings.Repeat("v", 500_000)))
+	var rows []request
+	var want string
+	for i := range 40 {
+		mark := strconv.Itoa(i) + ","
+		row := record().op(bins.OpWrite, text, "padding", strings.Repeat("v", 50_000))
+		rows = append(rows, row.op(bins.OpAppend, text, "order", mark))
+		want += mark
+	}
+	require.Equal(t, make([]uint8, len(rows)+1), results(c.stream(batch(rows...))))
+	require.Equal(t, want, binsOf(c.call(get("s", 0)))["order"])
 }
 
 func TestRefusedBatches(t *testing.T) {

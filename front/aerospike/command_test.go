@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 	"unicode"
@@ -24,6 +25,7 @@ import (
 func TestIndependent(t *testing.T) {
 	// A letter is a record; a capital writes it. F has a filter.
 	prefixes := map[string]int{"aaa": 3, "AAA": 3, "AbC": 3, "Aba": 2, "aAa": 1, "FAA": 2, "Faa": 3, "fAA": 3}
+	prefixes[strings.Repeat("A", 2*repeatsAtOnce)] = repeatsAtOnce + 1
 	for rows, want := range prefixes {
 		var commands []*command
 		for _, letter := range rows {
@@ -37,6 +39,10 @@ func TestIndependent(t *testing.T) {
 			commands = append(commands, c)
 		}
 		require.Equal(t, want, independent(commands), rows)
+		for i, c := range commands[:want] {
+			writtenAgain := c.writes() && strings.Contains(rows[i+1:want], rows[i:i+1])
+			require.Equal(t, writtenAgain, c.keepsPlace, "row %d of %s", i, rows)
+		}
 	}
 }
 

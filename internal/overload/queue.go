@@ -44,6 +44,8 @@ type Ticket struct {
 	Vital bool
 	// Followed marks a write whose caller is about to add another one to the same queue, and waits for both.
 	Followed bool
+	// KeepsPlace marks a write that later ones must not overtake, even if it is postponed.
+	KeepsPlace bool
 	// Window, if set, is shared by the writes of the request's table.
 	Window *Window
 }

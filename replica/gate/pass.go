@@ -313,6 +313,7 @@ func (p *Pass) submit(inline bool) {
 		}
 		ticket := p.ticket()
 		ticket.Followed = p.Followed && inline // a write that was held up has lost the rest of its batch
+		ticket.KeepsPlace = p.KeepsPlace
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)
 		p.replica.Submit(p.write, &p.Terms, ticket, &p.trace, p.onWritten)
 	case p.anyReplica() || p.replica.TryRead():

@@ -60,6 +60,8 @@ type Request struct {
 	Alone bool
 	// Followed marks a write of a batch that has a further write for the same shard, with which it can share an entry.
 	Followed bool
+	// KeepsPlace marks a write of a batch that has a further write to the same record. Forwarding drops the mark.
+	KeepsPlace bool
 	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
 	Repeatable bool
 	// Wait makes a query that finds nothing wait briefly for the next write, and run again.

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
@@ -32,6 +34,30 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 		}
 		for range writes {
 			require.True(t, <-served)
+		}
+	})
+}
+
+func TestPostponedWritesCanKeepTheirPlace(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.tune = func(o *Options) { o.entryOps = 16 }
+		c.openAll(0)
+		c.put(0, "large", strings.Repeat("v", 1<<20))
+		_, p := c.leader(0)
+		const writes = 100
+		answered := make(chan int, writes)
+		p.proposer.turn.Lock() // so that the entries are full
+		for i := range writes {
+			get := &kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}
+			p.Submit(get, nil, overload.Ticket{KeepsPlace: i < writes-1}, nil, func(_ kv.Outcome, err error) {
+				assert.NoError(t, err)
+				answered <- i
+			})
+		}
+		p.proposer.turn.Unlock()
+		for i := range writes {
+			require.Equal(t, i, <-answered)
 		}
 	})
 }

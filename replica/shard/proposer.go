@@ -444,7 +444,7 @@ func (r *proposer) send(f *flight) {
 	if details&command.OldValues != 0 && writes > 1 { // apply may turn back any write but the first
 		f.barrier = true
 	}
-	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes)
+	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes) || slices.ContainsFunc(f.writes, keepsPlace)
 	cmd := r.encode(f, now, details)
 	if err := checkEntry(cmd); err != nil { // nobody could apply it
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
@@ -542,7 +542,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 		switch {
 		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
-		case outcomes[i].Waits:
+		case outcomes[i].Waits, outcomes[i].Postponed && keepsPlace(w):
 			r.wait(w)
 		case outcomes[i].Postponed:
 			r.postpone(w)
