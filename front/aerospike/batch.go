@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 	// rowsAtOnce is the most rows in flight together. Their answers stay in memory until the whole
 	// group has finished.
 	rowsAtOnce = 500
-	// repeatsAtOnce bounds the writes of one batch that keep their place. Other writes of their shard wait for them.
+	// repeatsAtOnce bounds a batch's concurrent writes that repeat a record. Other writes of their shard wait for them.
 	repeatsAtOnce = 64
 	// frameBytes is about the size of a frame with several answers.
 	frameBytes = 128 << 10
@@ -87,8 +88,8 @@ func (s *session) checkFilter(filter []byte) uint8 {
 // independent returns the length of the longest prefix of commands that may run concurrently. Reads
 // bypass the log, so the prefix must not have both a read and a write of the same record.
 //
-// It also marks each write of the prefix that a later one to its record must not overtake. Costly patterns would
-// hold up the shard if they kept their place, so among them a second write to a record ends the prefix instead.
+// It also gives the prefix's writes to the same record a line, which keeps their order. Costly patterns in a line
+// would hold up the shard, so among them a second write to a record ends the prefix instead.
 func independent(commands []*command) int {
 	if !slices.ContainsFunc(commands, (*command).writes) {
 		return len(commands)
@@ -107,7 +108,10 @@ func independent(commands []*command) int {
 			if earlier.writes() != c.writes() || mayBeCostly || repeats == repeatsAtOnce {
 				return i
 			}
-			earlier.keepsPlace = true
+			if earlier.line == nil {
+				earlier.line = new(gate.Line)
+			}
+			c.line = earlier.line
 			repeats++
 		}
 		latest[digest] = c

@@ -47,7 +47,7 @@ type command struct {
 	copyTo  *kv.Record // if set, gets a copy of what a read finds
 	renewal renewal
 
-	keepsPlace bool // see gate.Request.KeepsPlace
+	line *gate.Line // shared by the concurrent writes of a batch to one record
 
 	answer []byte // one message
 }
@@ -73,7 +73,8 @@ func (f *Front) release(c *command) {
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
-	c.txn, c.deadline, c.keepsPlace = nil, time.Time{}, false
+	c.txn, c.deadline = nil, time.Time{}
+	c.line = nil
 	f.commands.Put(c)
 }
 
@@ -300,7 +301,7 @@ func (c *command) gateRequest() gate.Request {
 		Op: load.Get, Table: c.session.localTable(namespace), Partition: int32(partition),
 		Model: setting.ModelBins, Slots: slotsOf(partition),
 		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace, Deadline: c.deadline,
-		KeepsPlace: c.keepsPlace,
+		Line: c.line,
 	}
 	switch {
 	case c.write.Mode&kv.RemoveRecord != 0:

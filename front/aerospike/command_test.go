@@ -40,8 +40,9 @@ func TestIndependent(t *testing.T) {
 		}
 		require.Equal(t, want, independent(commands), rows)
 		for i, c := range commands[:want] {
-			writtenAgain := c.writes() && strings.Contains(rows[i+1:want], rows[i:i+1])
-			require.Equal(t, writtenAgain, c.keepsPlace, "row %d of %s", i, rows)
+			repeated := c.writes() && strings.Count(rows[:want], rows[i:i+1]) > 1
+			require.Equal(t, repeated, c.line != nil, "row %d of %s", i, rows)
+			require.Same(t, commands[strings.IndexByte(rows, rows[i])].line, c.line)
 		}
 	}
 }

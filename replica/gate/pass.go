@@ -133,6 +133,7 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 		return false
 	}
 	p.askThrottle()
+	p.held.Join(p.Line, p.replica.Throttle)
 	return true
 }
 
@@ -313,7 +314,7 @@ func (p *Pass) submit(inline bool) {
 		}
 		ticket := p.ticket()
 		ticket.Followed = p.Followed && inline // a write that was held up has lost the rest of its batch
-		ticket.KeepsPlace = p.KeepsPlace
+		ticket.KeepsPlace = p.Line != nil
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)
 		p.replica.Submit(p.write, &p.Terms, ticket, &p.trace, p.onWritten)
 	case p.anyReplica() || p.replica.TryRead():

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/throttle"
 )
 
 // Request is what the gate must know before it looks at the operation itself.
@@ -60,8 +61,9 @@ type Request struct {
 	Alone bool
 	// Followed marks a write of a batch that has a further write for the same shard, with which it can share an entry.
 	Followed bool
-	// KeepsPlace marks a write of a batch that has a further write to the same record. Forwarding drops the mark.
-	KeepsPlace bool
+	// Line, if set, is shared by writes that are entered one after the other and must be applied in that order.
+	// It is not forwarded.
+	Line *Line
 	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
 	Repeatable bool
 	// Wait makes a query that finds nothing wait briefly for the next write, and run again.
@@ -130,3 +132,6 @@ type Connection interface {
 func Elsewhere(err error) bool {
 	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
 }
+
+// Line keeps writes in their order; see Request.Line.
+type Line = throttle.Line

@@ -42,9 +42,9 @@ func newQueue() *queue {
 	return q
 }
 
-// put schedules run after wait, or sooner if g is retired. It returns false, and never calls run,
+// put schedules run for due, or sooner if g is retired. It returns false, and never calls run,
 // if the queue is full or closed. All functions share one goroutine, so run must not block.
-func (q *queue) put(t *Table, g *limiter, wait time.Duration, run func()) bool {
+func (q *queue) put(t *Table, g *limiter, due time.Time, run func()) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed || len(q.items) >= maxHeld || t.held >= maxHeldPerTable {
@@ -52,7 +52,7 @@ func (q *queue) put(t *Table, g *limiter, wait time.Duration, run func()) bool {
 	}
 	q.seq++
 	t.held++
-	h := held{due: time.Now().Add(wait), seq: q.seq, limiter: g, of: t, run: run}
+	h := held{due: due, seq: q.seq, limiter: g, of: t, run: run}
 	heap.Push(&q.items, h)
 	if q.items[0].seq == h.seq {
 		q.notify()

@@ -57,7 +57,7 @@ func TestUnchangedRuleKeepsItsDebt(t *testing.T) {
 func TestFullTableLeavesPlacesToOthers(t *testing.T) {
 	q := new(queue) // without its goroutine
 	fill := func(table *Table) (n int) {
-		for n <= maxHeld && q.put(table, nil, 0, nil) {
+		for n <= maxHeld && q.put(table, nil, time.Now(), nil) {
 			n++
 		}
 		return n

@@ -158,6 +158,7 @@ type Pass struct {
 	refused bool
 	wait    time.Duration
 	limiter *limiter // of the wait
+	line    *Line
 	outcome *Outcome
 	// What was charged at share: count requests, and size bytes, which for a read is a guess.
 	requests, bytes    *limiter
@@ -288,7 +289,7 @@ func (p *Pass) Hold(accept, refuse func()) {
 		then()
 		return
 	}
-	if p.table.registry.queue.put(p.table, p.limiter, p.wait, then) {
+	if p.table.registry.queue.put(p.table, p.limiter, p.due(), then) {
 		return
 	}
 	if !p.refused {
