@@ -11,6 +11,8 @@ import (
 //
 // The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
 // and from the first of them on, their client's Drain waits for f.
+//
+// A Wait whose context has ended can return while f still runs. So let f itself close what it uses, such as a Bins.
 func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
 	s := new(spawned[T])
 	s.d.chain.foreign = true

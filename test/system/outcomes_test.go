@@ -107,7 +107,11 @@ func (w boundWrite) start(ctx context.Context) any {
 	if async := w.method("Async"); async.IsValid() {
 		return callMethod(ctx, async, w.args...)[0].Interface()
 	}
-	return client.Async(ctx, w.blocking)
+	w.h.running.Add(1)
+	return client.Async(ctx, func(ctx context.Context) (any, error) {
+		defer w.h.running.Done()
+		return w.blocking(ctx)
+	})
 }
 
 func (w boundWrite) asynchronous(ctx context.Context) (any, error) {

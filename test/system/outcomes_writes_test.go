@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -205,6 +206,7 @@ type handles struct {
 	initial    string // the dump after the last reset
 	closers    []func()
 	hasSession bool
+	running    sync.WaitGroup // functions of client.Async, which may outlast their Wait
 }
 
 func openHandles(t *testing.T, c *client.Client) *handles {
@@ -215,6 +217,7 @@ func openHandles(t *testing.T, c *client.Client) *handles {
 }
 
 func (h *handles) close() {
+	h.running.Wait() // a Bins is for one goroutine at a time
 	for _, f := range h.closers {
 		f()
 	}
