@@ -17,8 +17,6 @@ const (
 	// rowsAtOnce is the most rows in flight together. Their answers stay in memory until the whole
 	// group has finished.
 	rowsAtOnce = 500
-	// repeatsAtOnce bounds a batch's concurrent writes that repeat a record. Other writes of their shard wait for them.
-	repeatsAtOnce = 64
 	// frameBytes is about the size of a frame with several answers.
 	frameBytes = 128 << 10
 )
@@ -98,21 +96,19 @@ func independent(commands []*command) int {
 		return c.writes() && (c.filter != nil || slices.ContainsFunc(c.ops, bins.MayHavePatterns))
 	})
 	latest := map[[aerospike.DigestLen]byte]*command{}
-	repeats := 0
 	for i, c := range commands {
 		if len(c.answer) > 0 { // refused, perhaps before its digest was read
 			continue
 		}
 		digest := [aerospike.DigestLen]byte(c.digest)
 		if earlier := latest[digest]; earlier != nil && (earlier.writes() || c.writes()) {
-			if earlier.writes() != c.writes() || mayBeCostly || repeats == repeatsAtOnce {
+			if earlier.writes() != c.writes() || mayBeCostly {
 				return i
 			}
 			if earlier.line == nil {
 				earlier.line = new(gate.Line)
 			}
 			c.line = earlier.line
-			repeats++
 		}
 		latest[digest] = c
 	}

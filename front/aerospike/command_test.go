@@ -25,7 +25,7 @@ import (
 func TestIndependent(t *testing.T) {
 	// A letter is a record; a capital writes it. F has a filter.
 	prefixes := map[string]int{"aaa": 3, "AAA": 3, "AbC": 3, "Aba": 2, "aAa": 1, "FAA": 2, "Faa": 3, "fAA": 3}
-	prefixes[strings.Repeat("A", 2*repeatsAtOnce)] = repeatsAtOnce + 1
+	prefixes[strings.Repeat("A", rowsAtOnce)] = rowsAtOnce // each further prefix would wait for a throttle again
 	for rows, want := range prefixes {
 		var commands []*command
 		for _, letter := range rows {
