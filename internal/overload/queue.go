@@ -11,6 +11,7 @@ package overload
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -44,8 +45,8 @@ type Ticket struct {
 	Vital bool
 	// Followed marks a write whose caller is about to add another one to the same queue, and waits for both.
 	Followed bool
-	// KeepsPlace marks a write that later ones must not overtake, even if it is postponed.
-	KeepsPlace bool
+	// Ordered marks a write that later writes with this mark must not overtake, even if it is postponed.
+	Ordered bool
 	// Window, if set, is shared by the writes of the request's table.
 	Window *Window
 }
@@ -123,6 +124,17 @@ func (q *Queue[T]) Push(value T, cost int, now time.Time) {
 // Peek returns the oldest item, which must exist, and when it was pushed. The pointer is valid until the queue changes.
 func (q *Queue[T]) Peek() (value *T, since time.Time) {
 	return &q.items[q.head].value, q.items[q.head].since
+}
+
+// All yields the values from the oldest on. The pointers are valid until the queue changes.
+func (q *Queue[T]) All() iter.Seq[*T] {
+	return func(yield func(*T) bool) {
+		for i := q.head; i < len(q.items); i++ {
+			if !yield(&q.items[i].value) {
+				return
+			}
+		}
+	}
 }
 
 // Pop removes the oldest item, which must exist.

@@ -314,7 +314,7 @@ func (p *Pass) submit(inline bool) {
 		}
 		ticket := p.ticket()
 		ticket.Followed = p.Followed && inline // a write that was held up has lost the rest of its batch
-		ticket.KeepsPlace = p.Line != nil
+		ticket.Ordered = p.Line != nil
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)
 		p.replica.Submit(p.write, &p.Terms, ticket, &p.trace, p.onWritten)
 	case p.anyReplica() || p.replica.TryRead():

@@ -38,22 +38,64 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 	})
 }
 
-func TestPostponedWritesCanKeepTheirPlace(t *testing.T) {
+// submitLargeRead submits an ordered write of which one entry has room for only a few. It sends n when it is answered.
+func submitLargeRead(t *testing.T, p *Shard, n int, answered chan<- int) {
+	get := &kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}
+	p.Submit(get, nil, overload.Ticket{Ordered: true}, nil, func(_ kv.Outcome, err error) {
+		assert.NoError(t, err)
+		answered <- n
+	})
+}
+
+func TestPostponedWritesKeepTheirOrderAndLetOthersPass(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		c := newCluster(t, mem.Opener{}, 1)
-		c.tune = func(o *Options) { o.entryOps = 16 }
+		c.tune = func(o *Options) { o.entryOps = 40 }
 		c.openAll(0)
 		c.put(0, "large", strings.Repeat("v", 1<<20))
 		_, p := c.leader(0)
 		const writes = 100
 		answered := make(chan int, writes)
+		ahead := make(chan int, 1)
 		p.proposer.turn.Lock() // so that the entries are full
 		for i := range writes {
-			get := &kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}
-			p.Submit(get, nil, overload.Ticket{KeepsPlace: i < writes-1}, nil, func(_ kv.Outcome, err error) {
-				assert.NoError(t, err)
-				answered <- i
-			})
+			submitLargeRead(t, p, i, answered)
+		}
+		p.Write(putOf("small", "v"), func(_ kv.Outcome, err error) {
+			assert.NoError(t, err)
+			ahead <- len(answered)
+		})
+		p.proposer.turn.Unlock()
+		require.Less(t, <-ahead, writes/2, "the small write is in the third entry")
+		for i := range writes {
+			require.Equal(t, i, <-answered)
+		}
+	})
+}
+
+// The first entry postpones some of the ordered writes. It then runs out of room for old values, so the others wait.
+func TestWaitingWritesDoNotOvertakePostponedOnes(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		replaced := strings.Split("abcdefghijkl", "")
+		for _, name := range append(replaced, "large") {
+			c.put(0, name, strings.Repeat("v", 1<<20))
+		}
+		_, p := c.leader(0)
+		p.SetReleaseLevel(release.Latest)
+		p.KeepChanges(true)
+		p.KeepDetails(setting.Changes{Keep: time.Hour, OldValues: true})
+		const writes = 40
+		answered := make(chan int, writes)
+		p.proposer.turn.Lock() // so that all share an entry
+		for i := range writes {
+			submitLargeRead(t, p, i, answered)
+			if i == writes/2 {
+				for _, name := range replaced {
+					p.Write(putOf(name, ""), func(kv.Outcome, error) {})
+				}
+			}
 		}
 		p.proposer.turn.Unlock()
 		for i := range writes {

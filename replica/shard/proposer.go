@@ -444,7 +444,7 @@ func (r *proposer) send(f *flight) {
 	if details&command.OldValues != 0 && writes > 1 { // apply may turn back any write but the first
 		f.barrier = true
 	}
-	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes) || slices.ContainsFunc(f.writes, keepsPlace)
+	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes) || slices.ContainsFunc(f.writes, isOrdered)
 	cmd := r.encode(f, now, details)
 	if err := checkEntry(cmd); err != nil { // nobody could apply it
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
@@ -537,31 +537,28 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 		return // given up meanwhile
 	}
 	r.note(f)
+	anyWaits := f.barrier && r.anyWaits(outcomes)
+	displaced := false
 	for i, w := range f.writes {
 		w.trace.ran(run)
 		switch {
 		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
-		case outcomes[i].Waits, outcomes[i].Postponed && keepsPlace(w):
+		case outcomes[i].Waits, outcomes[i].Postponed && isOrdered(w) && anyWaits:
 			r.wait(w)
 		case outcomes[i].Postponed:
 			r.postpone(w)
+			displaced = displaced || isOrdered(w)
 		default:
 			w.done(outcomes[i], outcomes[i].Refusal)
 		}
 	}
+	if displaced {
+		r.queue.restoreOrder()
+	}
 	r.answering.Store(false)
 	r.pass(f)
 	f.recycle()
-}
-
-// postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
-// writes may overtake it. The first write of an entry is never skipped, which guarantees progress.
-func (r *proposer) postpone(w write) {
-	w.ticket.Followed = false
-	if err := r.queue.put(w); err != nil {
-		w.done(kv.Outcome{}, err)
-	}
 }
 
 // ended wakes run if it is waiting for room in the window, or if writes wait for hash keys, which a split may have

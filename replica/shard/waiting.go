@@ -17,7 +17,7 @@ import (
 // They keep their order, also against the writes that come later. Only a roll or a step of the rule's pass can let them
 // go, and the proposer sends nothing behind such a step before it has been applied. By then every earlier write has
 // been turned back, and those that are free are proposed in front of the queue. The same holds for an entry that
-// may have no room for the old values of all its writes, or for a write that keeps its place.
+// may have no room for the old values of all its writes, or that has an ordered write.
 //
 // A transaction needs all its hash keys at once. So that others cannot lock them by turns for ever, no later one is
 // proposed that would lock a hash key for which it waits. A step that must not wait stays only for the rolls that
@@ -148,8 +148,6 @@ func takesLocks(op kv.Write) bool {
 	s, ok := op.(*kv.KeyStep)
 	return ok && s.Do == kv.KeyLock && !s.Holds
 }
-
-func keepsPlace(w write) bool { return w.ticket.KeepsPlace }
 
 func mustNotWait(op kv.Write) bool {
 	s, ok := op.(*kv.KeyStep)
