@@ -114,11 +114,23 @@ var spared = map[string]selection{
 	),
 }
 
-// alwaysSpared are the directories whose spared tests only drive other processes, or work in one goroutine.
-// `make test-spared` runs all other tests of that list under the detector.
-var alwaysSpared = []string{
-	"client/embedded", "cmd/arion/offline", "internal/raft/wal", "kv/query", "meta/reconcile", "replica/apply",
-	"replica/bulkload", "replica/engine/gaps", "replica/engine/rowcache", "test/chaos", "test/deploy",
+// alwaysSpared are the spared tests that `make test-spared` leaves out. It runs all others under the detector.
+var alwaysSpared = map[string]selection{
+	// These only drive other processes, or work in one goroutine.
+	"client/embedded":         allBut(),
+	"cmd/arion/offline":       allBut(),
+	"internal/raft/wal":       allBut(),
+	"kv/query":                allBut(),
+	"meta/reconcile":          allBut(),
+	"replica/apply":           allBut(),
+	"replica/bulkload":        allBut(),
+	"replica/engine/gaps":     allBut(),
+	"replica/engine/rowcache": allBut(),
+	"test/chaos":              allBut(),
+	"test/deploy":             allBut(),
+
+	// This measures the resident size, which would include the detector's own memory.
+	"replica/engine/rocks": only("TestNoLeak"),
 }
 
 func isDriver(dir string) bool { return isWithin(dir, drivers) }

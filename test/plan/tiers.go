@@ -62,7 +62,7 @@ func (t tree) driverTier() tier {
 // sparedTier is what `make test-spared` runs.
 func (t tree) sparedTier() tier {
 	return t.tier(t.withDetector(), func(dir, test string) bool {
-		return isSpared(dir, test) && !slices.Contains(alwaysSpared, dir)
+		return isSpared(dir, test) && !alwaysSpared[dir].has(test)
 	})
 }
 

@@ -36,7 +36,7 @@ func TestEveryTestRunsInItsTier(t *testing.T) {
 		for _, test := range p.testNames {
 			deep := isDeep(dir, test)
 			watched := slices.Contains(concurrent, dir) && !isSpared(dir, test)
-			watchedRarely := spared[dir].has(test) && !slices.Contains(alwaysSpared, dir)
+			watchedRarely := spared[dir].has(test) && !alwaysSpared[dir].has(test)
 			assert.Equal(t, !deep, inFirst(dir, test), sameName, test, dir, "make test")
 			assert.Equal(t, watched, inRace(dir, test), sameName, test, dir, "make test-race")
 			if deep && (!watched || p.raceTagged) { // other tests of the same name may run there once more
@@ -98,10 +98,10 @@ func TestListsNameWhatExists(t *testing.T) {
 	for _, dir := range slices.Concat(deepPackages, drivers, sequential) {
 		assert.DirExists(t, "../../"+dir)
 	}
-	for _, dir := range alwaysSpared {
+	for dir := range alwaysSpared {
 		assert.Contains(t, spared, dir)
 	}
-	for _, list := range []map[string]selection{deepTests, spared} {
+	for _, list := range []map[string]selection{deepTests, spared, alwaysSpared} {
 		for dir, listed := range list {
 			require.Contains(t, all, dir)
 			assert.Subset(t, all[dir].testNames, listed.names, "a list names a test that %s lacks", dir)
