@@ -45,8 +45,8 @@ type Ticket struct {
 	Vital bool
 	// Followed marks a write whose caller is about to add another one to the same queue, and waits for both.
 	Followed bool
-	// Ordered marks a write that later writes with this mark must not overtake, even if it is postponed.
-	Ordered bool
+	// Line, if set, is a comparable value shared by writes that must keep their order even if they are postponed.
+	Line any
 	// Window, if set, is shared by the writes of the request's table.
 	Window *Window
 }

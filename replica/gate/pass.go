@@ -314,7 +314,9 @@ func (p *Pass) submit(inline bool) {
 		}
 		ticket := p.ticket()
 		ticket.Followed = p.Followed && inline // a write that was held up has lost the rest of its batch
-		ticket.Ordered = p.Line != nil
+		if p.Line != nil { // a nil pointer would count as a line
+			ticket.Line = p.Line
+		}
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)
 		p.replica.Submit(p.write, &p.Terms, ticket, &p.trace, p.onWritten)
 	case p.anyReplica() || p.replica.TryRead():

@@ -17,7 +17,7 @@ func (r *proposer) postpone(w write) {
 	}
 }
 
-func isOrdered(w write) bool { return w.ticket.Ordered }
+func isOrdered(w write) bool { return w.ticket.Line != nil }
 
 // anyWaits reports whether some write waits, or is about to by these outcomes. It will be proposed in front of the
 // queue, so an ordered write that is postponed must wait with it.
@@ -25,24 +25,46 @@ func (r *proposer) anyWaits(outcomes []kv.Outcome) bool {
 	return r.waiting.count.Load() > 0 || slices.ContainsFunc(outcomes, func(out kv.Outcome) bool { return out.Waits })
 }
 
-// restoreOrder sorts the ordered writes after some of them have been postponed. They only exchange places with each
-// other, so no other write waits longer. Their entry is a barrier: no write leaves the queue until this has been done.
+// restoreOrder sorts the postponed writes, and the rest of their lines, once ordered writes have been postponed.
+// All other writes keep their places. The entry was a barrier, so no write leaves the queue until this has been done.
 func (q *queue) restoreOrder() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var places []*write
-	var ordered []write
+	postponedLines := map[any]bool{}
 	for w := range q.writes.All() {
-		if isOrdered(*w) {
-			places = append(places, w)
-			ordered = append(ordered, *w)
+		if w.rank != 0 && isOrdered(*w) {
+			postponedLines[w.ticket.Line] = true
 		}
 	}
+	var places []*write
+	for w := range q.writes.All() {
+		if w.rank != 0 || postponedLines[w.ticket.Line] {
+			places = append(places, w)
+		}
+	}
+	for i, w := range inRounds(places) {
+		*places[i] = w
+	}
+}
+
+// inRounds returns the first write of each line, then the second of each, and so on, so that a long line holds up
+// no short one. Writes without a line are in the first round. Each round begins with its oldest write, so none starves.
+func inRounds(writes []*write) []write {
 	const neverProposed = math.MaxUint64
-	slices.SortStableFunc(ordered, func(a, b write) int {
+	oldestFirst := slices.SortedStableFunc(slices.Values(writes), func(a, b *write) int {
 		return cmp.Compare(cmp.Or(a.rank, neverProposed), cmp.Or(b.rank, neverProposed))
 	})
-	for i, place := range places {
-		*place = ordered[i]
+	var rounds [][]write
+	nextRound := map[any]int{}
+	for _, w := range oldestFirst {
+		round := nextRound[w.ticket.Line]
+		if round == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[round] = append(rounds[round], *w)
+		if isOrdered(*w) {
+			nextRound[w.ticket.Line]++
+		}
 	}
+	return slices.Concat(rounds...)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -38,10 +39,11 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 	})
 }
 
-// submitLargeRead submits an ordered write of which one entry has room for only a few. It sends n when it is answered.
+// submitLargeRead submits a write of which one entry has room for only a few, and sends n when it is answered.
+// The writes of one channel share a line.
 func submitLargeRead(t *testing.T, p *Shard, n int, answered chan<- int) {
 	get := &kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}
-	p.Submit(get, nil, overload.Ticket{Ordered: true}, nil, func(_ kv.Outcome, err error) {
+	p.Submit(get, nil, overload.Ticket{Line: answered}, nil, func(_ kv.Outcome, err error) {
 		assert.NoError(t, err)
 		answered <- n
 	})
@@ -56,21 +58,54 @@ func TestPostponedWritesKeepTheirOrderAndLetOthersPass(t *testing.T) {
 		_, p := c.leader(0)
 		const writes = 100
 		answered := make(chan int, writes)
-		ahead := make(chan int, 1)
+		others := []overload.Ticket{{}, {Line: new(int)}}
+		ahead := make(chan int, len(others))
 		p.proposer.turn.Lock() // so that the entries are full
 		for i := range writes {
 			submitLargeRead(t, p, i, answered)
 		}
-		p.Write(putOf("small", "v"), func(_ kv.Outcome, err error) {
-			assert.NoError(t, err)
-			ahead <- len(answered)
-		})
+		for _, ticket := range others {
+			p.Submit(putOf("small", "v"), nil, ticket, nil, func(_ kv.Outcome, err error) {
+				assert.NoError(t, err)
+				ahead <- len(answered)
+			})
+		}
 		p.proposer.turn.Unlock()
-		require.Less(t, <-ahead, writes/2, "the small write is in the third entry")
+		for range others {
+			require.Less(t, <-ahead, writes/2, "the small writes are in the third entry")
+		}
 		for i := range writes {
 			require.Equal(t, i, <-answered)
 		}
 	})
+}
+
+func TestPostponedLinesTakeTurns(t *testing.T) {
+	// A capital names a line, and a small letter a write without one. A digit is the rank of a postponed write.
+	for _, c := range []struct{ name, queued, want string }{
+		{"a line regains its order", "A A1 A2", "A1 A2 A"},
+		{"new writes keep their places", "x B B A y A1 z", "x B B A1 y A z"},
+		{"short lines pass a long one", "A1 A2 A3 x4 y5 B6 B7", "A1 x4 y5 B6 A2 B7 A3"},
+		{"the oldest goes first", "B8 B9 x1 A2 A3", "x1 A2 B8 A3 B9"},
+	} {
+		q := newQueue(100, time.Hour)
+		for name := range strings.FieldsSeq(c.queued) {
+			w := write{body: []byte(name)}
+			if unicode.IsUpper(rune(name[0])) {
+				w.ticket.Line = name[0]
+			}
+			if len(name) > 1 {
+				w.rank = uint64(name[1] - '0')
+			}
+			q.writes.Push(w, writeCost, time.Now())
+		}
+		q.restoreOrder()
+		var got []string
+		for w := range q.writes.All() {
+			got = append(got, string(w.body))
+		}
+		assert.Equal(t, c.want, strings.Join(got, " "), c.name)
+	}
 }
 
 // The first entry postpones some of the ordered writes. It then runs out of room for old values, so the others wait.
