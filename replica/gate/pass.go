@@ -314,7 +314,8 @@ func (p *Pass) submit(inline bool) {
 		}
 		ticket := p.ticket()
 		ticket.Followed = p.Followed && inline // a write that was held up has lost the rest of its batch
-		if p.Line != nil { // a nil pointer would count as a line
+		// A nil pointer would count as a line.
+		if p.Line != nil {
 			ticket.Line = p.Line
 		}
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)

@@ -33,7 +33,6 @@ func (r *rewriter) push() {
 		return
 	}
 	r.p.propose(command.KindRewrite, r.stepOf(rule).AppendTo(nil), func(error) {
-		r.p.proposer.liftBarrier()
 		r.stepping.Store(false)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/overload"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
@@ -137,6 +139,49 @@ func TestWaitingWritesDoNotOvertakePostponedOnes(t *testing.T) {
 			require.Equal(t, i, <-answered)
 		}
 	})
+}
+
+// countInLine submits an ordered increment, whose entry is a barrier, and returns the channel of its answer.
+func (p *proposing) countInLine() <-chan error {
+	answer := make(chan error, 1)
+	p.Submit(incrOf("n"), nil, overload.Ticket{Line: p}, nil, func(_ kv.Outcome, err error) { answer <- err })
+	synctest.Wait()
+	return answer
+}
+
+func TestEntryOfAFormerTermLiftsNoLaterBarrier(t *testing.T) {
+	for name, end := range map[string]func(*proposing){
+		"applied":  func(p *proposing) { p.commit(0) },
+		"replaced": func(p *proposing) { p.report(0, raft.ErrNotLeader) },
+		"given up": func(p *proposing) { p.pass(p.o.uncertainTimeout) },
+	} {
+		whileLeading(t, func(t *testing.T, p *proposing) {
+			p.countInLine()
+			p.elect(1, 4)
+			for range 1 + worthwhile {
+				p.countInLine()
+			}
+			end(p)
+			require.Equal(t, []int{1, 1}, p.sizes(), name)
+			p.commit(1)
+			require.Equal(t, []int{1, 1, worthwhile}, p.sizes(), name)
+		})
+	}
+}
+
+func TestOrderedWriteOfAFormerTermIsNotProposedAgain(t *testing.T) {
+	for _, turnedBack := range []kv.Outcome{{Postponed: true}, {Waits: true}} {
+		whileLeading(t, func(t *testing.T, p *proposing) {
+			first := p.countInLine()
+			p.elect(1, 4)
+			second := p.countInLine()
+			p.proposer.applied(1, []kv.Outcome{turnedBack}, runTimes{})
+			p.commit(1)
+			require.NoError(t, <-second)
+			require.ErrorIs(t, <-first, kv.ErrNotLeader)
+			require.Len(t, p.entries, 2)
+		})
+	}
 }
 
 func TestLargeOldValuesKeepPipelinedWritesInOrder(t *testing.T) {

@@ -198,7 +198,7 @@ func (r *proposer) enterTerm() {
 	if l.mine && l.term == r.ledTerm {
 		return
 	}
-	r.waiting.barrier.Store(false) // a step of a former term is in front of all that follows
+	r.waiting.barrier.Store(0) // a step of a former term is in front of all that follows
 	giveUp := time.Now().Add(r.p.o.uncertainTimeout)
 	r.mu.Lock()
 	for _, f := range r.flights {
@@ -444,14 +444,18 @@ func (r *proposer) send(f *flight) {
 	if details&command.OldValues != 0 && writes > 1 { // apply may turn back any write but the first
 		f.barrier = true
 	}
-	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes) || slices.ContainsFunc(f.writes, isOrdered)
+	if f.writes[0].kind == command.KindRewrite || slices.ContainsFunc(f.writes, isOrdered) {
+		f.barrier = true
+	}
+	f.barrier = f.barrier || r.indexesNeedBarrier(f.writes)
 	cmd := r.encode(f, now, details)
 	if err := checkEntry(cmd); err != nil { // nobody could apply it
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
 		return
 	}
-	if r.wakeBy(f.deadline); f.barrier || f.writes[0].kind == command.KindRewrite {
-		r.waiting.barrier.Store(true)
+	r.wakeBy(f.deadline)
+	if f.barrier {
+		r.waiting.barrier.Store(sequence)
 	}
 	if f.window, f.bytes = f.writes[0].ticket.Window, len(cmd); f.window != nil {
 		f.window.Begin(f.bytes)
@@ -544,6 +548,8 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 		switch {
 		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
+		case f.former && isOrdered(w) && (outcomes[i].Waits || outcomes[i].Postponed):
+			r.p.refuse(w.done, kv.ErrNotLeader) // its barrier ended with its term, so its line may have gone on
 		case outcomes[i].Waits, outcomes[i].Postponed && isOrdered(w) && anyWaits:
 			r.wait(w)
 		case outcomes[i].Postponed:

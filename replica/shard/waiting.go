@@ -23,8 +23,8 @@ import (
 // proposed that would lock a hash key for which it waits. A step that must not wait stays only for the rolls that
 // have been proposed already.
 type waiting struct {
-	barrier atomic.Bool  // such a step is in flight
-	count   atomic.Int32 // len(writes)
+	barrier atomic.Uint64 // the sequence of such an entry in flight, or 0
+	count   atomic.Int32  // len(writes)
 
 	mu     sync.Mutex
 	writes []waiter // by rank
@@ -57,7 +57,7 @@ func spansShards(op kv.Write) bool {
 }
 
 // holdsBack reports whether a new write must take its place in the queue.
-func (w *waiting) holdsBack() bool { return w.barrier.Load() || w.count.Load() > 0 }
+func (w *waiting) holdsBack() bool { return w.barrier.Load() != 0 || w.count.Load() > 0 }
 
 // take removes the writes for which choose is true, and returns them in their order. choose may change the others.
 func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
@@ -203,16 +203,10 @@ func (r *proposer) arrange(f *flight) {
 	r.placeUnlocks(writes)
 }
 
-// pass follows the answers to all writes of an entry.
+// pass follows the answers to all writes of an entry, and lifts its barrier. If the entry is of a former term, a
+// later entry may be the barrier by now.
 func (r *proposer) pass(f *flight) {
-	if f.barrier {
-		r.liftBarrier()
-	}
-}
-
-// liftBarrier follows the answer to a step.
-func (r *proposer) liftBarrier() {
-	if r.waiting.barrier.Swap(false) {
+	if f.barrier && r.waiting.barrier.CompareAndSwap(f.sequence, 0) {
 		r.queue.signal()
 	}
 }
@@ -241,7 +235,7 @@ func (r *proposer) expireWaiting(leads bool) {
 
 // resumed proposes the waiting writes that are free, and reports whether those in the queue may follow.
 func (r *proposer) resumed() bool {
-	for !r.waiting.barrier.Load() {
+	for r.waiting.barrier.Load() == 0 {
 		if r.waiting.count.Load() == 0 { // only after the barrier is it complete
 			return true
 		}
