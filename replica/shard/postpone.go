@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
-// writes may overtake it. The first write of an entry is never skipped, which guarantees progress.
+// postpone requeues a write that was skipped because its entry exceeded the memory budget. Later writes may
+// overtake it, except those of its line. The first write of an entry is never skipped, which guarantees progress.
 func (r *proposer) postpone(w write) {
 	w.ticket.Followed = false
 	if err := r.queue.put(w); err != nil {
@@ -19,8 +19,8 @@ func (r *proposer) postpone(w write) {
 
 func isOrdered(w write) bool { return w.ticket.Line != nil }
 
-// anyWaits reports whether some write waits, or is about to by these outcomes. It will be proposed in front of the
-// queue, so an ordered write that is postponed must wait with it.
+// anyWaits reports whether a write is waiting, or one of the outcomes makes it wait. Waiting writes are proposed
+// before the queue, so an ordered write that is postponed must then wait too.
 func (r *proposer) anyWaits(outcomes []kv.Outcome) bool {
 	return r.waiting.count.Load() > 0 || slices.ContainsFunc(outcomes, func(out kv.Outcome) bool { return out.Waits })
 }
@@ -47,8 +47,9 @@ func (q *queue) restoreOrder() {
 	}
 }
 
-// inRounds returns the first write of each line, then the second of each, and so on, so that a long line holds up
-// no short one. Writes without a line are in the first round. Each round begins with its oldest write, so none starves.
+// inRounds returns the first write of each line, then the second of each, and so on. Writes without a line are in the
+// first round. Each round begins with its oldest write, so a short line waits for older ones only if their first
+// writes fill an entry.
 func inRounds(writes []*write) []write {
 	const neverProposed = math.MaxUint64
 	oldestFirst := slices.SortedStableFunc(slices.Values(writes), func(a, b *write) int {

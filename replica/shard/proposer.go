@@ -36,7 +36,7 @@ import (
 //   - Each write is answered once, by whoever removes its flight from flights.
 //   - A write is refused only if it has changed nothing and never will, for clients repeat it. In
 //     any doubt the answer is kv.ErrTimeout, and the entry is not proposed again.
-//   - Writes enter the log in the order of their arrival; postpone and arrange are the exceptions. Those
+//   - Writes enter the log in the order of their arrival; postpone, restoreOrder and arrange are the exceptions. Those
 //     that wait for their hash key keep their order within it.
 //   - A write aliases its request, and must not be read after its answer.
 type proposer struct {
