@@ -5,10 +5,11 @@
 //	"double quoted"   \n \r \t \0 \\ \" \' \xHH \uHHHH
 //	'single quoted'   every byte as it stands
 //	--flag="a b"      quotes begin a word, or the value of a flag; not inside
+//	{"a": [1, 2]}     JSON, as it stands; see json.go
 //	;                 ends a command
 //	# at a word start comments the rest of the line out
 //
-// A backslash or an open quote at the end of a line asks for another line.
+// A backslash, an open quote or open JSON at the end of a line asks for another line.
 package parse
 
 import (
@@ -93,6 +94,8 @@ type scanner struct {
 	text      string
 	at        int
 	variables map[string]string
+	// ordinaryUntil is the end of a text that resembles JSON but is read as words. It is not examined again.
+	ordinaryUntil int
 }
 
 func (s *scanner) atVariable() bool {
@@ -119,7 +122,7 @@ func (s *scanner) command() ([]Word, error) {
 		if s.at >= len(s.text) || s.text[s.at] == ';' || s.text[s.at] == '\n' {
 			return words, nil
 		}
-		word, err := s.word()
+		word, err := s.argument(words)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +151,7 @@ func (s *scanner) skipBlanks() {
 }
 
 // word reads one word, which may combine quoted, escaped and bare parts. A quote after a bare
-// character is an error, except in --flag="value". Otherwise unquoted JSON such as {"a":1} would
+// character is an error, except in --flag="value". Otherwise an expression such as a="1" would
 // silently lose its quotes.
 func (s *scanner) word() (Word, error) {
 	word, flag := Word{}, s.text[s.at] == '-'
@@ -156,7 +159,7 @@ func (s *scanner) word() (Word, error) {
 	for protected := false; ; {
 		typed := s.bare()
 		out = append(out, typed...)
-		if s.at == len(s.text) || strings.IndexByte(wordEnds, s.text[s.at]) >= 0 {
+		if s.endsWord(s.at) {
 			word.Text = string(out)
 			return word, nil
 		}
@@ -176,6 +179,10 @@ func (s *scanner) word() (Word, error) {
 }
 
 const wordEnds = " \t\r\n;"
+
+func (s *scanner) endsWord(at int) bool {
+	return at == len(s.text) || strings.IndexByte(wordEnds, s.text[at]) >= 0
+}
 
 // bare reads the characters that stand for themselves outside quotes, which may be none.
 func (s *scanner) bare() string {

@@ -62,7 +62,7 @@ func TestLineMistakes(t *testing.T) {
 		require.ErrorIs(t, err, parse.ErrIncomplete, "%q", text)
 	}
 	for text, at := range map[string]int{`x \q`: 2, `x a "\x4"`: 5, `x "\u12"`: 3, `get \xZZ`: 4,
-		`set t j {"a":1}`: 9, `set t j don't`: 11} {
+		`set t j a"b"`: 9, `set t j don't`: 11} {
 		_, err := parse.Line(text)
 		var syntax *parse.SyntaxError
 		require.ErrorAs(t, err, &syntax, "%q", text)

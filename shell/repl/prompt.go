@@ -128,6 +128,7 @@ func (p *prompt) run(ctx context.Context, text string) {
 		syntaxError(p.s, "syntax", text, err)
 		return
 	}
+	warnOfBracket(p.s, commands)
 	ctx, stop := p.interruptible(ctx)
 	defer stop()
 	for p.s.Queued = commands; len(p.s.Queued) > 0; {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/internal/textfile"
@@ -22,6 +23,8 @@ import (
 // largest size, every byte written as \xHH, still fits.
 const maxLine = 4*setting.LargestValue + 1<<20
 
+var errTooLong = fmt.Errorf("the command is longer than the limit of %d MiB", maxLine>>20)
+
 // inline is the name of commands given on the command line: they have no place
 // worth telling.
 const inline = "-e"
@@ -32,7 +35,7 @@ type Options struct {
 	Variables map[string]string // what ${name} stands for; nil = nothing is replaced
 	KeepGoing bool              // run what comes after an error
 	Encoding  string            // as textfile.NewReader takes it
-	// Whole says that the next line never has to be waited for, so a select can look whether it goes on there.
+	// Whole says that the next line never has to be waited for, so a select or JSON may go on there.
 	Whole bool
 }
 
@@ -79,6 +82,7 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 			failed = cmp.Or(failed, status)
 		}
 		s.At = o.place(first)
+		warnOfBracket(s, commands)
 		for s.Queued = commands; len(s.Queued) > 0 && goesOn(); {
 			status = s.Run(ctx, s.Dequeue())
 			if s.Stops(status) {
@@ -104,7 +108,7 @@ type lines struct {
 	number   int
 	end      string // of the last line read
 	broken   bool   // nothing more can be read
-	ahead    *lineAhead
+	ahead    []lineAhead
 }
 
 // lineAhead is the result of a read whose line has not been used yet.
@@ -113,26 +117,44 @@ type lineAhead struct {
 	err  error
 }
 
-func (l *lines) peek() (textfile.Piece, error) {
-	if l.ahead == nil {
+// peek returns the line that follows n unused ones.
+func (l *lines) peek(n int) (textfile.Piece, error) {
+	for len(l.ahead) <= n {
+		if len(l.ahead) > 0 { // the reader reuses its buffer
+			last := &l.ahead[len(l.ahead)-1].line
+			last.Text = bytes.Clone(last.Text)
+		}
 		line, err := l.in.Line(maxLine)
-		l.ahead = &lineAhead{line, err}
+		l.ahead = append(l.ahead, lineAhead{line, err})
 	}
-	return l.ahead.line, l.ahead.err
+	return l.ahead[n].line, l.ahead[n].err
 }
 
-// statementGoesOn reports whether the next line continues a select at the end of text.
-func (l *lines) statementGoesOn(text string, commands [][]parse.Word) bool {
-	if !l.options.Whole || len(commands) == 0 || !parse.HasStatement(commands[len(commands)-1]) {
+// goesOn reports whether the next line continues a statement or a JSON value at the end of text.
+func (l *lines) goesOn(text string, commands [][]parse.Word) bool {
+	if !l.options.Whole || len(commands) == 0 {
 		return false
 	}
-	line, err := l.peek()
-	return err == nil && parse.Continues(text, string(line.Text))
+	statement := parse.HasStatement(commands[len(commands)-1])
+	if !statement && !slices.ContainsFunc(commands, parse.HasBracket) {
+		return false
+	}
+	line, err := l.peek(0)
+	if err != nil {
+		return false
+	}
+	next := string(line.Text)
+	if _, isJSON := parse.Nesting(next); isJSON && !statement { // a string alone does not tell yet
+		if line, err := l.peek(1); err == nil {
+			next += "\n" + string(line.Text)
+		}
+	}
+	return parse.Continues(text, next)
 }
 
 func (l *lines) next() (string, error) {
-	line, err := l.peek()
-	l.ahead = nil
+	line, err := l.peek(0)
+	l.ahead = l.ahead[1:]
 	if errors.Is(err, io.EOF) {
 		return "", err
 	}
@@ -161,10 +183,15 @@ func (l *lines) commands() (text string, commands [][]parse.Word, err error) {
 	for {
 		commands, err = parse.Expand(text, l.options.Variables)
 		incomplete := errors.Is(err, parse.ErrIncomplete)
-		if !incomplete && !l.statementGoesOn(text, commands) {
+		if !incomplete && !l.goesOn(text, commands) {
 			return text, commands, err
 		}
-		if text, err = l.continued(text, incomplete && !strings.HasSuffix(text, `\`)); err != nil {
+		if errors.Is(err, parse.ErrOpenJSON) {
+			text, err = l.continuedJSON(text)
+		} else {
+			text, err = l.continued(text, incomplete && !strings.HasSuffix(text, `\`))
+		}
+		if err != nil {
 			return text, nil, err
 		}
 	}
@@ -186,12 +213,49 @@ func (l *lines) continued(text string, quoted bool) (string, error) {
 			return text, err
 		}
 		if l.broken = len(all)+len(more) > maxLine; l.broken {
-			return text, fmt.Errorf("the command is longer than the limit of %d MiB", maxLine>>20)
+			return text, errTooLong
 		}
 		all = append(textfile.Append(all, []byte(joint), maxLine+1), more...)
 		if !quoted || strings.ContainsAny(more, `"'\`) {
 			return string(all), nil
 		}
+	}
+}
+
+// continuedJSON adds lines to an open JSON value, up to the first that closes a bracket of text or is no JSON.
+func (l *lines) continuedJSON(text string) (string, error) {
+	all := []byte(text)
+	for depth := 0; ; {
+		more, err := l.next()
+		if errors.Is(err, io.EOF) {
+			return string(all), &parse.SyntaxError{At: len(all), Text: parse.ErrOpenJSON.Error()}
+		}
+		if err != nil {
+			return text, err
+		}
+		if len(all)+len(more) > maxLine {
+			l.broken = true
+			return text, errTooLong
+		}
+		all = append(append(all, '\n'), more...)
+		change, isJSON := parse.Nesting(more)
+		depth += change
+		if depth < 0 || !isJSON {
+			return string(all), nil
+		}
+	}
+}
+
+// warnOfBracket tells whoever has begun JSON with a bracket alone that the command does not wait for the rest.
+func warnOfBracket(s *command.Session, commands [][]parse.Word) {
+	if len(commands) == 0 {
+		return
+	}
+	words := commands[len(commands)-1]
+	last := words[len(words)-1]
+	if !last.Literal && last.Text != "" && strings.Trim(last.Text, "{[") == "" && s.Printer.People() {
+		s.PrintWarnings([]string{"the last word is taken as the text " + last.Text +
+			`; JSON goes on in the next line if it begins as in {"name": or with a single quote`})
 	}
 }
 

@@ -1,0 +1,158 @@
+package parse
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// A JSON object or array needs no quotes, and becomes one word as it was typed. But brackets are also ordinary
+// characters: `multi_get h [1, 2]` names two sort keys. A text is therefore read as JSON only if it would be a mistake
+// as ordinary words.
+
+// ErrOpenJSON is the ErrIncomplete of a JSON value whose closing bracket is missing.
+var ErrOpenJSON error = openJSONError{}
+
+type openJSONError struct{}
+
+func (openJSONError) Error() string { return "a JSON value lacks its closing bracket" }
+func (openJSONError) Unwrap() error { return ErrIncomplete }
+
+const (
+	jsonString = `"(\\.|[^"\\])*"`
+	// jsonToken matches the start of any token but a string. No command begins so.
+	jsonToken = `[][{},\d-]|(true|false|null)\b`
+)
+
+var (
+	jsonStart   = regexp.MustCompile(`^([\w.-]+=)?[{[]`)
+	jsonStrings = regexp.MustCompile(jsonString)
+	jsonLine    = regexp.MustCompile(`^\s*("|$|` + jsonToken + `)`)
+	// noCommand matches a further line that can only be JSON. A string alone could be the quoted name of a command.
+	noCommand = regexp.MustCompile(`\n\s*(` + jsonToken + `|` + jsonString + `\s*[]:,}])`)
+)
+
+// Nesting returns how many more brackets a line of JSON opens than it closes. ok is false if the line is something
+// else. It lets a reader find the end of a long value without parsing all of it after each line.
+func Nesting(line string) (change int, ok bool) {
+	for _, c := range jsonStrings.ReplaceAllString(line, "") {
+		switch c {
+		case '{', '[':
+			change++
+		case '}', ']':
+			change--
+		}
+	}
+	return change, jsonLine.MatchString(line)
+}
+
+// HasBracket reports whether an ordinary word of a command may turn out to begin a JSON value in further lines.
+func HasBracket(command []Word) bool {
+	for _, word := range command {
+		if !word.Literal && jsonStart.MatchString(word.Text) {
+			return true
+		}
+	}
+	return false
+}
+
+// argument reads the word that follows the given ones. It may be a JSON value, also after NAME=.
+func (s *scanner) argument(before []Word) (Word, error) {
+	opening := jsonStart.FindString(s.text[s.at:])
+	if opening == "" || s.at < s.ordinaryUntil {
+		return s.word()
+	}
+	name := opening[:len(opening)-1]
+	end, err := s.measureJSON(s.at + len(name))
+	if !s.failsAsWords(before, end, err == nil) {
+		s.ordinaryUntil = end
+		return s.word()
+	}
+	if err != nil {
+		s.at = end
+		return Word{}, err
+	}
+	var word Word
+	word.protect(name)
+	word.Text, err = s.expandJSON(end)
+	return word, err
+}
+
+// measureJSON returns the offset up to which the text from start on is JSON, and an error unless that is a whole word.
+func (s *scanner) measureJSON(start int) (end int, _ error) {
+	// The added line end makes an open string a mistake at once, since no further line could mend it.
+	decoder := json.NewDecoder(io.MultiReader(strings.NewReader(s.text[start:]), strings.NewReader("\n")))
+	var value json.RawMessage
+	err := decoder.Decode(&value)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		end = min(start+int(syntax.Offset)-1, len(s.text))
+		return end, s.invalidJSON(end, syntax.Error())
+	}
+	if err != nil {
+		return len(s.text), ErrOpenJSON
+	}
+	end = start + len(value)
+	if !s.endsWord(end) {
+		return end, s.invalidJSON(end, "text follows the closing bracket")
+	}
+	return end, nil
+}
+
+func (s *scanner) invalidJSON(at int, cause string) error {
+	text := fmt.Sprintf("not valid JSON: %s; if other text is meant, put it in single quotes", cause)
+	return &SyntaxError{At: min(at, len(s.text)-1), Text: text}
+}
+
+// failsAsWords reports whether the JSON up to end is certain to be a mistake if it is read as ordinary words.
+func (s *scanner) failsAsWords(before []Word, end int, complete bool) bool {
+	trial := *s
+	words := 0
+	for ; trial.at < end && !trial.endsWord(trial.at); words++ {
+		_, err := trial.word()
+		if err != nil {
+			return !errors.Is(err, ErrIncomplete)
+		}
+		trial.skipBlanks()
+	}
+	// Only a TTL may follow the value of set, and no TTL ends with a bracket.
+	if awaitsValueOfSet(before) && (words > 2 || (words == 2 && complete && trial.at >= end)) {
+		return true
+	}
+	return noCommand.MatchString(s.text[s.at:end])
+}
+
+func awaitsValueOfSet(words []Word) bool {
+	isKey := func(w Word) bool { return w.Literal || !strings.HasPrefix(w.Text, "-") }
+	return len(words) == 3 && strings.EqualFold(words[0].Text, "set") && isKey(words[1]) && isKey(words[2])
+}
+
+// expandJSON reads valid JSON up to end. Variables can stand only in its strings, and are escaped to stay within them.
+func (s *scanner) expandJSON(end int) (string, error) {
+	var out []byte
+	for s.at < end {
+		start := s.at
+		if !s.atVariable() {
+			out = append(out, s.text[s.at])
+			s.at++
+			continue
+		}
+		value, err := s.variable(nil)
+		if err != nil {
+			return "", err
+		}
+		if !utf8.Valid(value) {
+			return "", &SyntaxError{At: start, Text: "this variable is not UTF-8, so JSON cannot hold it"}
+		}
+		var quoted bytes.Buffer
+		encoder := json.NewEncoder(&quoted)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(string(value)) // every string has an encoding
+		out = append(out, quoted.Bytes()[len(`"`):quoted.Len()-len("\"\n")]...)
+	}
+	return string(out), nil
+}
