@@ -1,6 +1,9 @@
 package bench
 
-import "time"
+import (
+	"os"
+	"time"
+)
 
 // cpuUse is either a reading of the CPU clocks, taken at the time at, or the difference of two
 // readings, which are wall apart. Times include user and system mode. A run takes its readings
@@ -13,7 +16,7 @@ type cpuUse struct {
 // cpuTimes reads the clocks of this process and of the servers with the given process IDs, which
 // must be on this machine and outlive the run.
 func cpuTimes(servers []int) cpuUse {
-	u := cpuUse{client: ownCPU(), at: time.Now()}
+	u := cpuUse{client: ProcessCPU(os.Getpid()), at: time.Now()}
 	for _, pid := range servers {
 		u.servers += ProcessCPU(pid)
 	}

@@ -11,14 +11,6 @@ import (
 // syncData makes a file's content durable without its times.
 func syncData(f *os.File) error { return syscall.Fdatasync(int(f.Fd())) }
 
-func ownCPU() time.Duration {
-	var u syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
 // ProcessCPU is the processor time that a process has used, or 0 if it has ended. It reads the process's clock,
 // because /proc counts in steps of 10 ms, which is too coarse for a short run.
 func ProcessCPU(pid int) time.Duration {

@@ -9,9 +9,5 @@ import (
 
 func syncData(f *os.File) error { return f.Sync() }
 
-// CPU times are read from Linux's /proc only.
-
-func ownCPU() time.Duration { return 0 }
-
-// ProcessCPU is not known here.
+// ProcessCPU returns 0, because processor times are read only on Linux.
 func ProcessCPU(int) time.Duration { return 0 }
