@@ -7,7 +7,7 @@ var deepPackages = []string{
 	// These need a browser or another large installation.
 	"test/console", "test/helm", "test/image",
 	// These test the benchmarks, the harness and the packaging.
-	"test/bench", "test/cluster", "test/deploy",
+	"test/apply", "test/bench", "test/cluster", "test/deploy",
 	// These take features through many scenarios in whole clusters. Each feature also has tests beside its code.
 	"test/backup", "test/compat", "test/duplicate", "test/embedded", "test/gate", "test/observe", "test/sim",
 	"test/split", "test/system", "test/trust",
@@ -73,7 +73,7 @@ var deepTests = map[string]selection{
 	),
 	"replica/engine/mem":      only("TestMetamorphic"),
 	"replica/engine/rowcache": only("TestCachedRangesEqualUncached", "TestMetamorphic"),
-	"replica/read":            only("TestGetManyIsManyGets"),
+	"test/read":               only("TestGetManyIsManyGets"),
 	"replica/bulkload":        only("TestDamagedFiles"),
 	"shell/transfer/parquet":  only("TestEveryChangedByteGivesRowsOrAnError"),
 }

@@ -92,7 +92,8 @@ var spared = map[string]selection{
 		"TestLoadIsCompactedFewTimesAndThenRests", "TestNoLeak", "TestPlantedFaultsOfDirectWalksAreFound",
 	),
 	"replica/engine/rowcache": only("TestCachedRangesEqualUncached", "TestShardAgreesWithAMap"),
-	"replica/read":            only("TestGetManyIsManyGets", "TestPagesKeepTheirOrderThroughSplits"),
+	"replica/read":            only("TestPagesKeepTheirOrderThroughSplits"),
+	"test/read":               only("TestGetManyIsManyGets"),
 	"replica/route": only(
 		"TestManyHashesAreDeletedInOneStep", "TestRehearsedWalksGiveTheResultsOfApply",
 		"TestTheLargestTransactionsAreForwarded",

@@ -1,6 +1,8 @@
 //go:build cgo
 
-package apply
+// Package apply_test times the costliest log entries on RocksDB. Beside replica/apply, it would add the engine's
+// modules to the go.sum of every program that imports test/fakekv.
+package apply_test
 
 import (
 	"fmt"
@@ -14,6 +16,8 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/gaps"
@@ -96,17 +100,26 @@ func BenchmarkLongestApplyOfDeletes(b *testing.B) {
 func longestDelete(b *testing.B, indexes int, puts []kv.Mutation) time.Duration {
 	r, closeReplica := replicaOnRocks(b)
 	defer closeReplica()
-	r.run(quietly(append(arrayIndexes(b, indexes), mutate("h", puts...))...))
+	header := command.Header{Level: release.Latest, StampMS: stampMS}
+	r.timed(entry(header, append(arrayIndexes(b, indexes), &kv.Mutate{HashKey: []byte("h"), Mutations: puts})...))
 	require.NoError(b, r.engine.Flush())
 	runtime.GC()
-	longest, _ := r.timed(quietly(lazyRanges(1)))
-	step := latestEntry(command.KindRewrite, command.Rewrite{Short: true, Prefix: enc("h", "")}.AppendTo(nil))
+	removeAll := &kv.Txn{HashKey: []byte("h"), Lazy: true, Then: []kv.Mutation{{Kind: kv.KindRemoveRange}}}
+	longest, _ := r.timed(entry(header, removeAll))
+	header.Kind = command.KindRewrite
+	step := command.Rewrite{Short: true, Prefix: storedKey("h")}.AppendTo(command.AppendHeader(nil, header))
 	for r.State().Deferred != nil {
 		took, _ := r.timed(step)
 		longest = max(longest, took)
 	}
-	require.Zero(b, r.indexEntries())
+	r.requireNoIndexEntries()
 	return longest
+}
+
+type replica struct {
+	*apply.Applier
+	t      *testing.B
+	engine engine.Engine
 }
 
 func replicaOnRocks(b *testing.B) (_ *replica, closeReplica func()) {
@@ -116,8 +129,8 @@ func replicaOnRocks(b *testing.B) (_ *replica, closeReplica func()) {
 	require.NoError(b, err)
 	e, err := opener.Open(b.TempDir(), engine.Options{})
 	require.NoError(b, err)
-	r := &replica{t: b, Applier: New(Identity{}, State{Slots: key.AllSlots}), engine: gaps.Over(e)}
-	r.Remember(NewKnown(16 << 20))
+	r := &replica{t: b, Applier: apply.New(apply.Identity{}, apply.State{Slots: key.AllSlots}), engine: gaps.Over(e)}
+	r.Remember(apply.NewKnown(16 << 20))
 	return r, func() {
 		require.NoError(b, r.engine.Close())
 		require.NoError(b, opener.Close())
@@ -129,8 +142,8 @@ func longestApply(b *testing.B, fields int, follow bool, writes []kv.Write) (who
 	defer closeReplica()
 	r.fill("old", fields)
 	require.NoError(b, r.engine.Flush())
-	header := command.Header{StampMS: stampAt(now), Follow: follow}
-	r.run(entry(header, put("other", "", "", 0)))
+	header := command.Header{StampMS: stampMS, Follow: follow}
+	r.timed(entry(header, &kv.Put{Key: storedKey("other")}))
 	for _, w := range writes {
 		raw := entry(header, w)
 		runtime.GC()
@@ -141,7 +154,7 @@ func longestApply(b *testing.B, fields int, follow bool, writes []kv.Write) (who
 	return whole, stored
 }
 
-// timed is run for an entry that must change something.
+// timed applies and stores an entry, which must change something.
 func (r *replica) timed(raw []byte) (whole, stored time.Duration) {
 	began, batch := time.Now(), new(engine.Batch)
 	e, err := command.Decode(raw)
@@ -155,12 +168,21 @@ func (r *replica) timed(raw []byte) (whole, stored time.Duration) {
 	return time.Since(began), time.Since(evaluated)
 }
 
-// copying is what Redis's RENAME and COPY do to their destination.
-func copying(fields int) []byte {
-	all, persist := fieldNames(0, fields), object.AppendOp(nil, object.Expire, object.Persist, 0)
-	return slices.Concat(bareOp(object.Delete), settingAll(all[:1]), persist, settingAll(all[1:]), persist)
+func (r *replica) fill(hashKey string, fields int) {
+	for names := range slices.Chunk(fieldNames(0, fields), 1000) {
+		puts := &kv.Mutate{HashKey: []byte(hashKey)}
+		for _, name := range names {
+			puts.Mutations = append(puts.Mutations, kv.Mutation{Kind: kv.KindPut, SortKey: name, Value: name[1:2]})
+		}
+		r.timed(entry(command.Header{StampMS: stampMS}, puts))
+	}
 }
 
-func settingAndCounting() []byte {
-	return append(settingAll(fieldNames(0, 1)), bareOp(object.CountFields)...)
+func (r *replica) requireNoIndexEntries() {
+	entries, err := r.engine.NewIter(engine.IterOptions{Lower: engine.IndexPrefix, Upper: engine.IndexesEnd})
+	require.NoError(r.t, err)
+	defer entries.Close()
+	var page engine.Page
+	require.NoError(r.t, entries.Next(1, 1<<20, &page))
+	require.Zero(r.t, page.Len())
 }

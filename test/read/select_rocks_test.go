@@ -1,6 +1,6 @@
 //go:build cgo
 
-package read
+package read_test
 
 import (
 	"cmp"
@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/gaps"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/engine/rowcache"
+	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -30,7 +31,7 @@ const (
 )
 
 // documentShards returns the shards of a table of documents in RocksDB's files, by partition.
-func documentShards(b *testing.B, count int32) (shards []View) {
+func documentShards(b *testing.B, count int32) (shards []read.View) {
 	declared, err := setting.ParseRecordIndexes(`[{"name":"x","paths":["status","at"]}]`)
 	require.NoError(b, err)
 	base, err := rocks.NewOpener(rocks.DefaultConfig())
@@ -58,13 +59,14 @@ func documentShards(b *testing.B, count int32) (shards []View) {
 		require.NoError(b, e.Apply(&batches[i]))
 		require.NoError(b, e.Flush())
 		slots := key.PartitionSlots(i, count)
-		shards = append(shards, View{Engine: gaps.Over(e), NowSec: 1, Slots: slots, Indexes: indexes, Declared: declared})
+		v := read.View{Engine: gaps.Over(e), NowSec: 1, Slots: slots, Indexes: indexes, Declared: declared}
+		shards = append(shards, v)
 	}
 	return shards
 }
 
 func BenchmarkSelect(b *testing.B) {
-	tables := map[int32][]View{1: documentShards(b, 1), 8: documentShards(b, 8)}
+	tables := map[int32][]read.View{1: documentShards(b, 1), 8: documentShards(b, 8)}
 	newest := kv.Select{Reverse: true, Want: kv.Want{MaxRows: 20}}
 	for _, c := range []struct {
 		name, where string
@@ -78,9 +80,9 @@ func BenchmarkSelect(b *testing.B) {
 		{"filter", "n = ?", 1, kv.Select{Choice: kv.Choice{MayScan: true}}, 1},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			shards, r := tables[c.shards], new(Reader)
+			shards, r := tables[c.shards], new(read.Reader)
 			v := shards[0]
-			v.Neighbour = func(slot uint16) (*Reader, View) { return r, shards[key.PartitionAt(slot, c.shards)] }
+			v.Neighbour = func(slot uint16) (*read.Reader, read.View) { return r, shards[key.PartitionAt(slot, c.shards)] }
 			first := c.request
 			first.Slots, first.As = v.Slots, kv.RowEncoder{}
 			for _, other := range shards[1:] {

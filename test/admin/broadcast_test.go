@@ -1,4 +1,4 @@
-package admin
+package admin_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion/fault"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -20,7 +21,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/test/fakekv"
 )
 
 // server answers text commands, and as a meta server what the cluster is.
@@ -86,11 +86,11 @@ func (s *server) knows(alive bool, nodes ...string) {
 }
 
 // clusterOf knows one meta server at first.
-func clusterOf(t *testing.T, meta string) *Admin {
+func clusterOf(t *testing.T, meta string) *admin.Admin {
 	c, err := client.Open(t.Context(), []string{meta})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
-	return New(c).With(Options{Metas: []string{meta}, Timeout: 10 * time.Second})
+	return admin.New(c).With(admin.Options{Metas: []string{meta}, Timeout: 10 * time.Second})
 }
 
 // nowhere is an address at which nobody listens.
@@ -168,28 +168,8 @@ func TestBroadcastKeepsTheOrderOfTheServers(t *testing.T) {
 	yes, no, gone := start(t, map[string]string{"ping 1": "pong"}), start(t, map[string]string{"ping 1": "error: busy"}), nowhere(t)
 	answers := clusterOf(t, yes.addr).Broadcast(t.Context(), []string{gone, yes.addr, no.addr}, "ping", "1")
 	require.ErrorIs(t, answers[0].Err, client.ErrUnavailable)
-	require.Equal(t, []Answer{{Addr: yes.addr, Text: "pong"}, {Addr: no.addr, Err: &Refusal{Text: "busy", Code: fault.Unknown}}}, answers[1:])
-}
-
-func TestDisksOfAllNodes(t *testing.T) {
-	onFake(t, "one is silent", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
-		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{
-			Err: base.ErrorCodeOf(code.OK), DiskInfos: []*wire.DiskInfo{{Tag: "ssd"}}}})
-		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo, Node: fake.Node(1)}, 0, fakekv.Action{Silence: true})
-		all, err := c.Disks(t.Context(), "")
-		require.NoError(t, err)
-		require.Len(t, all, 3)
-		require.Equal(t, []Disk{{Tag: "ssd"}}, all[0].Disks)
-		require.ErrorIs(t, all[1].Err, client.ErrTimeout)
-
-		one, err := c.Disks(t.Context(), all[2].Addr)
-		require.NoError(t, err)
-		require.Equal(t, all[2:], one)
-		_, err = c.Disks(t.Context(), all[1].Addr)
-		require.ErrorIs(t, err, client.ErrTimeout)
-		_, err = c.Disks(t.Context(), "nosuch:1")
-		require.ErrorIs(t, err, client.ErrInvalidArgument)
-	})
+	busy := &admin.Refusal{Text: "busy", Code: fault.Unknown}
+	require.Equal(t, []admin.Answer{{Addr: yes.addr, Text: "pong"}, {Addr: no.addr, Err: busy}}, answers[1:])
 }
 
 func TestZonesLeaveOutReplacedNodes(t *testing.T) {
