@@ -262,9 +262,9 @@ test-migration: setup ## build commit 849759f, and copy a stopped and a killed c
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
 # The release from which `make test-upgrade` starts, and with which `make test-compare` compares.
-LAST_RELEASE ?= 87902cb3
-# Further releases from which `make test-upgrade` starts: 0.12.0.
-EARLIER_RELEASES ?= e1ef9cf4
+LAST_RELEASE ?= d190aee2
+# Further releases from which `make test-upgrade` starts: 0.13.0.
+EARLIER_RELEASES ?= 87902cb3
 
 .PHONY: test-compare
 test-compare: setup ## give generated files, statements and Python calls to LAST_RELEASE and to this program, and compare the results
