@@ -41,6 +41,26 @@ func TestNoFlagGetsAroundConfirmation(t *testing.T) {
 	}
 }
 
+func TestStatementsAskAsAtThePrompt(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	s.kv.Put("temp", []byte("k"), nil, []byte(`{"n":1}`))
+	stored := func() string {
+		value, _ := s.kv.Value("temp", []byte("k"), nil)
+		return string(value)
+	}
+	require.Nil(t, s.run("update temp set n += 1 where n > 0", nil).Plan)
+	require.Equal(t, `{"n":2}`, stored())
+	for _, tc := range [][2]string{{"update temp set n += 1 --yes", `{"n":3}`}, {"delete from temp --yes", ""}} {
+		before := stored()
+		asked := s.run(tc[0], nil).Plan
+		require.NotNil(t, asked, tc[0])
+		require.Equal(t, command.ExitRefused, s.run(tc[0], new("")).Exit)
+		require.Equal(t, before, stored())
+		require.Equal(t, command.ExitOK, s.run(tc[0], &asked.Confirm).Exit)
+		require.Equal(t, tc[1], stored())
+	}
+}
+
 func TestHiddenContents(t *testing.T) {
 	for _, setting := range []string{"true", "error: no leader"} {
 		s := newSite(t, fakekv.Options{}, unsecured)

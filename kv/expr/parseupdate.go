@@ -20,6 +20,10 @@ import (
 // A "set" at the start may be left out.
 func ParseUpdate(text string, args ...any) (*Update, error) {
 	p := newParser(text, args)
+	return p.update()
+}
+
+func (p *parser) update() (*Update, error) {
 	var actions []action
 	clause := verbSet
 	for more := true; p.clause(&clause) || more; more = p.symbol(",") {

@@ -11,6 +11,13 @@ func ParseSQLFilter(text string, args ...any) (*Filter, error) {
 	return p.filter()
 }
 
+// ParseSQLUpdate is ParseUpdate with the paths of ParseSQLFilter.
+func ParseSQLUpdate(text string, args ...any) (*Update, error) {
+	p := newParser(text, args)
+	p.quotedNames = true
+	return p.update()
+}
+
 // CanonicalSQLPath reads a path that may have names in double quotes, and returns its spelling for ParsePaths.
 func CanonicalSQLPath(text string) (string, error) {
 	p := newParser(text, nil)

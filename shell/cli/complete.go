@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/render"
 )
 
 // Complete gives what may follow: words are those before, last is the one being
@@ -26,11 +27,11 @@ func (s *Session) Complete(words []string, last string) []string {
 	v, used := Find(words)
 	switch {
 	case parse.BeginsStatement(words) && !strings.HasPrefix(last, "-"):
-		candidates = s.completeStatement(last)
+		candidates = s.completeStatement(words, last)
 	case v == nil || used < len(words) && isNoun(words) && !v.takesArguments():
 		candidates = nameParts(words, last)
 	default:
-		candidates = s.completeArgument(v, words[used:], last)
+		candidates = slices.Concat(s.completeArgument(v, words[used:], last), s.completeLead(v, words[used:], last))
 		if used == len(words) { // "table" is a name of its own and a noun as well
 			candidates = append(nameParts(words, last), candidates...)
 		}
@@ -162,7 +163,8 @@ const ValuesMark = "values"
 
 // flagValues are the words that a flag takes.
 var flagValues = map[string][]string{
-	"output": {"table", "wide", "json", "jsonl", "csv", "yaml", "raw"}, "format": {"jsonl", "csv", "binary"},
+	"output":               Mapped(render.Formats, func(f render.Format) string { return string(f) }),
+	"format":               {"jsonl", "csv", "binary"},
 	"hash_key_filter_type": {"anywhere", "prefix", "postfix"}, "sort_key_filter_type": {"anywhere", "prefix", "postfix"},
 	"value_filter_type": {"anywhere", "prefix", "postfix", "exact"}, "match_type": {"all", "exact", "anywhere", "prefix", "postfix"},
 	"status": {"all", "available", "creating", "dropping", "dropped", "alive", "dead", "unalive"}, "node_type": {"all", "meta-server", "replica-server"},

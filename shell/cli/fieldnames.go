@@ -28,27 +28,11 @@ var fieldFlags = []string{
 	"--where", "--if", "--set", "--remove", "--append", "--add", "--fields", "--order_by", "--group_by", "--aggregate",
 }
 
-var (
-	pathAtEnd  = regexp.MustCompile(`[\w$.\[\]*]*$`)
-	tableAtEnd = regexp.MustCompile(`(?i)\sfrom\s+(\S*)$`)
-	fromClause = regexp.MustCompile(`(?i)\sfrom\s+(\S+)`)
-)
+var pathAtEnd = regexp.MustCompile(`[\w$.\[\]*]*$`)
 
 // TakesFields reports whether the word after these may name fields, so that it is completed also within quotes.
 func TakesFields(words []string) bool {
 	return parse.BeginsStatement(words) || len(words) > 0 && slices.Contains(fieldFlags, words[len(words)-1])
-}
-
-// completeStatement completes the table or the field at the end of a select.
-func (s *Session) completeStatement(text string) []string {
-	if typed := tableAtEnd.FindStringSubmatch(text); typed != nil {
-		lead := strings.TrimSuffix(text, typed[1])
-		return Mapped(s.Known().Tables, func(table string) string { return lead + table })
-	}
-	if from := fromClause.FindStringSubmatch(text); from != nil {
-		return s.completeField(from[1], text)
-	}
-	return s.completeField(s.Table, text)
 }
 
 // completeField completes the path at the end of text, unless that is within a quoted text.

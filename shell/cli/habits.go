@@ -26,12 +26,16 @@ var habits = []struct{ pattern, try string }{
 	{`^create (unique )?index `, "index create <table> <name> <path> [path ...]"},
 	{`^drop index `, "index drop <table> <index>"},
 	{`^table create [^-]*\(`, "a table has no declared columns: table create <table>"},
-	{`^update \S+ set `, `update <table> --set 'status = "paid"' --where 'id = 7'`},
-	{`^delete from |^del .*--where`, `delete <table> --where 'status = "spam"'`},
+	{`^update (\S+ )*set( [^-]|$)`, `update <table> set status = "paid" where id = 7, with any flags at the end`},
+	{`^del(ete)? (\S+ )*(from|where)( [^-]|$)`, `delete from <table> where status = "spam", with any flags at the end`},
+	{`^del .*--where`, `delete <table> --where 'status = "spam"'`},
 	{`^delete( [^-]\S*)*$`, "del deletes one record, delete --where those that pass a filter, and clear_data all"},
 }
 
 func adviseOnHabit(words []string) string {
+	if changeStatementIn(words) != "" { // its errors have advice of their own
+		return ""
+	}
 	line := strings.ToLower(strings.Join(words, " "))
 	for _, habit := range habits {
 		if regexp.MustCompile(habit.pattern).MatchString(line) {

@@ -31,7 +31,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
 		c.PrintWarnings(warnings)
-		c.adoptTable(v)
+		if !c.HasChangeStatement() {
+			c.adoptTable(v)
+		}
 		defer c.startPage(v, args)()
 		err = c.run(ctx, v)
 	}
@@ -58,6 +60,9 @@ func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, er
 	if warnings, err = parseFlags(flags, args, v.Deletes); err != nil {
 		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
 		return nil, &UsageError{Text: err.Error(), Try: cmp.Or(adviseOnFlag(flags, err), "usage: "+v.Use)}
+	}
+	if isChangeStatement(append([]string{v.Name()}, Mapped(args, parse.Text)...), flags) {
+		return warnings, nil
 	}
 	return warnings, v.checkArgs(flags)
 }

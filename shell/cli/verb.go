@@ -30,6 +30,8 @@ type Verb struct {
 	// enforce anything: run must call verbRun.proceed or verbRun.change before it acts. Verbs such
 	// as set and del, which only write records, do not set it.
 	Changes bool
+	// Confirms, if set, reports whether a statement in SQL's spelling asks as if the verb were marked with Changes.
+	Confirms func(statement string) bool
 	// AnyReplica marks a verb that only reads records, and gives it the flag --max-age.
 	AnyReplica bool
 	// Deletes marks a verb that deletes what its filters select. See pegasusFilter.
@@ -144,10 +146,10 @@ func Name(words []string) string {
 	return v.Name()
 }
 
-// Changes reports whether the verb that words call administers, and so knows --dry-run.
+// Changes reports whether the verb that words call administers or asks for confirmation, and so knows --dry-run.
 func Changes(words []string) bool {
 	v, _ := Find(words)
-	return v != nil && v.Changes
+	return v != nil && (v.Changes || (v.Confirms != nil && v.Confirms(changeStatementIn(words))))
 }
 
 // Each calls f for every verb, in the order of the help. Variants for ordered tables are left out.

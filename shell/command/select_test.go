@@ -90,8 +90,8 @@ func TestHabitsFromSQLGetAdvice(t *testing.T) {
 			"select 1":                                      "use <table>",
 			"find x":                                        "select",
 			"create index i on t (a)":                       "index create",
-			"update t set a = 1":                            "--set",
-			"delete from t":                                 "--where",
+			"update set a = 1":                              "update <table> set",
+			"delete * from t":                               "delete from <table>",
 			"delete k s":                                    "del deletes",
 		})
 		s.Printer.Quiet = false
@@ -168,7 +168,13 @@ func TestNameWithASpaceWorksInEveryClause(t *testing.T) {
 }
 
 func TestStatementKeepsItsQuotesAfterEveryFlag(t *testing.T) {
-	v, _ := cli.Find([]string{"select"})
+	for _, lead := range []string{"select", "update t set", "delete from"} {
+		checkQuotesAfterFlags(t, lead)
+	}
+}
+
+func checkQuotesAfterFlags(t *testing.T, lead string) {
+	v, _ := cli.Find(strings.Fields(lead))
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	v.AddFlags(flags)
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -176,7 +182,7 @@ func TestStatementKeepsItsQuotesAfterEveryFlag(t *testing.T) {
 			if f.NoOptDefVal == "" {
 				flag += " x"
 			}
-			commands, err := parse.Line("select " + flag + ` a where b = "1"`)
+			commands, err := parse.Line(lead + " " + flag + ` a where b = "1"`)
 			require.NoError(t, err)
 			assert.Contains(t, parse.Texts(commands[0]), `a where b = "1"`, flag)
 		}

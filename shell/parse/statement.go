@@ -15,6 +15,9 @@ func BeginsStatement(words []string) bool {
 	if len(words) > 2 && strings.EqualFold(words[0], "watch") {
 		words = words[2:]
 	}
+	if lead := ChangeLead(words); lead > 0 {
+		return lead == len(words)
+	}
 	if len(words) == 2 && strings.EqualFold(words[0], "explain") {
 		words = words[1:]
 	}
@@ -22,7 +25,7 @@ func BeginsStatement(words []string) bool {
 }
 
 // longestLead is the most words for which BeginsStatement holds.
-const longestLead = 4
+const longestLead = 5
 
 var (
 	// statementEnd matches the end of a line or of the command, a comment or a flag.
@@ -38,14 +41,20 @@ var (
 
 	// A statement goes on after an openLine, and in a line that begins with a clause. No command ends or begins so.
 	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where))\s*$`)
-	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--(\s|$)|(from|where|and|or|(group|order)\s+by|limit)\b)`)
+	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--(\s|$)|` +
+		`(from|where|and|or|(group|order)\s+by|limit|offset|using|returning|join)\b)`)
+	// An emptyLine has at most a comment, and a clause may still follow it.
+	emptyLine = regexp.MustCompile(`^[ \t\r]*([#\n]|$)`)
 
 	// plainValue is what a variable may hold outside quotes, where anything else could change the statement's meaning.
 	plainValue = regexp.MustCompile(`^[\w.-]+$`)
 )
 
 // switches are the flags of a statement that take no value. The empty name belongs to "--".
-var switches = []string{"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal"}
+var switches = []string{
+	"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal",
+	"yes", "dry_run", "as_written", "strict", "create", "show",
+}
 
 // takesValue reports whether the word after a flag of a statement is its value.
 func takesValue(flag string) bool {
@@ -108,7 +117,8 @@ func (r *statementReader) skipToWord() bool {
 		if !atLineEnd {
 			return rest != "" && rest[0] != ';'
 		}
-		if len(r.words) > 0 && !openLine.MatchString(r.last) && !clauseStart.MatchString(rest) {
+		goesOn := openLine.MatchString(r.last) || clauseStart.MatchString(rest) || emptyLine.MatchString(rest)
+		if len(r.words) > 0 && !goesOn {
 			return false
 		}
 		r.at++

@@ -20,6 +20,11 @@ func TestStatementKeepsItsQuotesAndConfinesVariables(t *testing.T) {
 		`select -qo csv "a where b = 1"`:              `select|-qo|csv|a where b = 1`,
 		`select --arg -- -- 'a where b = ?'`:          `select|--arg|--|--|a where b = ?`,
 		`select "sent from port" from t`:              `select|"sent from port" from t`,
+		`update t set a = "1" where b='x;' --yes`:     `update|t|set|a = "1" where b='x;'|--yes`,
+		"DELETE FROM t\n\n# old\nWHERE a = 1\n\nls":   "DELETE|FROM|t|WHERE a = 1",
+		`update k set --show --set "a = 1"`:           "update|k|set|--show|--set|a = 1",
+		`update --show set "k" --set a=1`:             "update|--show|set|k|--set|a=1",
+		`delete from --yes --where "a = 1"`:           "delete|from|--yes|--where|a = 1",
 		`set select "a" b`:                            "set|select|a|b",
 	} {
 		commands, err := Expand(line, variables)

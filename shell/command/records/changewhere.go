@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -21,8 +22,8 @@ import (
 func deleteVerb() cli.Verb {
 	return cli.Verb{
 		Use: "delete [table]", Short: "delete the records that pass a filter, through an index if one fits",
-		Details: cli.FilterHelp,
-		Example: `delete --where 'status = "spam"' --dry-run` + "\n" +
+		Details: "In SQL's spelling: " + deleteForm + ".\n" + cli.FilterHelp,
+		Example: `delete from temp where status = "spam" --dry-run` + "\n" +
 			"delete temp --where 'total < 5' --rate 1000 --yes",
 		Max: 1, Changes: true, Deletes: true, Run: runDeleteWhere, Related: []string{"del", "clear_data", "update"},
 		Flags: func(f *pflag.FlagSet) {
@@ -51,17 +52,25 @@ type change struct {
 	repeatable bool
 	targets    []string // the paths that an update changes
 	cursor     string   // continues an update that has stopped early
+	unfiltered bool     // a statement without where
 }
 
 func runDeleteWhere(ctx context.Context, c *cli.Run) error {
+	if c.HasChangeStatement() {
+		return runChangeStatement(ctx, c, deleteClauses, deleteForm)
+	}
 	where, err := c.Where()
 	if err := cmp.Or(c.Need("where"), err); err != nil {
 		return err
 	}
+	return deleteWhere(ctx, c, where.String())
+}
+
+func deleteWhere(ctx context.Context, c *cli.Run, where string) error {
 	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
 		return t.DeleteWhere(ctx, q, o)
 	}
-	return changeWhere(ctx, c, where.String(), change{verb: "delete", done: "deleted", run: run, repeatable: true})
+	return changeWhere(ctx, c, where, change{verb: "delete", done: "deleted", run: run, repeatable: true})
 }
 
 func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Update) error {
@@ -109,8 +118,12 @@ func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 	return key, err
 }
 
+// everyRecord is the filter of a statement without where.
+const everyRecord = "exists($value)"
+
 func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error {
-	q, err := readChangeQuery(c, where)
+	ch.unfiltered = where == ""
+	q, err := readChangeQuery(c, cmp.Or(where, everyRecord))
 	if err == nil && !c.FlagOn("dry_run") { // a usage error promises that nothing was sent
 		err = c.Session.Printer.CheckView(changeColumns)
 	}
@@ -145,15 +158,19 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	return ch.report(c, result, err)
 }
 
-// approve ends a dry run, and has a delete confirmed. Counting the matches for a question also pins the table.
+// approve ends a dry run, and has a delete or an unfiltered update confirmed.
+// Counting the matches for a question also pins the table.
 func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, error) {
 	dry := c.FlagOn("dry_run")
-	if !dry && !c.Deletes {
+	if !dry && !c.Deletes && !ch.unfiltered {
 		return true, nil
 	}
 	plan := cli.Plan{
 		Act:    fmt.Sprintf("%s the records of table %s where %s", ch.verb, cli.Quoted(t.Name()), q.Where),
 		Object: t.Name(), Lost: true,
+	}
+	if ch.unfiltered && !slices.ContainsFunc([]string{"hash_key", "prefix", "index", "limit", "cursor"}, c.Flags.Changed) {
+		plan.Act = fmt.Sprintf("%s all records of table %s", ch.verb, cli.Quoted(t.Name()))
 	}
 	if dry || c.Session.Interactive && c.Session.Enabled && !c.FlagOn("yes") {
 		result, err := ch.run(t, q, client.BulkOptions{DryRun: true})

@@ -55,15 +55,16 @@ func readSelect(c *cli.Run) (*request, error) {
 	if err := cmp.Or(err, c.RefuseEmpty("index")); err != nil {
 		return nil, err
 	}
-	if dash := c.Flags.ArgsLenAtDash(); dash > 0 && dash < len(c.Args) && !strings.HasPrefix(c.Text(dash), "-") {
-		return nil, cli.Usagef("-- begins no comment on a command line; leave it out, with the words after it")
+	text, err := c.Statement()
+	if err != nil {
+		return nil, err
 	}
 	r := &request{table: c.TableInUse()}
-	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Limit: c.FlagInt("limit"), Cursor: cursor}
-	text := strings.Join(c.Texts(0), " ")
+	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Cursor: cursor}
 	if err := r.readStatement(c, text); err != nil {
-		return nil, blameSQL(text, err)
+		return nil, blameSQL(lacking, text, err)
 	}
+	r.Limit = c.FlagInt("limit")
 	// The servers move the chosen elements of an array together, so only plain members are left to them.
 	if !r.grouped() && len(r.columns) > 0 && !strings.ContainsAny(strings.Join(r.namedPaths(), ""), "[(") {
 		r.Fields = r.namedPaths()

@@ -17,8 +17,7 @@ import (
 const selectForm = "select FIELDS [from TABLE] [where FILTER] [group by FIELDS] [order by FIELDS] [limit N]"
 
 var (
-	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
-	clauses    = regexp.MustCompile(`(?is)^\s*(?P<distinct>distinct\s)?(?P<fields>.+?)(?:\sfrom\s(?P<from>.+?))?` +
+	selectClauses = regexp.MustCompile(`(?is)^\s*(?P<distinct>distinct\s)?(?P<fields>.+?)(?:\sfrom\s(?P<from>.+?))?` +
 		`(?:\swhere\b(?P<where>.+?))?(?:\sgroup\s+by\s(?P<group>.+?))?(?:\sorder\s+by\s(?P<order>.+?))?` +
 		`(?:\slimit\s+(?P<limit>[-\w?]+))?[\s;]*$`)
 	aliased   = regexp.MustCompile(`(?is)^(.+?)\s+as\s+([\pL\w]+|"[^"]+")$`)
@@ -26,15 +25,17 @@ var (
 	tableName = regexp.MustCompile(`^[^\s,()]*$`)
 )
 
-// masked hides the texts in quotes, and keeps all offsets.
-func masked(text string) string {
-	return quotedText.ReplaceAllStringFunc(text, func(quoted string) string { return strings.Repeat("'", len(quoted)) })
-}
+// sqlFeature is a part of SQL that a statement does not have.
+type sqlFeature struct{ pattern, what, try string }
+
+var (
+	sqlComments = sqlFeature{`--\s|/\*`, "comments within quotes or between /* and */", "leave the comment out"}
+	subqueries  = sqlFeature{`\(\s*select\b`, "subqueries", "run the inner select first, and pass its values to in"}
+)
 
 // lacking lists the parts of SQL that select does not have.
-var lacking = []struct{ pattern, what, try string }{
-	{`--\s|/\*`, "comments within quotes or between /* and */", "leave the comment out"},
-	{`\(\s*select\b`, "subqueries", "run the inner select first, and pass its values to in"},
+var lacking = []sqlFeature{
+	sqlComments, subqueries,
 	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with or, and, or not"},
 	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins", "it reads one table; keep related records under one hash key"},
 	{`\bhaving\b`, "having", "order by the aggregate, with a limit"},
@@ -48,9 +49,9 @@ var lacking = []struct{ pattern, what, try string }{
 
 // blameSQL names the feature for which a statement has failed, if there is one. These words may also be fields, so a
 // statement that parses is never searched for them.
-func blameSQL(text string, err error) error {
-	for _, feature := range lacking {
-		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(masked(text)) {
+func blameSQL(features []sqlFeature, text string, err error) error {
+	for _, feature := range features {
+		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(cli.MaskQuoted(text)) {
 			return &cli.UsageError{Text: "Arion has no " + feature.what + " (" + err.Error() + ")", Try: feature.try}
 		}
 	}
@@ -58,10 +59,10 @@ func blameSQL(text string, err error) error {
 }
 
 // splitClauses returns the text of each clause by its name in the pattern.
-func splitClauses(text string) (map[string]string, error) {
-	at := clauses.FindStringSubmatchIndex(masked(text))
+func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
+	at := clauses.FindStringSubmatchIndex(cli.MaskQuoted(text))
 	if at == nil {
-		return nil, cli.Usagef("the statement is empty; " + selectForm)
+		return nil, cli.Usagef("the statement is empty; " + form)
 	}
 	found := map[string]string{}
 	for i, name := range clauses.SubexpNames() {
@@ -70,7 +71,7 @@ func splitClauses(text string) (map[string]string, error) {
 		}
 		found[name] = strings.TrimSpace(text[at[2*i]:at[2*i+1]])
 		if found[name] == "" {
-			return nil, cli.Usagef("a clause is empty; " + selectForm)
+			return nil, cli.Usagef("a clause is empty; " + form)
 		}
 	}
 	return found, nil
@@ -78,15 +79,15 @@ func splitClauses(text string) (map[string]string, error) {
 
 // readStatement fills in what the clauses say.
 func (r *request) readStatement(c *cli.Run, text string) error {
-	clause, err := splitClauses(text)
+	clause, err := splitClauses(selectClauses, selectForm, text)
 	if err != nil {
 		return err
 	}
-	if !tableName.MatchString(clause["from"]) {
-		return cli.Usagef("from takes the name of one table, not " + cli.Quoted(clause["from"]) + "; " + selectForm)
-	}
 	if clause["from"] != "" {
-		r.table = strings.Trim(clause["from"], "\"'`")
+		r.table, err = readTable(clause["from"], selectForm)
+		if err != nil {
+			return err
+		}
 		c.NamesTable(r.table)
 	}
 	if err := r.readColumns(clause["fields"]); err != nil {
@@ -99,8 +100,15 @@ func (r *request) readStatement(c *cli.Run, text string) error {
 		suffix := direction.FindString(item)
 		r.OrderBy = append(r.OrderBy, r.resolve(strings.TrimSuffix(item, suffix))+suffix)
 	}
-	return cmp.Or(r.checkPaths(), r.readGroups(clause["distinct"] != ""), r.readLimit(c, clause["limit"]),
+	return cmp.Or(r.checkPaths(), r.readGroups(clause["distinct"] != ""), readLimit(c, clause["limit"]),
 		r.readFilter(c, clause["where"]))
+}
+
+func readTable(text, form string) (string, error) {
+	if !tableName.MatchString(text) {
+		return "", cli.Usagef("from takes the name of one table, not " + cli.Quoted(text) + "; " + form)
+	}
+	return strings.Trim(text, "\"'`"), nil
 }
 
 func splitList(text string) []string {
@@ -209,7 +217,8 @@ func (r *request) checkPaths() error {
 	return nil
 }
 
-func (r *request) readLimit(c *cli.Run, text string) error {
+// readLimit lets the clause stand for --limit.
+func readLimit(c *cli.Run, text string) error {
 	if text == "" {
 		return nil
 	}
@@ -217,7 +226,6 @@ func (r *request) readLimit(c *cli.Run, text string) error {
 	if err != nil || n < 1 {
 		return cli.Usagef("the limit is " + cli.Quoted(text) + "; give a number from 1")
 	}
-	r.Limit = n
 	return cmp.Or(c.RefuseFlags("repeats the statement's limit; leave out one of them", "limit"), c.SetLimit(n))
 }
 

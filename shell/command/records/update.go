@@ -16,6 +16,7 @@ import (
 )
 
 const updateHelp = `update <hash_key> <sort_key> changes one record, and update [table] --where each record that matches.
+In SQL's spelling: ` + updateForm + `. Without where, it asks for confirmation.
 changes (they take effect in their order, all or none; other fields and the expiry stay):
   --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
   --remove 'reminder, items[0], "old" from tags'
@@ -30,8 +31,9 @@ func UpdateVerbs() []cli.Verb {
 		Details: updateHelp + cli.FilterHelp,
 		Example: "update customer:17 order/1042 --set 'status = \"paid\"' --if 'status = \"open\"'\n" +
 			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show\n" +
-			`update --where 'assignee = "bob"' --set 'assignee = "eve"' --dry-run`,
+			`update temp set assignee = "eve" where assignee = "bob" --dry-run`,
 		Max: 2, Flags: updateFlags, Writes: true, Run: runUpdate, Related: []string{"query", "transaction"},
+		Confirms:  updatesAll,
 		ShowsRows: func(c *cli.Run) bool { return c.FlagOn("show") },
 	}}
 }
@@ -46,7 +48,7 @@ func updateFlags(f *pflag.FlagSet) {
 	changeWhereFlags(f)
 	f.String("cursor", "", "continue an interrupted --where from the cursor that it has printed")
 	cli.DryRunFlag(f)
-	f.Bool("yes", false, "accepted as on delete; an update needs no confirmation")
+	f.Bool("yes", false, "do not ask for confirmation, which only a statement without where needs")
 	f.Bool("create", false, "let a record that does not exist start as {}")
 	f.Bool("show", false, "show the new value")
 }
@@ -89,6 +91,9 @@ func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ 
 }
 
 func runUpdate(ctx context.Context, c *cli.Run) error {
+	if c.HasChangeStatement() {
+		return runChangeStatement(ctx, c, updateClauses, updateForm)
+	}
 	actions, filters, err := readUpdate(c)
 	switch {
 	case err != nil:

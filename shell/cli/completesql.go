@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file completes the keywords, tables and fields of select, update and delete.
+
+var (
+	sqlToken    = regexp.MustCompile(`[^\s,()=<>!]+|\S`)
+	tokenAtEnd  = regexp.MustCompile(`[^\s,()=<>!]*$`)
+	namedTable  = regexp.MustCompile(`(?i)\bfrom\s+["']?([^\s"']+)`)
+	aggregators = []string{"count(", "sum(", "min(", "max(", "avg("}
+	testStarts  = []string{"not", "exists(", "begins_with(", "ends_with(", "contains(", "size(", "nocase("}
+)
+
+// clauseOrder lists the clauses of each statement, by the last word of its lead.
+var clauseOrder = map[string][]string{
+	"select": {"select", "from", "where", "group by", "order by", "limit"},
+	"set":    {"set", "where", "limit"},
+	"from":   {"from", "where", "limit"},
+}
+
+// beforeField has the tokens after which a field may stand, with the keywords that may stand there too.
+var beforeField = map[string][]string{
+	"select": append([]string{"distinct"}, aggregators...), "distinct": nil, "set": nil, "by": nil, ",": nil, "(": nil,
+	"where": testStarts, "and": testStarts, "or": testStarts, "not": testStarts[1:],
+}
+
+// afterKeyword has the tokens after which only certain keywords, or values, may stand.
+var afterKeyword = map[string][]string{
+	"group": {"by"}, "order": {"by"}, "is": {"null", "not null"}, "is not": {"null"},
+	"=": nil, "<": nil, ">": nil, "as": nil, "in": nil, "like": nil, "ilike": nil, "between": nil, "limit": nil,
+}
+
+// afterOperand has the keywords that may follow a field or a value within a clause.
+var afterOperand = map[string][]string{
+	"select": {"as"}, "where": {"and", "or", "between", "in", "is", "like", "ilike", "not"}, "order by": {"asc", "desc"},
+}
+
+// completeLead completes the words between update or delete and its statement.
+func (s *Session) completeLead(v *Verb, args []string, last string) []string {
+	switch {
+	case s.Allow != nil && s.Allow(v.Name()) != nil:
+	case v.Name() == "delete" && len(args) == 0:
+		return []string{inCaseOf(last, "from")}
+	case v.Name() == "update" && len(args) == 0:
+		return s.Known().Tables
+	case v.Name() == "update" && len(args) == 1 && slices.Contains(s.Known().Tables, args[0]):
+		return []string{inCaseOf(last, "set")}
+	}
+	return nil
+}
+
+// completeStatement completes the end of text, which follows the words of lead. Each candidate is a whole text.
+func (s *Session) completeStatement(lead []string, text string) (candidates []string) {
+	if strings.ContainsAny(quotedText.ReplaceAllString(text, ""), `"'`) { // a quote is open
+		return nil
+	}
+	kind, last := strings.ToLower(lead[len(lead)-1]), tokenAtEnd.FindString(text)
+	before := strings.TrimSuffix(text, last)
+	tokens := sqlToken.FindAllString(kind+" "+strings.ToLower(MaskQuoted(before)), -1)
+	words, fields := expectedAfter(tokens)
+	words = Mapped(words, func(keyword string) string { return inCaseOf(last, keyword) })
+	if tokens[len(tokens)-1] == "from" {
+		words = s.Known().Tables
+	}
+	for _, word := range words {
+		// The prompt adds no blank within a statement, since a path may go on.
+		if s.Interactive && s.Allow == nil && !strings.HasSuffix(word, "(") {
+			word += " "
+		}
+		candidates = append(candidates, before+word)
+	}
+	if !fields && !strings.HasPrefix(last, "$") {
+		return candidates
+	}
+	table := s.Table
+	if kind == "set" {
+		table = lead[len(lead)-2]
+	} else if slices.Contains(tokens, "from") {
+		if from := namedTable.FindStringSubmatch(kind + " " + text); from != nil {
+			table = from[1]
+		}
+	}
+	return append(candidates, s.completeField(table, text)...)
+}
+
+// expectedAfter returns the keywords that may follow the tokens of a statement, and whether a field may.
+func expectedAfter(tokens []string) (keywords []string, fields bool) {
+	clauses := clauseOrder[tokens[0]] // the current clause, and those that may still come
+	previous := ""
+	for _, token := range tokens {
+		pair := previous + " " + token
+		clauses = clauses[max(0, slices.Index(clauses, token), slices.Index(clauses, pair)):]
+		previous = token
+		if pair == "is not" {
+			previous = pair
+		}
+	}
+	if previous == "," && clauses[0] == "select" {
+		return aggregators, true
+	}
+	if keywords, ok := beforeField[previous]; ok {
+		return keywords, true
+	}
+	if keywords, ok := afterKeyword[previous]; ok {
+		return keywords, false
+	}
+	return slices.Concat(afterOperand[clauses[0]], clauses[1:]), false
+}
+
+// inCaseOf writes a keyword in capitals if its beginning was typed so.
+func inCaseOf(typed, keyword string) string {
+	if typed != strings.ToLower(typed) {
+		return strings.ToUpper(keyword)
+	}
+	return keyword
+}

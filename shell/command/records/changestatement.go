@@ -1,0 +1,86 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// This file translates SQL's update and delete to the changes by filter. Each word of a statement belongs to a clause
+// whose parser reads all of it, so an unknown clause is an error.
+
+const (
+	updateForm = "update TABLE set CHANGES [where FILTER] [limit N]"
+	deleteForm = "delete from TABLE [where FILTER] [limit N]"
+
+	lastClauses = `(?:\swhere\b(?P<where>.*?))?(?:\slimit\s+(?P<limit>[-\w?]+))?[\s;]*$`
+)
+
+var (
+	updateClauses = regexp.MustCompile(`(?is)^\s*(?P<table>\S+)\s+set\b(?P<set>.*?)` + lastClauses)
+	deleteClauses = regexp.MustCompile(`(?is)^\s*from\b(?P<table>.*?)` + lastClauses)
+)
+
+// lackingInChanges lists the parts of SQL that update and delete do not have.
+var lackingInChanges = []sqlFeature{
+	sqlComments, subqueries,
+	{`\sreturning\b`, "returning", "select shows the records before or after the change"},
+	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass its values to in"},
+	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "choose the records with where"},
+}
+
+// updatesAll reports whether an update lacks the clause where.
+func updatesAll(statement string) bool {
+	clause, err := splitClauses(updateClauses, updateForm, statement)
+	return err == nil && clause["where"] == ""
+}
+
+func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp, form string) error {
+	if slices.ContainsFunc(c.Texts(0), func(part string) bool { return strings.TrimSpace(part) == "" }) {
+		return cli.Usagef("a part of the statement is empty, as from a variable that is not set; " + form)
+	}
+	text, err := c.Statement()
+	err = cmp.Or(err, c.RefuseFlags("cannot be combined with a statement; "+form,
+		"where", "set", "remove", "append", "add", "if", "create", "show"))
+	if err != nil {
+		return err
+	}
+	clause, err := splitClauses(clauses, form, text)
+	if err != nil {
+		return err
+	}
+	table, tableErr := readTable(clause["table"], form)
+	actions, where, err := readExpressions(c, clause)
+	if err := cmp.Or(tableErr, err, readLimit(c, clause["limit"])); err != nil {
+		return blameSQL(lackingInChanges, text, err)
+	}
+	c.Args = []string{table}
+	if c.Deletes {
+		return deleteWhere(ctx, c, where.String())
+	}
+	return updateWhere(ctx, c, where.String(), actions)
+}
+
+// readExpressions parses the clauses set and where. The result is nil for one that the statement lacks.
+func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update, where *expr.Filter, _ error) {
+	p, err := c.Parameters()
+	if err != nil {
+		return nil, nil, err
+	}
+	if text, ok := clause["set"]; ok {
+		actions, err = p.SQLUpdate("set", text)
+		if err != nil {
+			return nil, nil, err
+		}
+		p.WarnOfShifts(actions)
+	}
+	if text, ok := clause["where"]; ok {
+		where, err = p.SQLFilter("where", text)
+	}
+	return actions, where, cmp.Or(err, p.Done())
+}
