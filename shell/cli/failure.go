@@ -43,7 +43,7 @@ var remedies = []struct {
 	try  string
 }{
 	{client.ErrTableReplaced, ExitNotFound, "cluster events shows the swap or rename; check the name, and start again"},
-	{client.ErrTableNotFound, ExitNotFound, "table list shows the tables; table create <table> makes one"},
+	{client.ErrTableNotFound, ExitNotFound, listTables},
 	{client.ErrNotFound, ExitNotFound, ""},
 	{client.ErrInvalidArgument, ExitUsage, "help <command> shows the arguments"},
 	{client.ErrTooLarge, ExitUsage, "split the value"},
@@ -81,7 +81,14 @@ func failureOf(err error, verb string) render.Failure {
 	var column *render.UnknownColumn
 	var rest *Partial
 	var scan *StoppedScan
+	var misspelt *misspeltTable
 	switch {
+	case errors.As(err, &misspelt):
+		f := failureOf(misspelt.error, verb)
+		if f.Try == listTables {
+			f.Try = misspelt.advice
+		}
+		return f
 	case errors.As(err, &scan):
 		return scan.advise(failureOf(scan.Err, verb))
 	case errors.As(err, &rest):

@@ -43,6 +43,13 @@ func (n *names) forget() {
 	n.known, n.fetched, n.fetching = Known{}, time.Time{}, nil
 }
 
+// expire makes the next call of Known fetch the names anew, after a command that may have changed them.
+func (n *names) expire() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.fetched, n.fetching = time.Time{}, nil
+}
+
 // Known gives names of the cluster, after at most 50 ms. Old ones are given while
 // new ones are on their way.
 func (s *Session) Known() Known {
@@ -79,7 +86,7 @@ func (n *names) fetch(done chan struct{}, metas []string, options []client.Optio
 	}
 	known.Stale = err != nil
 	close(done)
-	if n.fetching == done { // else the session went over to another cluster
+	if n.fetching == done { // else the names have expired, or are those of another cluster
 		n.known, n.fetched, n.fetching = known, time.Now(), nil
 	}
 }

@@ -23,6 +23,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 		i.explain(v)
 		return ExitOK
 	}
+	if v.Changes {
+		defer i.Session.names.expire()
+	}
 	unread := watchFlags(flags)
 	defer i.Session.beginScope()()
 	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
@@ -38,7 +41,7 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 		err = c.run(ctx, v)
 	}
 	if err != nil {
-		return i.fail(i.blameModel(ctx, v, err))
+		return i.fail(i.suggestTable(ctx, i.blameModel(ctx, v, err)))
 	}
 	c.warnOfUnused(v, unread())
 	c.warnOfPartialView()

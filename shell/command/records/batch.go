@@ -131,7 +131,7 @@ func runBatchDel(ctx context.Context, c *cli.Run) error {
 		if err := batchError(t.BatchDel(ctx, keys)); err != nil {
 			return err
 		}
-		return c.Done(cli.SummaryWith(plural.Count(len(keys), "record")+" deleted", "deleted", len(keys)))
+		return c.Done(cli.SummaryWith(deletedIfPresent(len(keys)), "deleted", len(keys)))
 	})
 }
 

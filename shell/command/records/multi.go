@@ -1,9 +1,11 @@
 package records
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/pflag"
@@ -174,8 +176,21 @@ func runMultiDel(ctx context.Context, c *cli.Run) error {
 		if err := t.MultiDel(ctx, hashKey, sortKeys); err != nil {
 			return err
 		}
-		return c.Answered(cli.SummaryWith(c.Wording(plural.Count(len(sortKeys), "record")+" deleted", fmt.Sprintf("%d key-value pairs deleted.", len(sortKeys))), "deleted", len(sortKeys)))
+		if slices.ContainsFunc(sortKeys, func(key []byte) bool { return bytes.HasSuffix(key, []byte("*")) }) {
+			c.Say("* was taken as part of a sort key, not as a pattern; multi_del_range deletes a range or a --prefix")
+		}
+		n := len(sortKeys)
+		text := c.Wording(deletedIfPresent(n), fmt.Sprintf("%d key-value pairs deleted.", n))
+		return c.Answered(cli.SummaryWith(text, "deleted", n))
 	})
+}
+
+// deletedIfPresent reports a delete of some keys, whose reply does not tell which of them had records.
+func deletedIfPresent(keys int) string {
+	if keys == 1 {
+		return "OK, the record is deleted if it existed"
+	}
+	return fmt.Sprintf("OK, the %d records are deleted if they existed", keys)
 }
 
 func runSortKeyCount(ctx context.Context, c *cli.Run) error {

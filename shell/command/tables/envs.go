@@ -183,7 +183,7 @@ func runDelEnvs(ctx context.Context, c *cli.Run) error {
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), nil, named, false, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.DelEnvs(ctx, table, keys...)
-		return envsGone(c.Wording("settings removed", "del app envs succeed"), hint), err
+		return envsGone(c, "del app envs succeed", hint), err
 	})
 }
 
@@ -207,13 +207,17 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
 	return onEnvs(ctx, c, what, nil, below, true, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.ClearEnvs(ctx, table, prefix)
-		return envsGone(c.Wording("settings removed", "clear app envs succeed"), hint), err
+		return envsGone(c, "clear app envs succeed", hint), err
 	})
 }
 
 // envsGone shows what the server says it took away. It lists keys on lines of
 // their own.
-func envsGone(text, hint string) string {
+func envsGone(c *cli.Run, pegasus, hint string) string {
+	text := c.Wording("OK", pegasus)
+	if strings.HasPrefix(hint, "deleted keys") {
+		text = c.Wording("settings removed", pegasus)
+	}
 	if words := strings.Fields(hint); len(words) > 0 {
 		text += ": " + render.SafeText(strings.Join(words, " "))
 	}
