@@ -38,6 +38,9 @@ type write struct {
 //
 // It admits writes by the rules of package overload, and drops those whose callers have left. When
 // nothing has left it for maxStall, it refuses patient callers too, since slowing them cannot help.
+//
+// A postponed write has been admitted before, so only a closed queue refuses it. The queue can thus exceed maxOps, but
+// only by the writes that were in flight or waiting, and both are bounded.
 type queue struct {
 	maxOps   int
 	maxStall time.Duration
@@ -89,11 +92,12 @@ func (q *queue) push(w *write, now time.Time) (wake bool, err error) {
 	defer q.mu.Unlock()
 	err = q.refusal
 	endsBatch := q.inBatch && !w.ticket.Followed
+	isNew := w.rank == 0
 	switch {
 	case err != nil:
-	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(w), now):
+	case isNew && (q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(w), now)):
 		err = errBusy
-	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
+	case isNew && q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
 		err = errSlow
 	default:
 		q.writes.Push(*w, w.size+writeCost, now)
