@@ -184,6 +184,31 @@ func TestOrderedWriteOfAFormerTermIsNotProposedAgain(t *testing.T) {
 	}
 }
 
+// The barrier of a roll ends early if its term ends or its outcome is unknown, and yet the roll may be applied.
+func TestLineKeepsItsOrderBehindARollThatIsNoLongerABarrier(t *testing.T) {
+	for name, endBarrier := range map[string]func(*proposing){
+		"new term": func(p *proposing) { p.elect(1, 4) },
+		"given up": func(p *proposing) { p.report(2, raft.ErrUnknown) },
+	} {
+		whileLocked(t, func(t *testing.T, p *proposing) {
+			var sums [2]int64
+			submit := func(i int) {
+				p.Submit(incrOf("k"), nil, overload.Ticket{Line: p}, nil, func(out kv.Outcome, _ error) { sums[i] = out.Sum })
+				p.pass(maxLinger)
+			}
+			submit(0)
+			p.commit(1)
+			p.stepOnKey(1, kv.KeyRollForward)
+			endBarrier(p)
+			submit(1)
+			for i := 2; i < len(p.entries); i++ {
+				p.commit(i)
+			}
+			assert.Equal(t, [2]int64{1, 2}, sums, name)
+		})
+	}
+}
+
 func TestLargeOldValuesKeepPipelinedWritesInOrder(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		c := newCluster(t, mem.Opener{}, 1)

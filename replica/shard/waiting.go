@@ -169,20 +169,33 @@ func (w *waiting) rank(writes []write) {
 	}
 }
 
-// inTurn returns the writes from the queue that may be proposed. Those that would overtake a waiting transaction wait too.
+// lineSet is a set of values of overload.Ticket.Line.
+type lineSet map[any]bool
+
+// add enters the line of w, if it has one.
+func (s lineSet) add(w write) {
+	if isOrdered(w) {
+		s[w.ticket.Line] = true
+	}
+}
+
+// inTurn returns the writes from the queue that may be proposed. Those that would overtake a waiting transaction, or a
+// waiting write of their line, wait too.
 func (r *proposer) inTurn(writes []write) []write {
-	if r.waiting.count.Load() == 0 || !slices.ContainsFunc(writes, func(w write) bool { return takesLocks(w.op) }) {
+	mayOvertake := func(w write) bool { return takesLocks(w.op) || isOrdered(w) }
+	if r.waiting.count.Load() == 0 || !slices.ContainsFunc(writes, mayOvertake) {
 		return writes
 	}
-	keys := wanted{}
+	keys, lines := wanted{}, lineSet{}
 	r.waiting.mu.Lock()
 	for i := range r.waiting.writes {
 		keys.add(r.waiting.writes[i].op)
+		lines.add(r.waiting.writes[i].write)
 	}
 	r.waiting.mu.Unlock()
 	r.waiting.rank(writes)
 	return slices.DeleteFunc(writes, func(w write) bool {
-		behind := keys.keepsBack(w.op, &r.p.machine.locks)
+		behind := keys.keepsBack(w.op, &r.p.machine.locks) || lines[w.ticket.Line]
 		if behind {
 			r.wait(w)
 		}
@@ -262,6 +275,7 @@ func (r *proposer) resumed() bool {
 func (r *proposer) takeFree() (free, contended []write) {
 	m, slots, keys, ops, bytes := r.p.machine, r.p.Slots(), wanted{}, 0, 0
 	rules, level := m.rules.Load(), r.p.releaseLevel.Load()
+	blockedLines := lineSet{} // a lock may be released during the walk
 	r.waiting.take(func(w *waiter) bool {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {
 			return false
@@ -282,7 +296,8 @@ func (r *proposer) takeFree() (free, contended []write) {
 		if !heldUp && (blocked || takesLocks(w.op)) { // transactions that read go on during a pass
 			keys.add(w.op)
 		}
-		if blocked {
+		if blocked || blockedLines[w.ticket.Line] {
+			blockedLines.add(w.write)
 			return false
 		}
 		if ops, bytes = ops+1, bytes+w.size; ops > 1 && bytes > entryBytes {
