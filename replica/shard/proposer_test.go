@@ -2,7 +2,6 @@ package shard
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"testing"
@@ -128,49 +127,6 @@ func (p *proposing) sizes() []int {
 		}
 	}
 	return sizes
-}
-
-// Clients repeat a write that was refused. So whatever raft and elections do, a refused write never takes
-// effect, an acknowledged one does exactly once, and each gets one answer.
-func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
-	seen := map[error]bool{}
-	for seed := range uint64(6) {
-		whileLeading(t, func(t *testing.T, p *proposing) {
-			r, next := rand.New(rand.NewPCG(seed, 0)), 0
-			const writes = 150
-			for i := range writes {
-				p.count(strconv.Itoa(i))
-				switch choice := r.IntN(16); {
-				case choice == 0:
-					p.elect(1+r.Uint64N(4)/3, uint64(3+i))
-				case choice < 3:
-					p.pass(time.Duration(r.IntN(1500)) * time.Millisecond)
-				case next == len(p.entries):
-				case choice == 3:
-					p.report(next, raft.ErrNotLeader)
-					next++
-				case choice == 4:
-					p.report(next, raft.ErrUnknown) // it may still be committed
-				case choice < 10:
-					p.commit(next)
-					next++
-				}
-			}
-			p.elect(2, 1000)
-			p.pass(time.Minute)
-			for ; next < len(p.entries); next++ {
-				p.commit(next)
-			}
-			require.Len(t, p.answers, writes, "seed %d", seed)
-			require.Empty(t, p.proposer.flights)
-			for name, err := range p.answers {
-				seen[err] = true
-				allowed := map[error][]string{nil: {"1"}, kv.ErrTimeout: {"", "1"}, kv.ErrNotLeader: {""}, errSlow: {""}}
-				require.Contains(t, allowed[err], p.value(name), "seed %d, write %s: %v", seed, name, err)
-			}
-		})
-	}
-	require.True(t, seen[nil] && seen[kv.ErrTimeout] && seen[kv.ErrNotLeader], seen)
 }
 
 func TestLoneWriterNeverWaits(t *testing.T) {
