@@ -12,18 +12,13 @@ import (
 )
 
 // waiting holds the writes that apply has turned back, until their hash keys are unlocked and the change feed has
-// been told of all their records; see deferred.Rule.Owed.
-//
-// They keep their order, also against the writes that come later. Only a roll or a step of the rule's pass can let them
-// go, and the proposer sends nothing behind such a step before it has been applied. By then every earlier write has
-// been turned back, and those that are free are proposed in front of the queue. The same holds for an entry that
-// may have no room for the old values of all its writes, or that has an ordered write.
+// been told of all their records; see deferred.Rule.Owed. postpone.go describes their order.
 //
 // A transaction needs all its hash keys at once. So that others cannot lock them by turns for ever, no later one is
 // proposed that would lock a hash key for which it waits. A step that must not wait stays only for the rolls that
 // have been proposed already.
 type waiting struct {
-	barrier atomic.Uint64 // the sequence of such an entry in flight, or 0
+	barrier atomic.Uint64 // the sequence of the barrier in flight, or 0
 	count   atomic.Int32  // len(writes)
 
 	mu     sync.Mutex
@@ -203,13 +198,12 @@ func (r *proposer) inTurn(writes []write) []write {
 	})
 }
 
-// arrange ranks the writes of an entry. If some of them unlock, it places those and makes the entry a barrier.
-func (r *proposer) arrange(f *flight) {
-	writes := f.writes
+// arrange ranks the writes of an entry. If some of them unlock, it places those.
+func (r *proposer) arrange(writes []write) {
 	if r.waiting.rank(writes); !slices.ContainsFunc(writes, func(w write) bool { return unlocks(w.op) }) {
 		return
 	}
-	if f.barrier = true; movesClock(writes[len(writes)-1].op) { // it stays last, and waits for no lock
+	if movesClock(writes[len(writes)-1].op) { // it stays last, and waits for no lock
 		writes = writes[:len(writes)-1]
 	}
 	r.readWaits.Store(false)
@@ -264,8 +258,7 @@ func (r *proposer) resumed() bool {
 		}
 		f := newFlight()
 		f.writes = append(f.writes, free...)
-		// Those behind a lock would be proposed in vain before it shows.
-		f.barrier = slices.ContainsFunc(free, func(w write) bool { return takesLocks(w.op) })
+		f.resumed = true
 		r.send(f)
 	}
 	return false
