@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/generation"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -117,7 +118,7 @@ func TestShardsShareNothing(t *testing.T) {
 
 func TestHashRangesAreCutEvenlyAndLeadToTheirShards(t *testing.T) {
 	for _, count := range []uint64{1, 2, 8, 1024} {
-		n := assignment{table: math.MaxInt32, partitions: int32(count)}
+		n := assignment{table: math.MaxInt32, generation: 1<<generation.Bits - 1, partitions: int32(count)}
 		for p := range count {
 			n.servers = append(n.servers, servers{fmt.Sprint(p)})
 		}

@@ -80,8 +80,14 @@ func (s *Service) skippedTableIDs() int32 {
 	if !s.DistinctTableIDs {
 		return 0
 	}
-	const least, choices = 100_000, 900_000
-	return int32(least + uint64(s.Group.State().Settings.ClusterID)%choices)
+	return skippedTableIDsOf(s.Group.State().Settings.ClusterID)
+}
+
+// skippedTableIDsOf stays below a fifth of frame.MaxTableID, since every new table, doubling and swap takes another id.
+func skippedTableIDsOf(clusterID int64) int32 {
+	const least, choices = 1_000, 50_000
+	random := uint64(clusterID) / catalog.MaxShards // the low bits are zero; see catalog.DrawNumber
+	return int32(least + random%choices)
 }
 
 // place chooses the nodes for each shard of a new table. It prefers nodes that answer a probe, and

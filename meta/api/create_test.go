@@ -6,8 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/seed"
 )
 
 func TestFirstShardsGoByProcessors(t *testing.T) {
@@ -22,4 +24,15 @@ func TestFirstShardsGoByProcessors(t *testing.T) {
 		}
 		require.Equal(t, tc.want, api.ShardsFor(l.Service, l.Catalog, &catalog.CreateTable{PartitionCount: tc.partitions}), tc)
 	}
+}
+
+func TestTableIDsOfContainersSuitPegasusClients(t *testing.T) {
+	random, seen := seed.Rand(t), map[int32]bool{}
+	for range 20_000 {
+		skipped := api.SkippedTableIDsOf(random.Int64() &^ (catalog.MaxShards - 1))
+		require.GreaterOrEqual(t, skipped, int32(1000), "a plain onebox begins at 1")
+		require.Less(t, skipped, frame.MaxTableID(1<<16)/5)
+		seen[skipped] = true
+	}
+	require.Greater(t, len(seen), 15_000, "two containers must seldom get the same ids")
 }

@@ -18,3 +18,5 @@ const (
 	OldPlan        = oldPlan
 	PresentTimeout = presentTimeout
 )
+
+var SkippedTableIDsOf = skippedTableIDsOf

@@ -190,3 +190,9 @@ func readable(patterns ...string) acl.Parts {
 	parts, _ := rights.Parts(acl.Read, "t")
 	return parts
 }
+
+func TestSessionIDsAreExactInJavaScript(t *testing.T) {
+	for below := range uint32(1000) {
+		require.Less(t, sessionID("ada", ^below), int64(1)<<53)
+	}
+}

@@ -68,7 +68,7 @@ func SetRoute(b []byte, r Route) {
 	binary.BigEndian.PutUint32(b[24:], uint32(r.TableID))
 	binary.BigEndian.PutUint32(b[28:], uint32(r.Partition))
 	binary.BigEndian.PutUint32(b[32:], uint32(r.TimeoutMS))
-	threadHash := uint32(r.TableID*7919 + r.Partition)
+	threadHash := uint32(r.TableID*threadHashFactor + r.Partition)
 	if r.SentMS != 0 && r.NameTag != 0 {
 		threadHash = r.SentMS
 	}
