@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client/internal/limit"
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/client/internal/wire"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -64,7 +64,8 @@ type Client struct {
 // An element may also be a list with commas, as a onebox prints it after READY.
 // It returns as soon as one of them has answered anything, and fails if none
 // does before ctx ends or, without a deadline, within the meta time-out. From then on
-// the client finds meta servers that replace these by itself.
+// the client finds meta servers that replace these by itself. It sends nothing to a server of
+// another cluster, unless that cluster has taken the place of its own at these addresses.
 func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) {
 	cfg := defaults()
 	for _, o := range opts {
@@ -78,7 +79,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 		return nil, err
 	}
 	c := newClient(cfg, metas)
-	if err := c.reach(ctx, metas); err != nil {
+	if err := c.join(ctx); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("open client: %w", err)
 	}
@@ -129,41 +130,14 @@ func newClient(cfg config, metas []string) *Client {
 	}
 	c.pool = mux.NewPool(mux.Options{
 		Lanes: cfg.connections, DialTimeout: cfg.timeouts.Dial, TLS: cfg.tls, Dial: cfg.dial, Greet: greet,
+		Admit:     func(addr string, server *arion.MetasResponse) bool { return c.metas.Admit(addr, server) },
 		PingAfter: cfg.pingAfter, PingTimeout: cfg.pingTimeout, IdlePing: idlePing, IdleTimeout: idleTimeout,
 		BreakerFailures: cfg.breakerFailures, BreakerPause: cfg.breakerMin, BreakerPauseMax: cfg.breakerMax,
 		OnConnect: h.onConnect, OnDisconnect: h.onDisconnect, OnBreaker: h.onBreaker,
 	}, c.wheel)
 	c.metas = route.NewMetas(c.pool, metas)
+	c.metas.Resume(cfg.knownCluster, cfg.knownMetas)
 	return c
-}
-
-// reach connects to all meta servers in parallel and returns when the first one answers. Rejected
-// credentials end it at once, without waiting for the other servers.
-func (c *Client) reach(ctx context.Context, metas []string) error {
-	ctx, cancel := c.metaContext(ctx)
-	defer cancel()
-	errs := make(chan error, len(metas))
-	for _, addr := range metas {
-		c.wg.Go(func() {
-			_, err := c.pool.Connect(ctx, addr)
-			if err != nil {
-				err = fmt.Errorf("meta %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
-			}
-			errs <- err
-		})
-	}
-	var all []error
-	for range metas {
-		err := <-errs
-		if err == nil {
-			return nil
-		}
-		if kindOfLocal(err) == ErrDenied {
-			return fmt.Errorf("%w: %w", ErrDenied, err)
-		}
-		all = append(all, err)
-	}
-	return fmt.Errorf("%w: %w", noMetaServerError{}, errors.Join(all...))
 }
 
 // noMetaServerError matches ErrUnavailable, whose own text speaks of a partition.

@@ -9,6 +9,11 @@ import (
 // client's TLS configuration and credentials and ignores proxy settings. The caller must check the
 // status and close the body.
 func (c *Client) HTTPGet(ctx context.Context, addr, path string) (*http.Response, error) {
+	if c.metas.IsForeign(addr) {
+		if err := c.checkServer(ctx, addr); err != nil {
+			return nil, err
+		}
+	}
 	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true, DialContext: c.cfg.dial}
 	if c.cfg.tls != nil {
 		scheme, transport.TLSClientConfig = "https://", c.cfg.tls.Clone()

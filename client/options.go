@@ -84,6 +84,9 @@ type config struct {
 	prove func(context.Context) (string, error)
 	dial  func(ctx context.Context, network, addr string) (net.Conn, error)
 	hooks hooks
+
+	knownCluster int64 // of WithKnownCluster
+	knownMetas   []string
 }
 
 func defaults() config {

@@ -100,6 +100,7 @@ type Conn struct {
 	timer wheel.Timer
 
 	lastRead atomic.Int64 // wheel.Time
+	cluster  atomic.Int64 // that the server has named, or 0
 
 	mu        sync.Mutex
 	bulks     bulks  // frames that are not copied into wbuf
@@ -107,6 +108,7 @@ type Conn struct {
 	handed    int64  // bytes of the stream handed over before wbuf
 	pending   ring
 	flows     flows
+	identity  identification
 	err       error    // set once it ended
 	nc        net.Conn // nil while dialling
 	direct    *socket.Direct
@@ -341,6 +343,9 @@ func (c *Conn) run() {
 		return
 	}
 	p.wg.Go(func() { c.read(nc) })
+	if p.opts.Admit != nil {
+		c.askIdentity(nc)
+	}
 	c.write(nc)
 }
 
@@ -355,6 +360,9 @@ func (c *Conn) up(nc net.Conn) bool {
 	}
 	c.nc, c.busySince = nc, now
 	c.direct = socket.NewWriter(nc)
+	if c.node.pool.opts.Admit != nil {
+		c.identity, c.writing = askingFirst, true
+	}
 	c.node.pool.wheel.Arm(&c.timer, now+wheel.Time(checkEvery))
 	return true
 }
@@ -466,7 +474,7 @@ func (c *Conn) fail(err error, weight int) {
 		nc.Close()
 		c.node.pool.opts.onDisconnect(c.node.addr, err)
 	}
-	c.node.ended(c, weight)
+	c.node.ended(c, err, weight)
 	if wake {
 		c.wake <- struct{}{}
 	}
@@ -555,6 +563,9 @@ func (c *Conn) check(now wheel.Time) error {
 		return errIdle
 	case now-read > wheel.Time(o.IdlePing):
 		c.pingLocked(now)
+	}
+	if c.identity == unjoined {
+		c.askAgainLocked(now)
 	}
 	return nil
 }

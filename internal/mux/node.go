@@ -2,6 +2,7 @@ package mux
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,7 @@ type Node struct {
 	rounds    int // times the breaker opened since it last closed
 	openUntil wheel.Time
 	probe     *Conn
+	foreign   bool // the last connection has ended with ErrOtherCluster
 }
 
 func newNode(p *Pool, addr string) *Node {
@@ -86,6 +88,9 @@ func (n *Node) connect(lane int, policy whenOpen) (*Conn, error) {
 		if policy != failAtOnce && n.probe != nil {
 			return n.probe, nil
 		}
+		if n.foreign {
+			return nil, errOpenForeign
+		}
 		return nil, ErrOpen
 	}
 	c := newConn(n, lane)
@@ -132,8 +137,9 @@ func (n *Node) proven(c *Conn) {
 // ended removes a closed connection and adds weight to the failure count. A new pause starts only
 // when the threshold is first reached or a probe fails, so the other lanes of a dead server do not
 // prolong it.
-func (n *Node) ended(c *Conn, weight int) {
+func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
+	n.foreign = errors.Is(err, ErrOtherCluster)
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
 	if probed {
@@ -162,7 +168,7 @@ func (n *Node) ended(c *Conn, weight int) {
 func (n *Node) waitConn(ctx context.Context) (*Conn, error) {
 	for {
 		c, err := n.conn(0, joinProbe)
-		if err != ErrOpen || n.pool.opts.FailFast {
+		if !errors.Is(err, ErrOpen) || n.pool.opts.FailFast {
 			return c, err
 		}
 		select {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux/wheel"
@@ -19,7 +20,7 @@ import (
 // Local is the prefix of an address that names a Unix socket. Such connections never use TLS.
 const Local = "unix:"
 
-// Options of a Pool; every field must be set except the hooks, TLS, Dial, Greet, MaxPending
+// Options of a Pool; every field must be set except the hooks, TLS, Dial, Greet, Admit, MaxPending
 // and FailFast.
 type Options struct {
 	Lanes       int           // connections per server
@@ -31,6 +32,9 @@ type Options struct {
 	// Greet, if set, has each new connection to itself before any request is sent, for example to
 	// log in. If it fails, the queued requests fail as not sent.
 	Greet func(context.Context, net.Conn) error
+	// Admit, if set, judges each new connection by what the server says of its cluster; see identify.go. ClusterID is
+	// 0 if the server does not tell. After false, the queued requests fail as not sent. It must not block.
+	Admit func(addr string, server *arion.MetasResponse) bool
 
 	PingAfter   time.Duration // silence under load before asking
 	PingTimeout time.Duration // silence after asking before giving up
@@ -135,14 +139,19 @@ func (p *Pool) drop(c *Conn) {
 	p.mu.Unlock()
 }
 
+func (p *Pool) connections() []*Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Keys(p.conns))
+}
+
 // Close ends every connection and waits for their goroutines. Waiting requests
 // are told ErrClosed.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
-	conns := slices.Collect(maps.Keys(p.conns))
 	p.mu.Unlock()
-	for _, c := range conns {
+	for _, c := range p.connections() {
 		c.fail(ErrClosed, 0)
 	}
 	p.cancel() // only now, or requests that wait for a dial would get its error instead

@@ -47,7 +47,7 @@ func (c *Conn) read(nc net.Conn) {
 				c.fail(err, 1)
 				return
 			}
-			if !proven && in.taken {
+			if !proven && in.taken && !c.dead.Load() {
 				proven = true
 				c.node.proven(c)
 			}

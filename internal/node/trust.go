@@ -72,3 +72,8 @@ func (t Trust) Listener() *tls.Config {
 func (t Trust) Pool() *rpc.Pool {
 	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.Dial})
 }
+
+// PoolWithin is Pool for calls that must reach no server of another cluster; see rpc.PoolOptions.Cluster.
+func (t Trust) PoolWithin(cluster func() int64) *rpc.Pool {
+	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.Dial, Cluster: cluster})
+}

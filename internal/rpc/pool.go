@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
@@ -61,6 +62,8 @@ type PoolOptions struct {
 	TLS *tls.Config // nil: plain
 	// Dial replaces the TCP dialer, for tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Cluster, if set, returns the id of this server's cluster, or 0. Servers of other clusters count as unreachable.
+	Cluster func() int64
 }
 
 // Pool calls other servers over multiplexed connections; Call uses one per address. Safe for
@@ -81,10 +84,18 @@ func NewPool(o PoolOptions) *Pool {
 	p := &Pool{opts: o, metrics: newPoolMetrics(o.Registerer), throttle: obs.NewThrottle(10 * time.Second), wheel: wheel.New()}
 	m := peerOptions
 	m.MaxPending, m.TLS, m.Dial = o.maxCalls, o.TLS, o.Dial
+	if o.Cluster != nil {
+		m.Admit = p.admit
+	}
 	m.OnConnect = p.connected
 	m.OnDisconnect = func(string, error) { p.metrics.connections.Dec() }
 	p.conns = mux.NewPool(m, p.wheel)
 	return p
+}
+
+func (p *Pool) admit(_ string, server *arion.MetasResponse) bool {
+	own := p.opts.Cluster()
+	return own == 0 || server.ClusterID == 0 || server.ClusterID == own
 }
 
 func (p *Pool) connected(addr string, _ time.Duration, err error) {

@@ -35,6 +35,6 @@ func TestClientIsNotSharedBetweenCertificates(t *testing.T) {
 	r.clients[cluster(&to)] = new(link)
 
 	to.Certs = "missing"
-	_, err := r.table(t.Context(), &to, nil)
+	_, err := r.table(t.Context(), &to, metaGroup{})
 	require.ErrorContains(t, err, "missing")
 }

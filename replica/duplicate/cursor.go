@@ -51,11 +51,16 @@ type cursor struct {
 	// Metas are the meta servers that the destination has named, and Given those of the setting at
 	// that time. See metas.go.
 	Metas, Given []string `json:",omitempty"`
+	// Cluster is the id of the cluster that has named Metas. Releases before 1.1 neither store nor read it.
+	Cluster int64 `json:",omitempty"`
 }
 
 // anew returns the cursor with which a sender starts over; see begin.
 func (c *cursor) anew() cursor {
-	return cursor{Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former), Metas: c.Metas, Given: c.Given}
+	return cursor{
+		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
+		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster,
+	}
 }
 
 // remoteShard describes a shard of the destination as it was when the duplication began. Its children

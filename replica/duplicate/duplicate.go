@@ -21,7 +21,6 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -104,7 +103,7 @@ type Runner struct {
 	certs   string
 	now     func() time.Time
 	log     *logrus.Entry
-	connect func(ctx context.Context, d *setting.Duplication, learnt []string) (remote, error)
+	connect func(ctx context.Context, d *setting.Duplication, learnt metaGroup) (remote, error)
 
 	level atomic.Int32 // see SetReleaseLevel
 
@@ -228,7 +227,7 @@ func certificate(below, name string) (dir string, err error) {
 
 // table returns the destination table, connecting on first use. All senders to one cluster with the
 // same certificate share a client. learnt are meta servers to try besides those of d.
-func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []string) (remote, error) {
+func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt metaGroup) (remote, error) {
 	name := cluster(d)
 	r.mu.Lock()
 	l := r.clients[name]
@@ -237,6 +236,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 		return l.table(d.Table), nil
 	}
 	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.dial)}
+	options = append(options, client.WithKnownCluster(learnt.cluster, learnt.metas))
 	if d.Certs != "" {
 		dir, err := certificate(r.certs, d.Certs)
 		if err != nil {
@@ -244,7 +244,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 		}
 		options = append(options, client.WithCertificate(dir))
 	}
-	c, err := client.Open(ctx, slices.Concat(learnt, without(d.Metas, learnt)), options...)
+	c, err := client.Open(ctx, learnt.trusted(d.Metas), options...)
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 		w := &world{runner: New(jobs.New(jobs.Options{}), time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
 		w.slots = key.AllSlots
 		w.target = Target{Number: 7, To: to, Source: w}
-		w.runner.connect = func(context.Context, *setting.Duplication, []string) (remote, error) { return w, nil }
+		w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return w, nil }
 		defer w.runner.Close()
 		defer w.lock()()
 		test(t, w)

@@ -16,13 +16,28 @@ import (
 // metasEvery is how often the other cluster is asked for its meta servers.
 const metasEvery = 3 * time.Second
 
+// metaGroup has the meta servers that a cluster has named. The zero value means that they are not known.
+type metaGroup struct {
+	cluster int64
+	metas   []string
+}
+
+// trusted returns the addresses that decide which cluster is meant. Those that were learnt may have passed to
+// another cluster, so they count only if an earlier release has stored them without the cluster's id.
+func (g metaGroup) trusted(given []string) []string {
+	if g.cluster != 0 {
+		return given
+	}
+	return slices.Concat(g.metas, without(given, g.metas))
+}
+
 // link is the connection to another cluster.
 type link struct {
 	// table hides the client's types. Otherwise every package that can reach a Runner would compile their generic
 	// methods again.
 	table func(name string) remote
 	end   context.CancelFunc // closes it
-	metas []string           // as the cluster has told last; guarded by Runner.mu
+	group metaGroup          // as the cluster has told last; guarded by Runner.mu
 }
 
 // newLink takes over c. It is no method of Runner, for the reason that link.table gives.
@@ -34,7 +49,7 @@ func newLink(r *Runner, c *client.Client, pegasus bool) *link {
 		for ; !pegasus && ctx.Err() == nil; wait.Sleep(ctx, metasEvery) {
 			if metas := c.MetaServers(ctx); metas != nil {
 				r.mu.Lock()
-				l.metas = metas
+				l.group = metaGroup{c.ClusterID(), metas}
 				r.mu.Unlock()
 			}
 		}
@@ -43,32 +58,34 @@ func newLink(r *Runner, c *client.Client, pegasus bool) *link {
 	return l
 }
 
-// metasOf returns the present meta servers of a destination, or nil if they are not known.
-func (r *Runner) metasOf(d *setting.Duplication) []string {
+// metasOf returns the present meta servers of a destination.
+func (r *Runner) metasOf(d *setting.Duplication) metaGroup {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if l := r.clients[cluster(d)]; l != nil {
-		return l.metas
+		return l.group
 	}
-	return nil
+	return metaGroup{}
 }
 
 // learnt returns the meta servers in the cursor, unless an operator has named others since.
-func (s *sending) learnt() []string {
+func (s *sending) learnt() metaGroup {
 	if !slices.Equal(s.cursor.Given, s.To.Metas) {
-		return nil
+		return metaGroup{}
 	}
-	return s.cursor.Metas
+	return metaGroup{s.cursor.Cluster, s.cursor.Metas}
 }
 
-// keepMetas stores the cursor if the destination has a meta server that the next sender would not know.
+// keepMetas stores the cursor if the destination has a meta server or an id that the next sender would not know.
 func (s *sending) keepMetas(ctx context.Context) error {
-	metas := s.runner.metasOf(&s.To)
-	if len(without(without(metas, s.To.Metas), s.learnt())) == 0 {
+	now, stored := s.runner.metasOf(&s.To), s.learnt()
+	otherID := now.metas != nil && stored.metas != nil && now.cluster != stored.cluster
+	if !otherID && len(without(without(now.metas, s.To.Metas), stored.metas)) == 0 {
 		return nil
 	}
 	before := s.cursor
-	s.cursor.Metas, s.cursor.Given = metas, s.To.Metas
+	s.cursor.Metas, s.cursor.Given = now.metas, s.To.Metas
+	s.cursor.Cluster = now.cluster
 	err := s.note(ctx)
 	if err != nil {
 		s.cursor = before

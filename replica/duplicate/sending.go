@@ -128,8 +128,9 @@ func (s *sending) reach(e end) {
 
 // tell publishes the cursor and the result of the last step for Status and Known.
 func (s *sending) tell(err error) {
-	metas := s.learnt()
-	if now := s.runner.metasOf(&s.To); metas != nil && now != nil {
+	metas := s.learnt().metas
+	now := s.runner.metasOf(&s.To).metas
+	if metas != nil && now != nil {
 		metas = now // without those that have gone since
 	}
 	s.mu.Lock()
@@ -252,6 +253,7 @@ func (s *sending) begin(ctx context.Context) error {
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
 	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
+	next.Cluster = s.cursor.Cluster
 	earlier := s.cursor.At.History
 	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {

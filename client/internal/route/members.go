@@ -84,6 +84,9 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	found := m.ask(ctx, slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return slices.Contains(asked, addr) }))
 	members := slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return told[addr] == nil && found[addr] == nil })
 	if len(members) == 0 {
+		if len(told) == 0 && ctx.Err() == nil {
+			m.followSuccessor()
+		}
 		return nil
 	}
 	m.adopt(members, named, len(told) == 0)
@@ -122,14 +125,17 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 		})
 	}
 	calls.Wait()
+	for i, addr := range addrs {
+		if answers[i].ClusterID != 0 { // the server may have joined its cluster just now
+			m.Admit(addr, &answers[i])
+		}
+	}
+	m.Settle()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	told := map[string]*arion.MetasResponse{}
 	for i, addr := range addrs {
 		r := &answers[i]
-		if m.cluster == 0 {
-			m.cluster = r.ClusterID
-		}
 		if r.ClusterID != 0 && r.ClusterID == m.cluster {
 			told[addr] = r
 			m.noteServersLocked(r.Servers...)

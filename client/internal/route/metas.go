@@ -4,7 +4,7 @@
 // Table caches the routing of one table as an immutable Snapshot, which calls read without a lock.
 // There is no periodic refresh. Metas sends both routing queries and administrative calls;
 // inquiry.go implements their failover between meta servers, and members.go finds those that have
-// replaced the ones that the client was given.
+// replaced the ones that the client was given. identity.go keeps the client with one cluster.
 package route
 
 import (
@@ -42,14 +42,20 @@ type Metas struct {
 
 	// See members.go.
 	given   int           // the first so many of addrs came from the caller, and stay
-	cluster int64         // 0 = not known yet
 	servers []string      // some replica servers
 	trouble chan struct{} // signalled when a meta server has failed
+
+	// See identity.go.
+	cluster int64            // 0 = not known yet
+	claims  map[string]claim // by address, of the servers that have named their cluster
 }
 
 // NewMetas makes the set; addrs must not be empty.
 func NewMetas(pool *mux.Pool, addrs []string) *Metas {
-	return &Metas{pool: pool, addrs: slices.Clone(addrs), given: len(addrs), trouble: make(chan struct{}, 1)}
+	return &Metas{
+		pool: pool, addrs: slices.Clone(addrs), given: len(addrs), trouble: make(chan struct{}, 1),
+		claims: map[string]claim{},
+	}
 }
 
 // Known lists the servers without asking any, the preferred one first.

@@ -245,7 +245,8 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	commands := s.node.Commands("replica")
 	s.console.Register(commands)
 	s.node.OpenGuard(s.host.Rules)
-	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
+	cluster := func() int64 { return s.host.Whereabouts(nil).ClusterID }
+	s.forwards = s.node.Trust.PoolWithin(cluster) // of its own, since many requests may wait for a leader
 	s.gate = gate.New(gate.Options{
 		Host: s.host, Tracer: s.tracer, Guard: s.node.Guard,
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,

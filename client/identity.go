@@ -1,0 +1,88 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/internal/mux"
+)
+
+// majorityWait bounds how long Open waits for further meta servers, if the first answers leave open which cluster has
+// most of the given addresses.
+const majorityWait = 300 * time.Millisecond
+
+// ClusterID returns the random number that identifies the client's cluster. It is 0 if the servers do not tell it, as
+// the servers of Apache Pegasus do not.
+func (c *Client) ClusterID() int64 { return c.metas.Cluster() }
+
+// WithKnownCluster passes on the results of ClusterID and MetaServers of an earlier client. The new client then finds
+// that cluster even if its meta servers have left the addresses that Open is given. Unlike those addresses, metas are
+// used only while they lead to the same cluster. The option does nothing if id is 0.
+func WithKnownCluster(id int64, metas []string) Option {
+	return func(c *config) { c.knownCluster, c.knownMetas = id, metas }
+}
+
+// join chooses the client's cluster, and makes sure that one of its meta servers answers.
+func (c *Client) join(ctx context.Context) error {
+	ctx, cancel := c.metaContext(ctx)
+	defer cancel()
+	err := c.reach(ctx, c.metas.Known())
+	if errors.Is(err, mux.ErrOtherCluster) { // it may have replaced the cluster of WithKnownCluster
+		c.metas.Learn(ctx)
+		err = c.reach(ctx, c.metas.Known())
+	}
+	c.metas.Settle()
+	return err
+}
+
+// reach connects to all meta servers in parallel, and returns when one has answered and the cluster can be chosen.
+// Rejected credentials end it at once, unless another server has accepted them.
+func (c *Client) reach(ctx context.Context, metas []string) error {
+	errs := make(chan error, len(metas))
+	for _, addr := range metas {
+		c.wg.Go(func() {
+			_, err := c.pool.Connect(ctx, addr)
+			if err != nil {
+				err = fmt.Errorf("meta %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
+			}
+			errs <- err
+		})
+	}
+	var all []error
+	for left := len(metas) - 1; left >= 0; left-- {
+		err := <-errs
+		if err == nil {
+			c.awaitMajority(errs, left)
+			return nil
+		}
+		if errors.Is(kindOfLocal(err), ErrDenied) {
+			return fmt.Errorf("%w: %w", ErrDenied, err)
+		}
+		all = append(all, err)
+	}
+	return fmt.Errorf("%w: %w", noMetaServerError{}, errors.Join(all...))
+}
+
+// awaitMajority waits for the attempts to connect that are left, for as long as they can decide the cluster.
+func (c *Client) awaitMajority(attempts <-chan error, left int) {
+	late := time.After(majorityWait)
+	for ; left > 0 && c.metas.Undecided(); left-- {
+		select {
+		case <-attempts:
+		case <-late:
+			return
+		}
+	}
+}
+
+// checkServer fails unless the server at addr answers, and names no other cluster.
+func (c *Client) checkServer(ctx context.Context, addr string) error {
+	ctx, cancel := c.metaContext(ctx)
+	defer cancel()
+	if _, err := c.pool.Connect(ctx, addr); err != nil {
+		return fmt.Errorf("%s: %w", addr, err)
+	}
+	return nil
+}

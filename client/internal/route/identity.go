@@ -1,0 +1,144 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/idl/arion"
+)
+
+// A client stays with one cluster, whoever gets the addresses of its servers. Only the meta servers' addresses that
+// the caller has given can say which cluster that is, and a single one of them may have changed hands too:
+//
+//   - At first, the cluster with the most of the given addresses is chosen.
+//   - Another cluster replaces it at once if it has all known addresses of meta servers, as a recreated one has.
+//   - Otherwise it needs most of the given addresses, and no meta server of the present cluster may answer.
+//
+// A cluster has an address if it has answered there, or if it names that address among its meta servers.
+
+// claim is what a server has last said of its cluster.
+type claim struct {
+	cluster int64
+	metas   []string
+}
+
+// Cluster returns the id of the client's cluster, or 0 if it is not known.
+func (m *Metas) Cluster() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cluster
+}
+
+// Resume starts from what an earlier client has learnt, unless cluster is 0. It must precede all other calls.
+func (m *Metas) Resume(cluster int64, metas []string) {
+	m.cluster = cluster
+	if cluster != 0 && len(metas) > 0 {
+		m.adopt(metas, metas, true)
+	}
+}
+
+// Admit implements mux.Options.Admit. It admits a server that does not name its cluster.
+func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
+	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)]}
+	m.mu.Lock()
+	if said.cluster == 0 {
+		delete(m.claims, addr)
+		m.mu.Unlock()
+		return true
+	}
+	m.claims[addr] = said
+	if said.cluster != m.cluster && m.decidesLocked(addr, said) {
+		m.joinAndUnlock(said.cluster)
+		return true
+	}
+	foreign := m.isForeignLocked(addr)
+	m.mu.Unlock()
+	if foreign {
+		m.troubled()
+	}
+	return !foreign
+}
+
+// decidesLocked reports whether the claim of the server at addr is enough to choose its cluster.
+func (m *Metas) decidesLocked(addr string, said claim) bool {
+	given := m.addrs[:m.given]
+	switch {
+	case !slices.Contains(given, addr):
+		return false
+	case m.cluster == 0:
+		return 2*m.countLocked(said, given) > len(given)
+	}
+	return m.countLocked(said, m.addrs) == len(m.addrs)
+}
+
+// Undecided reports whether servers have named their clusters, but none of those has most of the given addresses yet.
+func (m *Metas) Undecided() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cluster == 0 && len(m.claims) > 0
+}
+
+// Settle chooses a cluster by the answers so far, unless one is chosen already.
+func (m *Metas) Settle() {
+	m.mu.Lock()
+	best, count := m.rivalLocked()
+	if m.cluster != 0 || count == 0 {
+		m.mu.Unlock()
+		return
+	}
+	m.joinAndUnlock(best.cluster)
+}
+
+// followSuccessor is called when no meta server of the client's cluster answers. A successor may have fewer meta
+// servers than there are given addresses, and then needs only most of its own among them.
+func (m *Metas) followSuccessor() {
+	m.mu.Lock()
+	best, count := m.rivalLocked()
+	if 2*count <= min(m.given, len(best.metas)) {
+		m.mu.Unlock()
+		return
+	}
+	m.joinAndUnlock(best.cluster)
+}
+
+// rivalLocked returns the other cluster that has the most given addresses, and their count. The earlier address
+// breaks a tie.
+func (m *Metas) rivalLocked() (best claim, most int) {
+	given := m.addrs[:m.given]
+	for _, addr := range given {
+		said, known := m.claims[addr]
+		count := m.countLocked(said, given)
+		if known && said.cluster != m.cluster && count > most {
+			best, most = said, count
+		}
+	}
+	return best, most
+}
+
+// countLocked counts those of addrs that the cluster of a claim has.
+func (m *Metas) countLocked(said claim, addrs []string) (count int) {
+	for _, addr := range addrs {
+		if m.claims[addr].cluster == said.cluster || slices.Contains(said.metas, addr) {
+			count++
+		}
+	}
+	return count
+}
+
+// joinAndUnlock chooses a cluster, and ends the connections to all others.
+func (m *Metas) joinAndUnlock(cluster int64) {
+	m.cluster = cluster
+	m.mu.Unlock()
+	m.pool.KeepCluster(cluster)
+}
+
+// IsForeign reports whether the server at addr has named another cluster when it was last asked.
+func (m *Metas) IsForeign(addr string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.isForeignLocked(addr)
+}
+
+func (m *Metas) isForeignLocked(addr string) bool {
+	said, known := m.claims[addr]
+	return known && m.cluster != 0 && said.cluster != m.cluster
+}
