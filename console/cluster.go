@@ -56,6 +56,7 @@ type loadView struct {
 
 type nodeView struct {
 	Address string `json:"address"`
+	Name    string `json:"name"`  // the address that it advertises
 	State   string `json:"state"` // alive, silent or dead
 	Error   string `json:"error"`
 	Version string `json:"version"`
@@ -217,8 +218,9 @@ func nodeViews(before, now *ops.Cluster) []nodeView {
 	for i, n := range now.Nodes {
 		l := loads[i]
 		all = append(all, nodeView{
-			Address: n.Addr, State: n.State(), Error: textOf(n.Err), Version: n.Version,
-			Zone: now.Zones[n.Addr], Started: int64(n.Metrics.Sum("process_start_time_seconds")), loadView: viewOfLoad(l.Load),
+			Address: n.Addr, Name: n.Advertised(), State: n.State(), Error: textOf(n.Err), Version: n.Version,
+			Zone:    now.Zones[n.Advertised()],
+			Started: int64(n.Metrics.Sum("process_start_time_seconds")), loadView: viewOfLoad(l.Load),
 			Failed: known(l.Failed), ReadP99: known(1000 * l.ReadP99), WriteP99: known(1000 * l.WriteP99),
 			CPU: known(l.CPU), MemoryBytes: known(l.Memory), FreeBytes: n.Free, CapacityBytes: n.Capacity, Disks: n.Disks,
 			Leaders: ops.Leaders(n.Replicas), Replicas: len(n.Replicas),

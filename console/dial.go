@@ -37,10 +37,10 @@ func (v *visitor) dialMember(ctx context.Context, network, address string) (net.
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := cluster.ListNodes(ctx)
+	nodes, err := cluster.NamedNodes(ctx)
 	members := cluster.MetaServers(ctx)
 	for _, n := range nodes {
-		members = append(members, n.Addr)
+		members = append(members, n.Addr, n.Name)
 	}
 	if member := memberAt(ctx, members, address); member != "" {
 		return v.dial(ctx, network, member)

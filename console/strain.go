@@ -18,7 +18,7 @@ func addStrain(v *clusterView, now *ops.Cluster) {
 		overload[o.Table] = o.Rate
 	}
 	for i, n := range now.Nodes {
-		v.Nodes[i].CatchingUp = onNode[n.Addr]
+		v.Nodes[i].CatchingUp = onNode[n.Advertised()]
 		v.Nodes[i].Slowed = int(max(n.Metrics.Sum("arion_shard_write_slowed"), n.Metrics.Sum("arion_shard_write_stalled")))
 	}
 	for i, t := range now.Tables {

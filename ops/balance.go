@@ -30,7 +30,7 @@ func (c *Cluster) spreads() (replicas, leaders spread) {
 	var all, leading []int
 	held := HeldBy(c.Tables)
 	for _, n := range c.Nodes {
-		h := held[n.Addr]
+		h := n.HeldIn(held)
 		all, leading = append(all, h.Leaders+h.Followers), append(leading, h.Leaders)
 	}
 	return spreadOf(all), spreadOf(leading)

@@ -82,7 +82,15 @@ type Node struct {
 	// The room on its disks, in bytes.
 	Capacity, Free int64
 	Disks          []Disk
+	// Name is the address that it advertises, if that is known. Addr has the IP address of a host name.
+	Name string
 }
+
+// Advertised returns the address by which the meta servers' reports, such as shards and zones, name the node.
+func (n *Node) Advertised() string { return cmp.Or(n.Name, n.Addr) }
+
+// Has reports whether addr is either form of the node's address.
+func (n *Node) Has(addr string) bool { return addr == n.Addr || addr == n.Advertised() }
 
 // State returns "dead" if the meta servers consider the node dead, "silent" if they do not but a
 // query to it failed, and otherwise "alive".
@@ -133,6 +141,8 @@ type Table struct {
 	IdleArchive string
 	Archive     string    // its changes.archive, if changes do go there
 	Created     time.Time // zero if it is not known
+	// RouteID is the id that clients use, which exceeds ID after a doubling or a swap. It is 0 if it is not known.
+	RouteID int32
 }
 
 // Placement is where a shard lives, or a partition as clients see it.
@@ -194,6 +204,9 @@ func Health(places []Placement) (whole, writable, readable int) {
 
 // Held counts replicas of a node.
 type Held struct{ Leaders, Followers int }
+
+// HeldIn picks the node's entry from a result of HeldBy. On a cluster of Pegasus, that has IP addresses.
+func (n *Node) HeldIn(all map[string]Held) Held { return cmp.Or(all[n.Advertised()], all[n.Addr]) }
 
 // HeldBy counts the replicas of each node, by address, from the placement that the meta servers
 // know. Unlike Sizes it needs no answer from the nodes.

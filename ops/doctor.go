@@ -89,6 +89,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.overloads()
 		d.throttles()
 		d.redisLimits()
+		d.tableIDs()
 		d.metaCalls()
 		d.logSyncs()
 		d.slowNodes("read")
@@ -215,7 +216,7 @@ func (d *doctor) refusals() {
 			continue
 		}
 		d.find(Critical, "node "+r.Addr, "it is "+r.What, r.Why, "bring the right meta servers back; if they are lost for good: arion meta rebuild --config FILE")
-		if slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return n.Addr == r.Addr }) {
+		if slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return n.Advertised() == r.Addr }) {
 			d.refused[r.Addr] = true
 		}
 	}
@@ -231,7 +232,7 @@ func (d *doctor) nodes() {
 	}
 	for _, n := range d.now.Nodes {
 		switch {
-		case d.refused[n.Addr], d.now.Topology.cutOff(n.Addr):
+		case d.refused[n.Advertised()], d.now.Topology.cutOff(n.Advertised()):
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
@@ -608,7 +609,7 @@ func (d *doctor) withoutWorkingReplica() map[string]bool {
 			if !isBroken(r) {
 				continue
 			}
-			if name := d.shardName(r.TableID, r.Shard); loneLeader[name] == n.Addr {
+			if name := d.shardName(r.TableID, r.Shard); n.Has(loneLeader[name]) {
 				names[name] = true
 			}
 		}

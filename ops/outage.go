@@ -18,14 +18,14 @@ func (d *doctor) deadNode(n *Node) {
 		evidence += d.consequences(n)
 	}
 	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; "+
-		"if its disk is lost, start it with an empty directory, then: node replace "+n.Addr+"; node list -d")
+		"if its disk is lost, start it with an empty directory, then: node replace "+n.Advertised()+"; node list -d")
 }
 
 // silence says why a meta server gives no answer, and whether the rest of its machine is down too.
 func (d *doctor) silence(m *Server) string {
 	var dead []string
 	for _, n := range d.now.Nodes {
-		if hostOf(n.Addr) != hostOf(m.Addr) {
+		if hostOf(n.Addr) != hostOf(m.Addr) && hostOf(n.Advertised()) != hostOf(m.Addr) {
 			continue
 		}
 		if n.Alive {
@@ -95,7 +95,7 @@ func (d *doctor) consequences(n *Node) string {
 	repair := ""
 	for _, t := range degraded {
 		if names = append(names, t.Name); repair == "" {
-			repair = d.repairOf(t, " "+n.Addr+" ")
+			repair = d.repairOf(t, " "+n.Advertised()+" ")
 		}
 	}
 	if len(names) > 0 {
@@ -133,7 +133,7 @@ func (c *Cluster) deadNodes() (count int) {
 // barredNodes counts the nodes that are alive but get no assignments, and have a finding that says why.
 func (c *Cluster) barredNodes() (count int) {
 	for _, n := range c.Nodes {
-		if n.Alive && slices.ContainsFunc(c.Refusals, func(r Refusal) bool { return r.Addr == n.Addr }) {
+		if n.Alive && slices.ContainsFunc(c.Refusals, func(r Refusal) bool { return r.Addr == n.Advertised() }) {
 			count++
 		}
 	}

@@ -101,9 +101,9 @@ func (d *doctor) catchingUp() {
 		}
 	}
 	for _, n := range d.now.Nodes {
-		if names := shards[n.Addr]; len(names) > 0 {
+		if names := shards[n.Advertised()]; len(names) > 0 {
 			d.find(Warning, "node "+n.Addr, "replicas on it are catching up, and do not count towards a majority yet: "+some(names),
-				"the slowest: "+slowest[n.Addr].String(), "cluster status; stop no other node meanwhile")
+				"the slowest: "+slowest[n.Advertised()].String(), "cluster status; stop no other node meanwhile")
 		}
 	}
 }

@@ -120,7 +120,7 @@ func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
 	for _, n := range nodes {
 		for _, r := range n.Replicas {
 			if r.TableID == table && r.State != arion.ReplicaState_KEPT {
-				shards[r.Shard] = append(shards[r.Shard], placedReport{r, n.Addr})
+				shards[r.Shard] = append(shards[r.Shard], placedReport{r, n.Advertised()})
 			}
 		}
 	}

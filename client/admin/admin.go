@@ -186,7 +186,7 @@ func (a *Admin) meta(ctx context.Context, c operation, arg client.Message, reply
 // askNode makes a call on the server at addr, see despiteSilence. It is for calls that change nothing,
 // and never reports an unknown outcome.
 func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg client.Message, reply response) error {
-	err := a.despiteSilence(ctx, func() error { return a.c.NodeCall(ctx, addr, rpc, arg, reply) })
+	err := a.despiteSilence(ctx, func() error { return a.nodeCall(ctx, addr, rpc, arg, reply) })
 	if err == nil {
 		err = outcomeOf(reply)
 	}
@@ -203,7 +203,7 @@ func (a *Admin) Meta(ctx context.Context, rpc string, arg, reply client.Message,
 // something, so a lost reply is an unknown outcome. Checking the fields of reply for a refusal is
 // left to the caller.
 func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
-	return operation{op: rpc, target: addr}.wrap(a.c.NodeCall(ctx, addr, rpc, arg, reply))
+	return operation{op: rpc, target: addr}.wrap(a.nodeCall(ctx, addr, rpc, arg, reply))
 }
 
 // wrap converts err to an *Error and decides whether the outcome is unknown. It passes nil through.
@@ -267,15 +267,29 @@ type Node struct {
 
 // ListNodes lists the replica servers, the living ones first.
 func (a *Admin) ListNodes(ctx context.Context) ([]Node, error) {
+	nodes, err := a.NamedNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return withoutNames(nodes), nil
+}
+
+// NamedNodes is ListNodes with the addresses that the servers advertise.
+func (a *Admin) NamedNodes(ctx context.Context) ([]NamedNode, error) {
 	reply := wire.NewConfigurationListNodesResponse()
 	err := a.meta(ctx, operation{op: "list-nodes", rpc: frame.RPCListNodes, repeatable: true},
 		wire.NewConfigurationListNodesRequest(), reply)
 	if err != nil {
 		return nil, err
 	}
-	nodes := make([]Node, 0, len(reply.Infos))
+	nodes := make([]NamedNode, 0, len(reply.Infos))
 	for _, n := range reply.Infos {
-		nodes = append(nodes, Node{Addr: addrOf(n.Node, n.HpNode), Alive: n.Status == wire.NodeStatus_NS_ALIVE})
+		node := Node{Addr: addrOf(n.Node, n.HpNode), Alive: n.Status == wire.NodeStatus_NS_ALIVE}
+		name := node.Addr
+		if !n.HpNode.IsZero() {
+			name = n.HpNode.String()
+		}
+		nodes = append(nodes, NamedNode{node, name})
 	}
 	return nodes, nil
 }
@@ -381,6 +395,6 @@ func (a *Admin) controlMeta(ctx context.Context, op string, l Level) (Level, err
 // one that is unknown or fails says so in its output and returns no error.
 func (a *Admin) RemoteCommand(ctx context.Context, addr, command string, args ...string) (string, error) {
 	var reply base.String
-	err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, &wire.Command{Cmd: command, Arguments: args}, &reply)
+	err := a.nodeCall(ctx, addr, frame.RPCCLICall, &wire.Command{Cmd: command, Arguments: args}, &reply)
 	return reply.V, operation{op: "remote-command", target: addr}.wrap(err)
 }

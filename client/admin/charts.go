@@ -27,7 +27,7 @@ func (a *Admin) Heat(ctx context.Context, minutes int, table string) ([]*ops.Hea
 	if table != "" {
 		args, ranges = append(args, table), ops.HeatRanges
 	}
-	answers, err := gatherAvailable[[]ops.Heat](ctx, a, nodes, "replica.heat", args...)
+	answers, err := gatherAvailable[[]ops.Heat](ctx, a, withoutNames(nodes), "replica.heat", args...)
 	if err == nil {
 		err = a.checkCharted(ctx, table)
 	}
@@ -50,22 +50,24 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 		return ops.Columns{}, nil, err
 	}
 	columns := ops.ColumnsOf(time.Now().Unix()/60, int64(minutes))
-	answers, err := gatherAvailable[ops.History](ctx, a, nodes, ops.HistoryCommand, strconv.Itoa(minutes), table)
+	asked := withoutNames(nodes)
+	answers, err := gatherAvailable[ops.History](ctx, a, asked, ops.HistoryCommand, strconv.Itoa(minutes), table)
 	if err == nil {
 		err = a.checkCharted(ctx, table)
 	}
 	if err != nil {
 		return columns, nil, err
 	}
+	chosen, _ := findNode(nodes, node)
 	expected, history := map[string]bool{}, ops.History{}
 	for _, n := range nodes {
-		if node == "" || node == n.Addr {
-			expected[n.Addr] = n.Alive
+		if node == "" || chosen.Name == n.Name {
+			expected[n.Name] = n.Alive
 		}
 	}
 	for _, held := range answers {
 		for origin, samples := range held {
-			if node == "" || node == origin {
+			if node == "" || chosen.Name == origin {
 				history.Put(origin, samples...)
 			}
 		}
@@ -77,11 +79,11 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 }
 
 // chartedNodes lists the nodes, unless they keep no chart of so many minutes.
-func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]Node, error) {
+func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]NamedNode, error) {
 	if minutes < 1 || minutes > ops.HistoryMinutes {
 		return nil, misuse(fmt.Sprintf("a chart covers 1 to %d minutes, not %d", ops.HistoryMinutes, minutes), "")
 	}
-	return a.ListNodes(ctx)
+	return a.NamedNodes(ctx)
 }
 
 // checkCharted fails for a name that no table has, since the nodes answer for it as for an idle table.

@@ -55,7 +55,7 @@ func (a *Admin) Command(ctx context.Context, addr, command string, args ...strin
 // send runs a command on one server, and returns its reply as it was sent.
 func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string, error) {
 	var reply base.String
-	if err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, q, &reply); err != nil {
+	if err := a.nodeCall(ctx, addr, frame.RPCCLICall, q, &reply); err != nil {
 		return "", operation{op: "remote-command", target: addr}.wrap(err)
 	}
 	if problem, failed := strings.CutPrefix(reply.V, "error: "); failed {

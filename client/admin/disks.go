@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -27,10 +26,14 @@ type NodeDisks struct {
 // Disks asks the living replica servers for their disks, each as ProbeTimeout describes. If only is not
 // empty it asks that node alone, and fails unless it answers.
 func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
-	nodes, err := a.ListNodes(ctx)
+	nodes, err := a.NamedNodes(ctx)
+	chosen, found := findNode(nodes, only)
+	if only != "" {
+		nodes = []NamedNode{chosen}
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
-	asked := slices.DeleteFunc(living(nodes), func(addr string) bool { return only != "" && addr != only })
+	asked := living(withoutNames(nodes))
 	all := inParallel(asked, func(addr string) NodeDisks {
 		disks, err := a.QueryDisks(ctx, addr, "")
 		return NodeDisks{addr, disks, err}
@@ -38,7 +41,7 @@ func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	switch {
 	case err != nil || only == "":
 		return all, err
-	case !slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == only }):
+	case !found:
 		return nil, misuse(fmt.Sprintf("no replica server has the address %q", only), "name the node by its address, as node list shows it")
 	case len(all) == 0:
 		return nil, misuse(fmt.Sprintf("the node %s is not alive", only), "node list shows which are")

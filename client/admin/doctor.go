@@ -243,6 +243,7 @@ func releaseOf(info string) string {
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
 	var omitted omissions
+	omitted.note("ids of the tables", a.findRouteIDs(ctx, now.Tables)) // first, since the other questions read them
 	ask := func(what string, question func() error) {
 		calls.Go(func() { omitted.note(what, question()) })
 	}

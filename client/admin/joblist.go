@@ -118,6 +118,12 @@ func (a *Admin) pollJob(ctx context.Context, kind, object string, run *jobRun) (
 		return a.restoreJob(ctx, object, run)
 	case JobDrain:
 		drains, err := a.Drains(ctx)
+		if len(drains) > 0 && jobOf(drains, object) == nil {
+			var nodes []NamedNode
+			nodes, err = a.NamedNodes(ctx)
+			n, _ := findNode(nodes, object)
+			object = n.Name
+		}
 		return jobOf(drains, object), err
 	}
 	return nil, misuse(fmt.Sprintf("%q is no kind of job", kind), "")

@@ -47,15 +47,17 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 	c := operation{op: "propose", rpc: frame.RPCProposeBalancer}
 	arg := &wire.ConfigurationBalancerRequest{Gpid: p.gpid(), Force: force}
 	for _, s := range steps {
-		target, err := addressOf(s.Target)
+		target, targetName, err := addressOf(s.Target)
 		if err != nil {
 			return c.invalid(err)
 		}
-		node, err := addressOf(s.Node)
+		node, nodeName, err := addressOf(s.Node)
 		if err != nil {
 			return c.invalid(err)
 		}
-		arg.ActionList = append(arg.ActionList, &wire.ConfigurationProposalAction{Target: target, Node: node, Type: s.Kind})
+		arg.ActionList = append(arg.ActionList, &wire.ConfigurationProposalAction{
+			Target: target, HpTarget: targetName, Node: node, HpNode: nodeName, Type: s.Kind,
+		})
 	}
 	reply := wire.NewConfigurationBalancerResponse()
 	switch err := a.meta(ctx, c, arg, reply); code.Of(err) {
@@ -70,9 +72,9 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 
 // whyInvalid finds the reason for a refused proposal, since the reply has no field for one.
 func (a *Admin) whyInvalid(ctx context.Context, steps []Step) string {
-	nodes, err := a.ListNodes(ctx)
+	nodes, err := a.NamedNodes(ctx)
 	for _, s := range steps {
-		if err == nil && !slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == s.Node }) {
+		if err == nil && !slices.ContainsFunc(nodes, func(n NamedNode) bool { return n.Has(s.Node) }) {
 			return fmt.Sprintf("no replica server has the address %q", s.Node)
 		}
 	}
@@ -83,13 +85,18 @@ func (c operation) invalid(err error) error {
 	return &Error{Op: c.op, Target: c.target, Kind: client.ErrInvalidArgument, Cause: err}
 }
 
-// addressOf parses a server's address. The empty string gives the zero address, which means none.
-func addressOf(text string) (*base.RPCAddress, error) {
+// addressOf parses a server's address. The empty string gives the zero address, which means none. So does a name or
+// an IPv6 address, which the protocol carries in a field of its own.
+func addressOf(text string) (*base.RPCAddress, *base.HostPort, error) {
 	if text == "" {
-		return &base.RPCAddress{}, nil
+		return &base.RPCAddress{}, nil, nil
 	}
 	a, err := base.ParseRPCAddress(text)
-	return &a, err
+	named := base.HostPortOf(text)
+	if err != nil && named != nil {
+		return &base.RPCAddress{}, named, nil
+	}
+	return &a, nil, err
 }
 
 // HotkeyAction is what DetectHotkey does.
@@ -111,7 +118,7 @@ func (a *Admin) DetectHotkey(ctx context.Context, addr string, p PartitionID, wr
 		arg.Type = wire.HotkeyType_WRITE
 	}
 	reply := wire.NewDetectHotkeyResponse()
-	err := a.c.NodeCall(ctx, addr, frame.RPCDetectHotkey, arg, reply) // only once, since a second start is refused
+	err := a.nodeCall(ctx, addr, frame.RPCDetectHotkey, arg, reply) // only once, since a second start is refused
 	if err == nil {
 		err = outcomeOf(reply)
 	}

@@ -205,7 +205,7 @@ func (a *Admin) changeShard(ctx context.Context, shard, node string, change func
 	if err != nil {
 		return err
 	}
-	steps, err := change(p, node)
+	steps, err := change(p, a.NodeAt(ctx, node).Name)
 	if err != nil {
 		return err
 	}

@@ -96,11 +96,15 @@ func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 // NodeReports lists the replica servers and queries the living ones in parallel. A node's failure goes
 // into its Err. If ctx ends, that is returned as an error, so that the nodes are not blamed for it.
 func (a *Admin) NodeReports(ctx context.Context, want Detail) ([]*ops.Node, error) {
-	list, err := a.ListNodes(ctx)
+	list, err := a.NamedNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return inParallel(list, func(n Node) *ops.Node { return a.queryNode(ctx, n, want) }), ctx.Err()
+	return inParallel(list, func(n NamedNode) *ops.Node {
+		report := a.queryNode(ctx, n.Node, want)
+		report.Name = n.Name
+		return report
+	}), ctx.Err()
 }
 
 // queryNode keeps the first error in the result's Err. Latency covers only the status call.

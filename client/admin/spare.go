@@ -94,13 +94,17 @@ func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	if outdated := err == nil && ops.Blocking(needs) == nil && a.nodeHasEnded(ctx); !outdated && !errors.Is(err, client.ErrNotSupported) {
 		return needs, err
 	}
+	if addr != "" {
+		addr = a.NodeAt(ctx, addr).Name
+	}
 	listed := new(Snapshot)
 	if err := a.findTables(ctx, listed); err != nil {
 		return nil, err
 	}
 	needs, err = probeNeeds(ctx, listed.Tables, func() ([]*ops.Node, error) {
 		nodes, err := a.NodeReports(ctx, Detail{})
-		if err == nil && addr != "" && !slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Addr == addr }) {
+		known := slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Advertised() == addr })
+		if err == nil && addr != "" && !known {
 			err = failure(client.ErrNotFound, "no server has the address %q", addr)
 		}
 		return nodes, err

@@ -110,14 +110,17 @@ export const State = ({state}) => html`<span class=${'state ' + state}>${state}<
 const diskMeter = d => (d.state === 'failed' ? html`<span class="block" title=${d.trouble}>${d.tag}: failed</span>` :
   html`<span class="block" title=${d.directory}><${Meter} used=${d.capacity_bytes - d.free_bytes} of=${d.capacity_bytes} text=${d.tag + ': ' + bytes(d.free_bytes) + ' free'} /></span>`);
 
+// subjectsOf returns the subjects of the findings about a node, which may have its name or its IP address.
+export const subjectsOf = node => ['node ' + node.name, 'node ' + node.address];
+
 // Nodes lists those in trouble first.
 function Nodes({nodes, findings}) {
   const named = new Set(findings.filter(f => f.severity !== 'note').map(f => f.subject));
-  const markOf = n => (n.state !== 'alive' ? n.state : named.has('node ' + n.address) ? 'troubled' : '');
+  const markOf = n => (n.state !== 'alive' ? n.state : subjectsOf(n).some(s => named.has(s)) ? 'troubled' : '');
   const rank = n => ['dead', 'silent', 'troubled', ''].indexOf(n.mark);
-  const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => rank(a) - rank(b));
+  const rows = nodes.map(n => ({...n, address: `${n.name} ${n.address}`, ip: n.address, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => rank(a) - rank(b));
   return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
-    {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${[n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
+    {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.name)}>${n.name}</a><span class="quiet block">${[n.name !== n.ip && n.ip, n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
     {name: 'state', label: 'State', width: '11%', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span><${Strains} of=${n} />`},
     {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.disks?.length > 1 ? n.disks.map(diskMeter) : n.capacity_bytes ?
       html`<${Meter} used=${n.used} of=${n.capacity_bytes} text=${bytes(n.free_bytes) + ' free'} />` : '–')},

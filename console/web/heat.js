@@ -48,7 +48,7 @@ function gapOf(nodes, moved, minutes) {
 // completeSince gives the time in seconds from which the counts of all nodes are there: since the last one
 // stopped answering or restarted. If all started together, the minute in which they did is not skewed, and counts.
 function completeSince(nodes, events) {
-  const left = n => Date.parse(events.find(e => e.subject === n.address && e.event === 'stopped answering')?.time) / 1000 || Date.now() / 1000;
+  const left = n => Date.parse(events.find(e => e.subject === n.name && e.event === 'stopped answering')?.time) / 1000 || Date.now() / 1000;
   const starts = nodes.filter(n => n.state === 'alive' && n.started).map(n => n.started);
   return Math.max(0, ...starts.map(at => (at > Math.min(...starts) + 60 ? at : at - at % 60)), ...nodes.filter(n => n.state !== 'alive').map(left));
 }

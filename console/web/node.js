@@ -3,25 +3,25 @@ import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Loading, Meter} from './parts.js';
 import {bytes, count, duration, milliseconds, shardName, stateInWords} from './format.js';
-import {Findings, State} from './cluster.js';
+import {Findings, State, subjectsOf} from './cluster.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
 
 export function Node({cluster, place: [address]}) {
-  const node = cluster.nodes.find(n => n.address === address);
+  const node = cluster.nodes.find(n => n.name === address || n.address === address);
   if (!node) return html`<h1>${address}</h1><p>There is no such node. <a href="#/nodes">All nodes</a></p>`;
-  const findings = cluster.findings.filter(f => f.subject === 'node ' + address);
-  const about = [node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(Date.now() / 1000 - node.started)];
+  const findings = cluster.findings.filter(f => subjectsOf(node).includes(f.subject));
+  const about = [node.name !== node.address && node.address, node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(Date.now() / 1000 - node.started)];
   return html`
-    <h1>${address} <small><${State} state=${node.state} /> ${about.filter(Boolean).map(text => ' · ' + text)}</small></h1>
+    <h1>${node.name} <small><${State} state=${node.state} /> ${about.filter(Boolean).map(text => ' · ' + text)}</small></h1>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     <${Facts} of=${{
       'Reads/s': count(node.reads_per_sec), 'Writes/s': count(node.writes_per_sec), 'Errors/s': count(node.failed_per_sec),
       'Write p99': milliseconds(node.write_p99_ms), 'CPUs': node.cpus === null ? '–' : node.cpus.toFixed(1), 'Memory': bytes(node.memory_bytes),
     }} />
-    <${History} node=${address}><${Latest} subject=${address} /><//>
+    <${History} node=${node.name}><${Latest} subject=${node.name} /><//>
     <${Disks} node=${node} />
-    ${node.state !== 'dead' && html`<section><h2>Replicas</h2><${Replicas} address=${address} tables=${cluster.tables} /></section>`}`;
+    ${node.state !== 'dead' && html`<section><h2>Replicas</h2><${Replicas} address=${node.name} tables=${cluster.tables} /></section>`}`;
 }
 
 function Disks({node}) {

@@ -33,6 +33,7 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/meta/resolve"
 	"github.com/arionkv/arion/meta/rights"
 	"github.com/arionkv/arion/meta/track"
 	"github.com/arionkv/arion/ops"
@@ -84,6 +85,8 @@ type Service struct {
 	DistinctTableIDs bool
 	// Guard judges the caller that auth.WithCaller has put into the context of a call. nil allows everything.
 	Guard *auth.Guard
+	// Resolver serves IPv4. Its DNS may be set before the first call.
+	Resolver resolve.Resolver
 
 	demand      demand
 	compacted   sync.Map           // by table id, the trigger of the last compaction that was seen to finish

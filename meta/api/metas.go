@@ -123,7 +123,7 @@ func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string
 // waiting. For one that is still joining, this cancels the addition. Repeating it is harmless.
 func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name string) (replicaID uint64, err error) {
 	for _, id := range slices.Sorted(maps.Keys(state.LiveMetas())) {
-		if s.Address(id) != name && fmt.Sprint(id) != name {
+		if s.Address(id) != name && s.Advertised(s.Address(id)) != name && fmt.Sprint(id) != name {
 			continue
 		}
 		if state.Meta(id).State == catalog.MetaLeaving {

@@ -139,7 +139,7 @@ func (s *Service) ForgetNode(ctx context.Context, state *catalog.State, name str
 	if refused, err := s.Tracker.ForgetRefusal(name); refused {
 		return name, fault.Wrap(fault.WrongState, err)
 	}
-	n, err := FindNode(state, name)
+	n, err := s.NodeKnownAs(state, name)
 	if err != nil {
 		return "", err
 	}

@@ -41,7 +41,7 @@ func nodeResume(ctx context.Context, r request) (string, error) {
 }
 
 func setNodeState(ctx context.Context, r request, to catalog.NodeState) (string, error) {
-	n, err := api.FindNode(r.state, r.args[0])
+	n, err := r.NodeKnownAs(r.state, r.args[0])
 	if err != nil {
 		return "", err
 	}
@@ -59,7 +59,7 @@ func setNodeState(ctx context.Context, r request, to catalog.NodeState) (string,
 func drainStatus(_ context.Context, r request) (all ops.DrainList, _ error) {
 	only := int64(0)
 	if len(r.args) > 0 {
-		n, err := api.FindNode(r.state, r.args[0])
+		n, err := r.NodeKnownAs(r.state, r.args[0])
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +78,7 @@ func drainStatus(_ context.Context, r request) (all ops.DrainList, _ error) {
 func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	var only *catalog.Node
 	if len(r.args) > 0 {
-		if only, err = api.FindNode(r.state, r.args[0]); err != nil {
+		if only, err = r.NodeKnownAs(r.state, r.args[0]); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +105,7 @@ func nodeRefused(_ context.Context, r request) (all ops.RefusalList, _ error) {
 }
 
 func nodeReplace(ctx context.Context, r request) (string, error) {
-	n, err := api.FindNode(r.state, r.args[0])
+	n, err := r.NodeKnownAs(r.state, r.args[0])
 	if err != nil {
 		return "", err
 	}

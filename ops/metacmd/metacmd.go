@@ -85,6 +85,9 @@ func Names() []string { return slices.Sorted(maps.Keys(declared)) }
 // Undeclared commands concern only the server that is called, and may be.
 func Repeatable(name string) bool { return !declared[name].Once }
 
+// ArgsOf returns the synopsis of a command's arguments.
+func ArgsOf(name string) string { return declared[name].Args }
+
 func declare[T any](c Command[T]) Command[T] {
 	declared[c.Name] = c.Spec
 	return c

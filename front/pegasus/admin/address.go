@@ -1,87 +1,16 @@
 package admin
 
 import (
-	"context"
-	"net"
 	"net/netip"
 	"slices"
-	"strconv"
-	"sync"
-	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-const (
-	resolveTimeout = time.Second
-	resolvedFor    = 30 * time.Second // a name that moved is found again after this
-)
-
-// resolver turns "host:port" into the packed IPv4 form that the Pegasus protocol carries. Nodes may
-// advertise names, and one routing reply needs an address for every replica, so answers are cached.
-// The lock is not held during a lookup; concurrent requests may repeat it.
-type resolver struct {
-	dns func(ctx context.Context, network, host string) ([]netip.Addr, error)
-
-	mu    sync.Mutex
-	names map[string]resolved
-}
-
-type resolved struct {
-	ip netip.Addr
-	at time.Time
-}
-
-// address returns the packed form; zero if the name has no IPv4 address.
-func (r *resolver) address(text string) *base.RPCAddress {
-	if a, err := base.ParseRPCAddress(text); err == nil {
-		return &a
-	}
-	named := hostPort(text)
-	if named == nil {
-		return &base.RPCAddress{}
-	}
-	return new(base.RPCAddressOf(netip.AddrPortFrom(r.lookup(named.Host), named.Port)))
-}
-
-// lookup resolves host through the cache, and may block for resolveTimeout. On failure it returns
-// the last known address, or the zero Addr.
-func (r *resolver) lookup(host string) netip.Addr {
-	r.mu.Lock()
-	known, ok := r.names[host]
-	r.mu.Unlock()
-	if ok && time.Since(known.at) < resolvedFor {
-		return known.ip
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
-	defer cancel()
-	ips, err := r.dns(ctx, "ip4", host)
-	if err == nil && len(ips) > 0 {
-		known.ip = ips[0]
-	} else if ctx.Err() == nil { // only silence is remembered: it costs time, for each shard of an answer
-		return known.ip // the last answer beats none
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.names == nil || len(r.names) > 4096 {
-		r.names = map[string]resolved{}
-	}
-	r.names[host] = resolved{known.ip, time.Now()}
-	return known.ip
-}
-
-// hostPort converts "host:port" to the protocol's newer form of an address, which keeps the name
-// unresolved. It returns nil for any other text.
-func hostPort(text string) *base.HostPort {
-	host, portText, err := net.SplitHostPort(text)
-	port, err2 := strconv.ParseUint(portText, 10, 16)
-	if err != nil || err2 != nil || host == "" {
-		return nil
-	}
-	return &base.HostPort{Host: host, Port: uint16(port), Kind: base.HostPortSingle}
-}
+// packed turns "host:port" into the IPv4 form that the Pegasus protocol carries. It is zero if there is none.
+func (s *front) packed(text string) *base.RPCAddress { return new(base.RPCAddressOf(s.IPv4(text))) }
 
 // readsHostPorts reports whether q reveals a client that understands host_port fields. Older Go
 // clients, on which admin-cli and pegic are built, cannot decode them and never set

@@ -14,40 +14,15 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/resolve"
 )
 
 func TestAddressesWithoutIPv4AreToldApart(t *testing.T) {
 	l := newLeader(t, 0)
-	require.True(t, l.sameAddress("[::1]:1", "[::1]:1"))
-	require.False(t, l.sameAddress("[::1]:1", "[::2]:1"))
-	require.False(t, l.sameAddress("[::1]:1", ""))
-}
-
-// One answer about routes looks up a name for each replica of each shard.
-func TestResolver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		asked, answer := 0, "unknown"
-		r := resolver{dns: func(ctx context.Context, _, _ string) ([]netip.Addr, error) {
-			if asked++; answer == "silence" {
-				<-ctx.Done()
-			}
-			ip, err := netip.ParseAddr(answer)
-			return []netip.Addr{ip}, err
-		}}
-		require.True(t, r.address("node:7").IsZero())
-		for _, step := range []struct{ answer, want string }{
-			{"10.0.0.1", "10.0.0.1:7"}, // at once: a server's name is often known a moment after its start
-			{"silence", "10.0.0.1:7"},
-			{"10.0.0.2", "10.0.0.2:7"},
-		} {
-			asked, answer = 0, step.answer
-			for range 100 {
-				require.Equal(t, step.want, r.address("node:7").String())
-			}
-			require.Equal(t, 1, asked, answer)
-			time.Sleep(resolvedFor)
-		}
-	})
+	l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: "[::1]:1"}})
+	require.NotNil(t, l.nodeAt(l.Catalog, "[::1]:1"))
+	require.Nil(t, l.nodeAt(l.Catalog, "[::2]:1"))
+	require.Nil(t, l.nodeAt(l.Catalog, ""))
 }
 
 // The partitions of a shard share their addresses, which must be shifted once, not once for each.
@@ -95,7 +70,7 @@ func (l *leader) withNames(known ...int64) {
 	for _, id := range known {
 		ips[fmt.Sprint("node", id)] = []netip.Addr{at(id).AddrPort().Addr()}
 	}
-	l.resolver.dns = func(_ context.Context, _, host string) ([]netip.Addr, error) { return ips[host], nil }
+	l.Resolver.DNS = func(_ context.Context, _, host string) ([]netip.Addr, error) { return ips[host], nil }
 	for _, n := range l.Catalog.Nodes() {
 		l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: n.ID, RPCAddress: fmt.Sprintf("node%d:9001", n.ID)}})
 	}
@@ -110,7 +85,7 @@ func TestFollowerWithoutAnAddressIsInNeitherList(t *testing.T) {
 	require.Equal(t, at(1), p.Primary)
 	require.Equal(t, "node1", p.HpPrimary.Host)
 	require.Equal(t, []*base.RPCAddress{at(3)}, p.Secondaries)
-	require.Equal(t, []*base.HostPort{hostPort("node3:9001")}, p.HpSecondaries)
+	require.Equal(t, []*base.HostPort{base.HostPortOf("node3:9001")}, p.HpSecondaries)
 }
 
 // An outage of the name service must not take the leaders out of all routes.
@@ -118,24 +93,48 @@ func TestNameThatNoLongerResolvesKeepsItsAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t, 0)
 		l.withNames(1)
-		require.Equal(t, at(1), l.resolver.address("node1:9001"))
+		require.Equal(t, at(1), l.packed("node1:9001"))
 
 		l.withNames()
-		time.Sleep(2 * resolvedFor)
-		require.Equal(t, at(1), l.resolver.address("node1:9001"))
+		time.Sleep(2 * resolve.CachedFor)
+		require.Equal(t, at(1), l.packed("node1:9001"))
 	})
 }
 
-// Names come from requests, too.
-func TestResolverRemembersABoundedNumberOfNames(t *testing.T) {
-	r := resolver{dns: func(context.Context, string, string) ([]netip.Addr, error) {
-		return []netip.Addr{netip.IPv4Unspecified()}, nil
-	}}
-	for i := range 3 * catalog.MaxNodes {
-		r.lookup(fmt.Sprint("host", i))
-		if i+1 == catalog.MaxNodes {
-			require.Len(t, r.names, catalog.MaxNodes, "the largest cluster fits")
-		}
+func TestRestartedNodeIsResolvedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 1)
+		l.withNames(1)
+		require.Equal(t, at(1), l.packed("node1:9001"))
+		time.Sleep(time.Hour)
+		require.Equal(t, at(1), l.packed("node1:9001"))
+
+		l.resolveAllTo(2)
+		time.Sleep(time.Second)
+		require.Equal(t, at(1), l.packed("node1:9001"), "the name of a running node is cached")
+		l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: "node1:9001", Boot: 9}})
+		require.Equal(t, at(2), l.packed("node1:9001"))
+
+		l.resolveAllTo(3)
+		time.Sleep(time.Second)
+		require.Equal(t, at(3), l.packed("node1:9001"), "the name service may be late")
+	})
+}
+
+func (l *leader) resolveAllTo(id int64) {
+	l.Resolver.DNS = func(context.Context, string, string) ([]netip.Addr, error) {
+		return []netip.Addr{at(id).AddrPort().Addr()}, nil
 	}
-	require.Less(t, len(r.names), 3*catalog.MaxNodes)
+}
+
+func TestIPAddressOfTwoNodesMeansTheLivingOne(t *testing.T) {
+	l := newLeader(t, 2)
+	l.withNames()
+	l.resolveAllTo(1)
+	_, err := l.NodeKnownAs(l.Catalog, at(1).String())
+	require.ErrorContains(t, err, "both node1:9001 and node2:9001")
+
+	l.Silence(1)
+	require.EqualValues(t, 2, l.nodeAt(l.Catalog, at(1).String()).ID)
+	require.EqualValues(t, 1, l.nodeAt(l.Catalog, "node1:9001").ID)
 }

@@ -89,7 +89,8 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		if !req.Reroutes {
 			showRouteIDs(s.Group.State, r)
 		}
-		if !req.HostPorts() {
+		wantsNames := req.Reroutes && m.name == frame.RPCListNodes // Arion's tools match them with the catalog's
+		if !req.HostPorts() && !wantsNames {
 			stripHostPorts(r)
 		}
 		req.Reply(r)

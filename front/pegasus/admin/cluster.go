@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -20,7 +21,7 @@ func (s *front) listNodes(_ context.Context, state *catalog.State, q *admin.Conf
 	for _, want := range []admin.NodeStatus{admin.NodeStatus_NS_ALIVE, admin.NodeStatus_NS_UNALIVE} {
 		for _, n := range servers {
 			if (q.Status == admin.NodeStatus_NS_INVALID || q.Status == want) && n.Alive == (want == admin.NodeStatus_NS_ALIVE) {
-				r.Infos = append(r.Infos, &admin.NodeInfo{Status: want, Node: s.resolver.address(n.RPCAddress), HpNode: hostPort(n.RPCAddress)})
+				r.Infos = append(r.Infos, &admin.NodeInfo{Status: want, Node: s.packed(n.RPCAddress), HpNode: base.HostPortOf(n.RPCAddress)})
 			}
 		}
 	}

@@ -8,7 +8,6 @@ package admin
 
 import (
 	"crypto/rand"
-	"net"
 	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -26,7 +25,6 @@ const longTimeout = 20 * time.Second
 // front serves Pegasus's protocol on a meta server. It is safe for concurrent use.
 type front struct {
 	*dispatch.Dispatcher
-	resolver resolver
 	// secret is the source of the keys that seal page tokens; see sealkey.go.
 	secret []byte
 }
@@ -35,7 +33,7 @@ type front struct {
 func Serve(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) { newFront(d).serve(mux, pages) }
 
 func newFront(d *dispatch.Dispatcher) *front {
-	return &front{Dispatcher: d, resolver: resolver{dns: net.DefaultResolver.LookupNetIP}, secret: []byte(rand.Text())}
+	return &front{Dispatcher: d, secret: []byte(rand.Text())}
 }
 
 // serve enters the RPCs and the HTTP pages.

@@ -87,7 +87,7 @@ func TestNoSyncBreaksTheLeader(t *testing.T) {
 				report.TableID, report.TableNumber, report.Group = table.ID, table.Number, table.Shards[0].Group
 			}
 		}
-		l.resolver.dns = func(context.Context, string, string) ([]netip.Addr, error) { return nil, nil }
+		l.Resolver.DNS = func(context.Context, string, string) ([]netip.Addr, error) { return nil, nil }
 		require.NotPanics(t, func() {
 			answer := l.nodes.Sync(l.Context(), q, l.Time, "")
 			if answer.Err.Code() == code.OK {

@@ -94,17 +94,9 @@ func nodeText(a *admin.ConfigurationProposalAction) string {
 
 // nodeAt finds the node that has the address now.
 func (s *front) nodeAt(state *catalog.State, addr string) *catalog.Node {
-	for _, n := range state.Nodes() {
-		if n.State != catalog.NodeReplaced && s.sameAddress(n.RPCAddress, addr) {
-			return n
-		}
+	n, err := s.NodeKnownAs(state, addr)
+	if err != nil || n.State == catalog.NodeReplaced {
+		return nil
 	}
-	return nil
-}
-
-// sameAddress compares two addresses after resolving names. Nodes may advertise a name, while tools
-// send the IPv4 address that they were given.
-func (s *front) sameAddress(a, b string) bool {
-	packed := s.resolver.address(a)
-	return a == b || !packed.IsZero() && packed.Equals(s.resolver.address(b))
+	return n
 }

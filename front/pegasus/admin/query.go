@@ -101,12 +101,12 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 	p := &admin.PartitionConfiguration{
 		Pid:    &base.Gpid{AppID: t.ID, PartitionIndex: key.PartitionAt(uint16(t.Shards[index].Slots.From), t.PartitionCount)},
 		Ballot: shard.Term, MaxReplicaCount: t.ReplicaCount, LastCommittedDecree: shard.Applied,
-		Primary: s.resolver.address(shard.Leader), HpPrimary: hostPort(shard.Leader),
+		Primary: s.packed(shard.Leader), HpPrimary: base.HostPortOf(shard.Leader),
 		Secondaries: []*base.RPCAddress{}, LastDrops: []*base.RPCAddress{}, HpSecondaries: []*base.HostPort{}, HpLastDrops: []*base.HostPort{},
 	}
 	for _, addr := range shard.Followers {
-		if a := s.resolver.address(addr); !a.IsZero() || p.Primary.IsZero() && shard.Leader != "" {
-			p.Secondaries, p.HpSecondaries = append(p.Secondaries, a), append(p.HpSecondaries, hostPort(addr))
+		if a := s.packed(addr); !a.IsZero() || p.Primary.IsZero() && shard.Leader != "" {
+			p.Secondaries, p.HpSecondaries = append(p.Secondaries, a), append(p.HpSecondaries, base.HostPortOf(addr))
 		}
 	}
 	return p
@@ -116,5 +116,5 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 // of a single dummy partition.
 func (s *front) refer(r *admin.QueryCfgResponse) {
 	addr, _ := s.LeaderAddress()
-	r.Partitions = []*admin.PartitionConfiguration{{Pid: &base.Gpid{}, Primary: s.resolver.address(addr), HpPrimary: hostPort(addr)}}
+	r.Partitions = []*admin.PartitionConfiguration{{Pid: &base.Gpid{}, Primary: s.packed(addr), HpPrimary: base.HostPortOf(addr)}}
 }

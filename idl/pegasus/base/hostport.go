@@ -59,3 +59,14 @@ func (h *HostPort) String() string {
 	}
 	return net.JoinHostPort(h.Host, strconv.Itoa(int(h.Port)))
 }
+
+// HostPortOf converts "host:port" to the protocol's newer form of an address, which keeps the name
+// unresolved. It returns nil for any other text.
+func HostPortOf(text string) *HostPort {
+	host, portText, err := net.SplitHostPort(text)
+	port, err2 := strconv.ParseUint(portText, 10, 16)
+	if err != nil || err2 != nil || host == "" {
+		return nil
+	}
+	return &HostPort{Host: host, Port: uint16(port), Kind: HostPortSingle}
+}

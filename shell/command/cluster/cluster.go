@@ -162,13 +162,13 @@ func restartFlags(f *pflag.FlagSet) {
 func runRollingRestart(ctx context.Context, c *cli.Run) error {
 	var nodes []string
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		all, err := a.ListNodes(ctx)
+		all, err := a.NamedNodes(ctx)
 		if err != nil {
 			return cli.Plan{}, err
 		}
 		for _, n := range all {
-			if n.Alive && (!c.Flags.Changed("node") || c.FlagText("node") == n.Addr) {
-				nodes = append(nodes, n.Addr)
+			if n.Alive && (!c.Flags.Changed("node") || n.Has(c.FlagText("node"))) {
+				nodes = append(nodes, n.Name) // its IP address may change with the restart
 			}
 		}
 		if len(nodes) == 0 {

@@ -26,8 +26,12 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	}
 	c.Columns("time", "level", "kind", "subject", "event", "by")
 	subject, shown := c.Optional(0, ""), 0
+	node := admin.NamedNode{Node: admin.Node{Addr: subject}, Name: subject}
+	if strings.Contains(subject, ":") {
+		node = a.NodeAt(ctx, subject)
+	}
 	for _, e := range events {
-		if !concerns(e, subject) {
+		if !concerns(e, node.Name) && !concerns(e, node.Addr) {
 			continue
 		}
 		level := "info"

@@ -79,13 +79,13 @@ func runNodes(ctx context.Context, c *cli.Run) error {
 		if cmp.Or(c.FlagOn("detailed"), c.FlagOn("resource_usage")) {
 			return showNodes(ctx, c, a, status)
 		}
-		nodes, err := a.ListNodes(ctx)
+		nodes, err := a.NamedNodes(ctx)
 		if err != nil {
 			return err
 		}
 		known := make([]*ops.Node, len(nodes))
 		for i, n := range nodes {
-			known[i] = &ops.Node{Server: ops.Server{Addr: n.Addr}, Alive: n.Alive}
+			known[i] = &ops.Node{Server: ops.Server{Addr: n.Addr}, Alive: n.Alive, Name: n.Name}
 		}
 		return nodeRows(ctx, c, a, known, status, render.Columns("node", "status"), func(*ops.Node) []any { return nil })
 	})
@@ -102,7 +102,7 @@ func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) e
 	columns := render.Columns("node", "status", "replicas", "leaders", "followers", "data", "disk_free", "disk_total", "latency_ms", "version", "+error")
 	return nodeRows(ctx, c, a, now.Nodes, status, columns, func(n *ops.Node) []any {
 		if n.Replicas == nil && n.Err != nil || !n.Alive {
-			h := held[n.Addr] // all that is known of a server that does not tell
+			h := n.HeldIn(held) // all that is known of a server that does not tell
 			return []any{h.Leaders + h.Followers, h.Leaders, h.Followers, nil, nil, nil, nil, nil, errorText(n.Err)}
 		}
 		var data int64
@@ -129,11 +129,12 @@ func nodeRows(
 ) error {
 	zones, _ := a.Zones(ctx) // Apache Pegasus knows none
 	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
-		// Scripts read these formats by position, so they get the zone only by naming it in --columns.
+		// Scripts read these formats by position, so they get the zone and the name only from --columns.
 		defer func(former []string) { p.View.Without = former }(p.View.Without)
-		p.View.Without = append(slices.Clone(p.View.Without), "zone")
+		p.View.Without = append(slices.Clone(p.View.Without), "zone", "name")
 	}
-	c.Open(append(columns, render.Columns("zone")...), nil)
+	named := slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Advertised() != n.Addr })
+	c.Open(append(columns, render.Column{Name: "zone"}, render.Column{Name: "name", Wide: !named}), nil)
 	alive := 0
 	for _, n := range nodes {
 		state := "unalive"
@@ -147,7 +148,7 @@ func nodeRows(
 		if p := c.Session.Printer; !n.Alive && p.People() && p.Screen != nil { // scripts read Pegasus's word
 			state = "dead"
 		}
-		c.Row(slices.Concat([]any{n.Addr, state}, more(n), []any{cli.OrNil(zones[n.Addr])})...)
+		c.Row(slices.Concat([]any{n.Addr, state}, more(n), []any{cli.OrNil(zones[n.Advertised()]), n.Advertised()})...)
 	}
 	summary := render.Summary{
 		Text:   fmt.Sprintf("%s, %d alive", plural.Count(len(nodes), "node"), alive),
@@ -183,7 +184,7 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 			return p, err
 		}
 		for _, n := range nodes {
-			if n.Addr == c.Text(0) && n.Err == nil {
+			if n.Has(c.Text(0)) && n.Err == nil {
 				p.Radius = fmt.Sprintf("%s, %d as leader", plural.Count(len(n.Replicas), "replica"), ops.Leaders(n.Replicas))
 			}
 		}

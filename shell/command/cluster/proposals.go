@@ -94,6 +94,15 @@ type location struct {
 	subject string // "shard users.0"
 }
 
+// spell returns the form of a node's address that the location has: shards are listed by name, and partitions by IP
+// address. A dead node keeps its name, since its last IP address may have passed to another node.
+func (l location) spell(n admin.NamedNode) string {
+	if !n.Alive || l.Leader == n.Name || slices.Contains(l.Followers, n.Name) {
+		return n.Name
+	}
+	return n.Addr
+}
+
 func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (location, error) {
 	id, err := namedPartition(ctx, a, name)
 	if err != nil {
@@ -158,7 +167,9 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef(fmt.Sprintf("--type is %q; the choices are move_pri, copy_pri and copy_sec", kind))
 	}
 	find := func(ctx context.Context, a *admin.Admin) (location, error) {
-		return placeOfPartition(ctx, a, c.FlagText("gpid"))
+		at, err := placeOfPartition(ctx, a, c.FlagText("gpid"))
+		from, to = a.NodeAt(ctx, from).Addr, a.NodeAt(ctx, to).Addr // only for the checks; the steps keep what was typed
+		return at, err
 	}
 	return proposeSteps(ctx, c, find, kind+" of %s from "+from+" on "+to, func(p location) ([]admin.Step, error) {
 		follows := slices.Contains(p.Followers, from)

@@ -79,8 +79,14 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 // what is a format with a %s for the shard.
 func changeShard(what string, change func(admin.Placement, string) ([]admin.Step, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
-		find := func(ctx context.Context, a *admin.Admin) (location, error) { return placeOfArgument(ctx, c, a) }
-		return proposeSteps(ctx, c, find, what+c.Text(1), func(at location) ([]admin.Step, error) { return change(at.Placement, c.Text(1)) })
+		var node string
+		find := func(ctx context.Context, a *admin.Admin) (location, error) {
+			at, err := placeOfArgument(ctx, c, a)
+			node = at.spell(a.NodeAt(ctx, c.Text(1)))
+			return at, err
+		}
+		steps := func(at location) ([]admin.Step, error) { return change(at.Placement, node) }
+		return proposeSteps(ctx, c, find, what+c.Text(1), steps)
 	}
 }
 

@@ -3,12 +3,15 @@ package diagnose
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -65,6 +68,28 @@ func flushFlags(f *pflag.FlagSet) {
 // server is an address with its role.
 type server struct{ role, addr string }
 
+// userSpecified is the role of a server whose address the user has given.
+const userSpecified = "user-specified"
+
+// isListed reports whether the cluster may count addr as one of its own. The user then means that cluster's server,
+// and not another one that has taken over the address.
+func isListed(ctx context.Context, a *admin.Admin, addr string) bool {
+	nodes, err := a.NamedNodes(ctx)
+	isNode := slices.ContainsFunc(nodes, func(n admin.NamedNode) bool { return n.Has(addr) })
+	return err != nil || isNode || slices.Contains(a.MetaServers(ctx), addr)
+}
+
+// askOtherCluster runs a command on a server that the session's client refuses, such as one whose catalog was lost.
+func askOtherCluster(ctx context.Context, c *cli.Run, addr, command string, args []string) (string, error) {
+	c.PrintWarnings([]string{addr + " belongs to another cluster"})
+	other, err := c.Session.Open(ctx, []string{addr}, c.Session.Proof)
+	if err != nil {
+		return "", err
+	}
+	defer other.Close()
+	return admin.New(other).Command(ctx, addr, command, args...)
+}
+
 // chosenServers lists the servers that the flags choose. Addresses that are given win over --node_type,
 // and are not checked against the cluster, so a server that has not joined can be asked.
 func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, error) {
@@ -77,7 +102,7 @@ func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 			if addr = strings.TrimSpace(addr); addr == "" {
 				return nil, cli.Usagef("--" + flag + " has an empty address; to ask all servers, leave the flag out")
 			}
-			list = append(list, server{"user-specified", addr})
+			list = append(list, server{userSpecified, addr})
 		}
 	}
 	if list != nil {
@@ -137,6 +162,11 @@ func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command strin
 		return err
 	}
 	answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
+	for i, s := range servers {
+		if s.role == userSpecified && errors.Is(answers[i].Err, mux.ErrOtherCluster) && !isListed(ctx, a, s.addr) {
+			answers[i].Text, answers[i].Err = askOtherCluster(ctx, c, s.addr, command, args)
+		}
+	}
 	c.Open(columns, func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
 	})

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/mux"
+)
+
+// A node that advertises a name has two forms of its address. The calls of Pegasus's protocol, such as ListNodes and
+// QueryTable, give its IP address. The catalog, and so Servers, Shards and Drains, has the name. Every call takes both.
+
+// NamedNode is a Node with the address that it advertises.
+type NamedNode struct {
+	Node
+	// Name is the address by which the catalog knows the node. It equals Addr unless the node advertises a host name.
+	Name string
+}
+
+// Has reports whether addr is either form of the node's address.
+func (n NamedNode) Has(addr string) bool { return addr == n.Addr || addr == n.Name }
+
+// NodeAt returns both forms of the address of a replica server, given either. If that server cannot be found, both
+// are addr, so that the caller's next step gives its usual error.
+func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
+	nodes, _ := a.NamedNodes(ctx)
+	n, _ := findNode(nodes, addr)
+	return n
+}
+
+// findNode is NodeAt within a list. A dead node is still listed at its last IP address, which another node may have
+// by now. That address then stands for the living node, and for none if both are dead.
+func findNode(nodes []NamedNode, addr string) (n NamedNode, found bool) {
+	matches := slices.DeleteFunc(slices.Clone(nodes), func(n NamedNode) bool { return !n.Has(addr) })
+	if len(matches) == 1 || (len(matches) > 1 && matches[0].Alive && !matches[1].Alive) {
+		return matches[0], true
+	}
+	return NamedNode{Node{Addr: addr}, addr}, false
+}
+
+func withoutNames(nodes []NamedNode) []Node {
+	plain := make([]Node, len(nodes))
+	for i, n := range nodes {
+		plain[i] = n.Node
+	}
+	return plain
+}
+
+// nodeCall is client.Client.NodeCall for either form of a node's address. If this machine cannot resolve a name, or
+// finds another cluster there, nothing was sent, and the meta servers are asked where the node is. That question also
+// lets the client notice that its cluster has been recreated.
+func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
+	err := a.c.NodeCall(ctx, addr, rpc, arg, reply)
+	misled := errors.As(err, new(*net.DNSError)) || errors.Is(err, mux.ErrOtherCluster)
+	if !misled || !errors.Is(err, mux.ErrNotSent) || slices.Contains(a.knownMetas(), addr) {
+		return err
+	}
+	n := a.NodeAt(ctx, addr)
+	if !n.Alive {
+		return err
+	}
+	return a.c.NodeCall(ctx, n.Addr, rpc, arg, reply)
+}

@@ -1,0 +1,41 @@
+package api
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// IPv4 returns the numeric form of a server's address, in which Pegasus's protocol lists it. The result is invalid if
+// there is none.
+func (s *Service) IPv4(address string) netip.AddrPort {
+	s.Resolver.NoteStarts(s.Group.State())
+	return s.Resolver.IPv4(address)
+}
+
+// NodeKnownAs is FindNode that also takes any other form of a node's address, such as the IP address of a node that
+// advertises a name. A dead node is still listed at its last IP address, so a living node at that address wins.
+func (s *Service) NodeKnownAs(state *catalog.State, name string) (*catalog.Node, error) {
+	n, err := FindNode(state, name)
+	if err == nil {
+		return n, nil
+	}
+	wanted := s.IPv4(name)
+	if !wanted.IsValid() {
+		return nil, err
+	}
+	found := slices.DeleteFunc(s.Servers(state), func(n Server) bool { return s.IPv4(n.RPCAddress) != wanted })
+	if slices.ContainsFunc(found, func(n Server) bool { return n.Alive }) {
+		found = slices.DeleteFunc(found, func(n Server) bool { return !n.Alive })
+	}
+	switch len(found) {
+	case 0:
+		return nil, err
+	case 1:
+		return found[0].Node, nil
+	}
+	return nil, fault.Errorf(fault.Invalid, "both %s and %s were last at %s; give one of these names",
+		found[0].RPCAddress, found[1].RPCAddress, name)
+}

@@ -1,0 +1,22 @@
+package ops
+
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// tableIDs reports the tables that some of Pegasus's clients cannot address. A container of release 1.0.0 mostly
+// began with such ids. Ids only grow, so the records have to move to a new cluster.
+func (d *doctor) tableIDs() {
+	for _, t := range d.now.Tables {
+		id, limit := max(t.ID, t.RouteID), frame.MaxTableID(int32(t.Partitions))
+		if id > limit && t.Model == "records" {
+			d.find(Note, "table "+t.Name,
+				"Pegasus's Python and Node clients cannot use it, and Python's reports no error",
+				fmt.Sprintf("its id is %d, and those clients need at most %d; other clients work", id, limit),
+				"backup create file:move --wait; then restore that backup on a new volume, "+
+					"by the steps of docs/start/container.md#volumes-of-release-100")
+		}
+	}
+}
