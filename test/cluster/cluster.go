@@ -147,6 +147,9 @@ func (c *Cluster) add(role string) string {
 		}
 	} else {
 		n.addr = address(ports.Reserve(c.t, 1))
+		if CurrentSetup() == IPv6 {
+			n.addr, cfg.RPC.ThftHostPorts = strings.Replace(n.addr, "127.0.0.1", "[::1]", 1), true
+		}
 	}
 	cfg.RPC.Listen = n.addr
 	c.nodes[name] = n

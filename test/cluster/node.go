@@ -102,7 +102,14 @@ func (c *Cluster) TryRestart(name string) error {
 // open is server.OpenMeta or server.OpenReplica in the node's environment.
 func (c *Cluster) open(ctx context.Context, name string, n *node) (server.Server, error) {
 	if n.role == roleMeta && c.world == nil {
-		return server.OpenMeta(ctx, n.cfg, c.log)
+		options := wiring.Options{DistinctTableIDs: CurrentSetup() == Container}
+		return server.OpenMetaWith(ctx, n.cfg, c.log, server.Onebox{Meta: options})
+	}
+	if c.world == nil && CurrentSetup() == Named {
+		if err := moveToNewAddress(n.cfg); err != nil {
+			return nil, err
+		}
+		c.net.name(n.cfg.RaftAddress(), name)
 	}
 	var deps replica.Deps
 	deps.Env, deps.Log, deps.Registry = n.machine.env(), c.log.WithField("node", n.cfg.Node.Name), obs.NewRegistry()

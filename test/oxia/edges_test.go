@@ -33,7 +33,7 @@ type atFollower struct {
 func startAtFollower(t *testing.T) atFollower {
 	c := start(t, 3, 1)
 	place := placeOf(t, c, c.Replicas()[0])
-	i := slices.IndexFunc(c.Replicas(), func(n string) bool { return c.Addr(n) == place.Leader })
+	i := slices.IndexFunc(c.Replicas(), func(n string) bool { return c.Advertised(n) == place.Leader })
 	k := atFollower{cluster: c, shard: &place.Shard, leader: c.Replicas()[i], follower: c.Replicas()[(i+1)%3]}
 	k.OxiaClientClient = wire.NewOxiaClientClient(dial(t, c.Addr(k.follower)))
 	return k

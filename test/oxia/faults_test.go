@@ -35,7 +35,7 @@ func TestLeaderDies(t *testing.T) {
 	c := start(t, 3, 1)
 	names := map[string]string{} // by address
 	for _, n := range c.Replicas() {
-		names[c.Addr(n)] = n
+		names[c.Advertised(n)] = n
 	}
 	place := placeOf(t, c, c.Replicas()[0])
 	first := wire.NewOxiaClientClient(dial(t, place.Leader))

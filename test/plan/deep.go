@@ -25,14 +25,17 @@ var deepTests = map[string]selection{
 	),
 	"test/docs": only(
 		"TestCommandsOfPagesSucceed", "TestGoExamplesRun", "TestPythonThroughKills", "TestTypeScriptExample",
+		"TestOtherSetups",
 	),
 	"test/oxia": only(
 		"TestAgainstModel", "TestClientsDependOnTheLeaderAlone", "TestClientsThatNeverRetry", "TestExample",
+		"TestOtherSetups",
 	),
 	"test/released": only(
 		"TestEveryFixtureRestores", "TestGeneratedCasesEndAsInTheLastRelease", "TestScriptsOfReleasesEndAlike",
+		"TestVolumeWithLargeTableIDsMoves",
 	),
-	"test/wire": only("TestDamagedFrames", "TestFunctions"),
+	"test/wire": only("TestDamagedFrames", "TestFunctions", "TestOtherSetups"),
 
 	// These repeat a check with many seeds, at every step, or at the largest size.
 	"client/embedded":     only("TestRandom", "TestReadersDuringGrowth"),

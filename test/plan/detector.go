@@ -41,7 +41,7 @@ var spared = map[string]selection{
 	"test/duplicate": only("TestAwayForLong", "TestMigrationGuide"),
 	"test/embedded":  only("TestLanguages", "TestManyWipes"),
 	"test/gate":      only("TestCompactionRules", "TestThrottleRates"),
-	"test/oxia":      only("TestExample"),
+	"test/oxia":      only("TestExample", "TestOtherSetups"),
 	"test/sim": only(
 		"TestCrossings", "TestEveryStoredStateHasItsCrossings", "TestRegressions",
 		"TestRetriesFindTheOutcomeOrSayUnknown", "TestRetriesOutlastAStandby", "TestTwins",
@@ -52,7 +52,7 @@ var spared = map[string]selection{
 	"test/system": only(
 		"TestABuildWaitsForTheDiskOfAFollower", "TestADeleteWithOldValuesFreesAFullDisk",
 		"TestAPassLeavesTheReserveOfAFollowerAlone", "TestARestoreWaitsForSpace", "TestASnapshotLeavesTheReserveAlone",
-		"TestErrorsOfInterruptedWritesAreTrue",
+		"TestAddressesInOtherSetups", "TestErrorsOfInterruptedWritesAreTrue",
 		"TestDistantZonesAreHealthy", "TestEventsBetweenTheRequestsOfAnOperation",
 		"TestEveryZoneIsServedWhileALinkIsCut", "TestFreeSpaceIsEvenedOut", "TestLeadersFollowThePreferredZone",
 		"TestLongScanThroughSplitAndFailover", "TestLostZoneIsNoCutLink", "TestMoveSurvivesAPowerFailureAtEachStep",
@@ -62,6 +62,7 @@ var spared = map[string]selection{
 		"TestUnmountedDiskCostsOnlyItsReplicasAndOnlyUntilItReturns", "TestWriteThatExceedsAFrameIsConsumed",
 		"TestWriteThatExceedsAFrameIsDuplicatedAndArchived",
 	),
+	"test/wire":  only("TestOtherSetups"),
 	"test/trust": only("TestLimitsFollowTheEffectOfEveryCall", "TestSelectionsAgreeInAllInterfaces"),
 
 	// These have one caller, and are long because of their sizes or their many cases.

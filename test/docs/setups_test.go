@@ -1,0 +1,14 @@
+package docs
+
+import (
+	"testing"
+
+	"github.com/arionkv/arion/test/cluster"
+)
+
+func TestOtherSetups(t *testing.T) {
+	t.Setenv("ARION_BIN", cluster.Binary(t))
+	cluster.RunIn(t, cluster.Named, "TestExamplesPrintWhatIsShown", "TestCommandsOfPagesSucceed")
+	cluster.RunIn(t, cluster.IPv6, "TestExamplesPrintWhatIsShown")
+	cluster.RunIn(t, cluster.Container, "TestExamplesPrintWhatIsShown")
+}

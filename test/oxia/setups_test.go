@@ -1,0 +1,14 @@
+package oxia
+
+import (
+	"testing"
+
+	"github.com/arionkv/arion/test/cluster"
+)
+
+func TestOtherSetups(t *testing.T) {
+	for _, setup := range []cluster.Setup{cluster.Named, cluster.IPv6, cluster.Container} {
+		cluster.RunIn(t, setup,
+			"TestOrderedClient", "TestCopyOfNamespace", "TestAtFollower", "TestLeaderDies", "TestShell")
+	}
+}
