@@ -5,10 +5,12 @@ import (
 	"path"
 )
 
+const disputedMetric = "arion_replica_disputed_copy"
+
 // disputedCopies reports the replicas of a node whose committed entries have contradicted their leaders'. The shards
 // look healthy once these are replaced, so a finding stays until an operator has removed the mark in the directory.
 func (d *doctor) disputedCopies(n *Node) {
-	for _, s := range n.Metrics.Samples["arion_replica_disputed_copy"] {
+	for _, s := range n.Metrics.Samples[disputedMetric] {
 		dir, subject := s.Labels["directory"], "node "+n.Addr
 		var table, shard int32
 		if _, err := fmt.Sscanf(path.Base(dir), "%d.%d.", &table, &shard); err == nil {

@@ -108,6 +108,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.stalls()
 		d.unserved()
 		d.names()
+		d.repairsWithoutRoom()
 		d.shards()
 		d.failed()
 		d.catchingUp()
@@ -529,7 +530,7 @@ func (d *doctor) shards() {
 			if _, writable, _ := Health(t.Places); writable == len(t.Places) && !d.now.Topology.hasCut() {
 				evidence += ". All its records can be read and written"
 			}
-			d.find(Warning, subject, "shards are missing replicas", evidence+d.repairOf(&t, ""), "cluster status")
+			d.find(Warning, subject, "shards are missing replicas", evidence+d.repairOf(&t, ""), d.adviceOnRepair(&t))
 		}
 		if n := len(t.Places); d.now.Shards != nil && n > 1 && n >= t.Partitions {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)

@@ -1,0 +1,95 @@
+package ops
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// RoomPercent is how much of its disks must be free for a node to receive another replica.
+const RoomPercent = 10
+
+// The meta servers' words for a repair that has nowhere to put a replica.
+const (
+	NoNode      = "no node can take another one"
+	NoSpareNode = "no other node can take its place"
+)
+
+// TrashCommand lets the meta leader list a replica server's trash, and delete single replicas from it.
+const TrashCommand = "replica.trash"
+
+// TrashedReplica is an entry in the list of TrashCommand.
+type TrashedReplica struct {
+	Name      string `json:"name"` // of its directory, without the age
+	TableID   int32  `json:"table_id"`
+	Shard     int32  `json:"shard"`
+	Group     int64  `json:"group"`
+	ReplicaID int64  `json:"replica_id"`
+	Bytes     int64  `json:"bytes"`
+}
+
+func lacksNode(trouble string) bool {
+	return strings.Contains(trouble, NoNode) || strings.Contains(trouble, NoSpareNode)
+}
+
+// adviceOnRepair returns the next step for a table whose shards are missing replicas.
+func (d *doctor) adviceOnRepair(t *Table) string {
+	if slices.ContainsFunc(t.Places, func(p Placement) bool { return lacksNode(d.now.TroubleOf(t, p.Index)) }) {
+		return "add a replica server, or see to the nodes that are full, down or drained; cluster status"
+	}
+	return "cluster status"
+}
+
+// repairsWithoutRoom reports the nodes on which a repair could go on if they had more free space.
+func (d *doctor) repairsWithoutRoom() {
+	waiting := map[*Node][]string{}
+	for _, t := range d.now.Tables {
+		for _, p := range t.Places {
+			if !lacksNode(d.now.TroubleOf(&t, p.Index)) {
+				continue
+			}
+			reports := reportsOf(t.ID, d.now.Nodes)[int32(p.Index)]
+			for _, n := range d.now.Nodes {
+				if lacksRoom(n, reports) {
+					waiting[n] = append(waiting[n], d.shardName(t.ID, int32(p.Index)))
+				}
+			}
+		}
+	}
+	for _, n := range d.now.Nodes {
+		if len(waiting[n]) == 0 {
+			continue
+		}
+		evidence := fmt.Sprintf("%d %% is free, and repair leaves %d %% alone; used by %s",
+			100*n.Free/n.Capacity, RoomPercent, describeUses(d.usage(n)))
+		d.find(Warning, "node "+n.Addr, "repair waits for disk space on it: "+some(waiting[n]), evidence,
+			d.adviceOnRoom(n))
+	}
+}
+
+// lacksRoom reports whether a node is too full for a replica of the shard with these reports. If it has a broken one,
+// the replacement must fit beside that.
+func lacksRoom(n *Node, reports []placedReport) bool {
+	var size int64
+	if at := slices.IndexFunc(reports, func(r placedReport) bool { return r.node == n.Addr }); at >= 0 {
+		if !isBroken(reports[at].ReplicaReport) {
+			return false
+		}
+		for _, r := range reports {
+			size = max(size, r.SizeBytes)
+		}
+	}
+	return n.Alive && n.Capacity > 0 && 100*(n.Free-size) < RoomPercent*n.Capacity
+}
+
+// adviceOnRoom advises emptying the trash only if that helps, and no shard is known to depend on it.
+func (d *doctor) adviceOnRoom(n *Node) string {
+	trash := int64(n.Metrics.Sum("arion_replica_trash_bytes"))
+	helps := trash > 0 && 100*(n.Free+trash) >= RoomPercent*n.Capacity
+	stopped, _ := d.now.damage()
+	if !helps || len(stopped) > 0 || len(d.withoutWorkingReplica()) > 0 || n.Metrics.Sum(disputedMetric) > 0 {
+		return "free space on it, or add a disk: node add_disk " + n.Addr + " DIRECTORY"
+	}
+	return "trash of shards that are proven sound goes by itself; if this finding stays, and you need nothing " +
+		"from the trash: remote_command -l " + n.Addr + " replica.empty-trash yes"
+}

@@ -1,0 +1,35 @@
+package ops
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
+	const trash, empty = "arion_replica_trash_bytes 3e10", "remote_command -l n3 replica.empty-trash yes"
+	for name, test := range map[string]struct {
+		metrics   []string
+		followers []string
+		advice    string
+	}{
+		"much trash":        {[]string{trash}, []string{"n2"}, empty},
+		"little trash":      {[]string{"arion_replica_trash_bytes 1000"}, []string{"n2"}, "node add_disk n3"},
+		"a disputed copy":   {[]string{trash, disputedMetric + " 1"}, []string{"n2"}, "node add_disk n3"},
+		"one sound replica": {[]string{trash}, nil, "node add_disk n3"},
+	} {
+		c := healthy(t, time.Now())
+		full := c.Nodes[2]
+		full.Free, full.Replicas = 8<<30, full.Replicas[1:]
+		c.Nodes[0].Free = 8 << 30 // it has its replica already
+		told(t, &full.Server, test.metrics...)
+		c.Tables[0].Places[0].Followers = test.followers
+		c.Troubles = map[string]string{"1.0": "2 replicas, 3 wanted: " + NoNode}
+		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
+		requireFindings(t, []string{"warning|node n3|repair waits for disk space on it: temp.0|8 % is free"}, found)
+		require.Contains(t, found[0].Next, test.advice, name)
+	}
+}
