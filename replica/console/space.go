@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +20,21 @@ func (c *Console) emptyTrash(args []string) (string, error) {
 		return "", fmt.Errorf("%d replicas deleted, and others not: %w", deleted, err)
 	}
 	return fmt.Sprintf("%d replicas deleted", deleted), nil
+}
+
+// trash serves ops.TrashCommand.
+func (c *Console) trash(args []string) (string, error) {
+	switch {
+	case slices.Equal(args, []string{"list"}):
+		text, err := json.Marshal(c.o.Host.Trash())
+		return string(text), err
+	case len(args) != 2 || args[0] != "delete":
+		return "", errors.New("want list, or delete NAME")
+	}
+	if err := c.o.Host.DeleteFromTrash(args[1]); err != nil {
+		return "", err
+	}
+	return "deleted", nil
 }
 
 // waitingCompactions serves ops.WaitingCompactionsCommand.

@@ -56,6 +56,10 @@ func (c *Console) Register(r *remotecmd.Registry) {
 			Help: "delete the replicas in trash/ for good, without waiting for their day to end",
 		},
 		{
+			Name: ops.TrashCommand, Args: "list|delete NAME", Run: c.trash,
+			Help: "for meta servers: list the replicas in trash/ as JSON, or delete one for good",
+		},
+		{
 			Name: ops.WaitingCompactionsCommand, Run: c.waitingCompactions,
 			Help: "replicas whose requested compaction lacks disk space",
 		},

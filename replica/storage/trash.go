@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -89,6 +91,49 @@ func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err er
 		s.Log.WithField("dir", dir).Warn("replica is deleted from the trash before its time, to free disk space")
 	}
 	return deleted, err
+}
+
+// Trash describes the replicas whose deletion would make room for new ones, the oldest of each disk first. It omits
+// those that are disputed or cannot be identified.
+func (s *Set) Trash() []ops.TrashedReplica {
+	s.trashMu.Lock()
+	defer s.trashMu.Unlock()
+	all := []ops.TrashedReplica{}
+	for name, i := range s.undisputedTrash {
+		all = append(all, ops.TrashedReplica{
+			Name: name, TableID: i.TableID, Shard: i.Shard, Group: i.Group, ReplicaID: int64(i.ReplicaID),
+			Bytes: DirBytes(i.Dir),
+		})
+	}
+	return all
+}
+
+// DeleteFromTrash permanently deletes one of the replicas that Trash lists.
+func (s *Set) DeleteFromTrash(name string) error {
+	s.trashMu.Lock()
+	defer s.trashMu.Unlock()
+	for other, i := range s.undisputedTrash {
+		if other == name {
+			s.Log.WithField("dir", i.Dir).Warn("replica is deleted from the trash before its time, on request")
+			return deleteReplica(i.Dir, s.RemoveLog)
+		}
+	}
+	return fmt.Errorf("the trash has no replica %q that may be deleted", name)
+}
+
+// undisputedTrash yields the replicas of Trash, under names that do not change as they age.
+func (s *Set) undisputedTrash(yield func(string, shard.Inspection) bool) {
+	for _, d := range s.Disks() {
+		if !d.TakesReplicas() {
+			continue
+		}
+		for _, dir := range trashed(d.dir) {
+			i, err := shard.Inspect(dir)
+			if err == nil && !isDisputed(dir) && !yield(trashName.FindStringSubmatch(filepath.Base(dir))[1], i) {
+				return
+			}
+		}
+	}
 }
 
 // trashed lists the replicas in the trash of a node's directory, in the order in which they came there.

@@ -167,3 +167,24 @@ func TestDisputedReplicaLeavesTheTrashLast(t *testing.T) {
 	require.Equal(t, 1, deleted)
 	require.Equal(t, []string{older}, trashed(h.Dir))
 }
+
+func TestOnlyListedReplicasAreDeletedByName(t *testing.T) {
+	h, a := withReplica(t.Context(), t)
+	h.RemoveLog = func(int64, int64) error { return nil }
+	require.Error(t, h.DeleteFromTrash(filepath.Join("..", shardsDir, nameOf(a))))
+	require.NoError(t, h.ToTrash(a))
+	listed := h.Trash()
+	require.Len(t, listed, 1)
+	require.Equal(t, a.Group, listed[0].Group)
+	require.Equal(t, h.TrashBytes(), listed[0].Bytes)
+	require.NoError(t, ageTrash(h.Dir, nil))
+
+	dir := trashed(h.Dir)[0]
+	require.NoError(t, MarkDisputed(dir, os.ErrInvalid))
+	require.Empty(t, h.Trash())
+	require.Error(t, h.DeleteFromTrash(listed[0].Name))
+
+	require.NoError(t, os.Remove(filepath.Join(dir, disputedFile)))
+	require.NoError(t, h.DeleteFromTrash(listed[0].Name))
+	require.NoDirExists(t, dir)
+}
