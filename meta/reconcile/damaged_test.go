@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,6 +34,112 @@ func TestTwoDamagedFollowersAreReplacedByWayOfASpareNode(t *testing.T) {
 	})
 	f.settle(f.w.check)
 	require.Equal(t, []int64{1, 4, 5}, f.replicaIDs())
+}
+
+// damage has some replicas report damage. then may be nil.
+func (f *fleet) damage(ids []int64, then func(*arion.ReplicaReport)) {
+	f.rewrite(func(r *arion.ReplicaReport) {
+		if slices.Contains(ids, r.ReplicaID) {
+			r.State, r.Error = arion.ReplicaState_FAILED, "damaged"
+		}
+		if then != nil {
+			then(r)
+		}
+	})
+}
+
+// setFree gives a node a disk of 100 GB.
+func (f *fleet) setFree(node, gigabytes int64) {
+	disk := f.servers[node-1].sync.Disk
+	disk.CapacityBytes, disk.AvailableBytes = 100<<30, gigabytes<<30
+}
+
+func (f *fleet) voters() (ids []int64) {
+	for _, m := range f.w.groups[shardID{1, 0}].members {
+		if m.Voting {
+			ids = append(ids, m.ReplicaID)
+		}
+	}
+	return ids
+}
+
+func (f *fleet) trouble() string {
+	all := Troubles(f.w.s, f.tracker, f.loop.o.Knobs.With(f.w.s), f.w.now)
+	require.NotEmpty(f.w.t, all)
+	return all[0].Text
+}
+
+func TestTwoDamagedFollowersAreReplacedInPlace(t *testing.T) {
+	thirdIsClosed := func(r *arion.ReplicaReport) {
+		if r.ReplicaID == 3 {
+			r.Term, r.LeaderReplicaID = 0, 0
+		}
+	}
+	for name, c := range map[string]struct {
+		prepare func(*fleet)
+		stays   int64
+	}{
+		"both vote":          {func(*fleet) {}, 3},
+		"one has stopped":    {func(f *fleet) { f.damage([]int64{2, 3}, thirdIsClosed) }, 2},
+		"one lacks the room": {func(f *fleet) { f.setFree(2, 10) }, 2},
+	} {
+		f := restingFleet(t, 3, 1)
+		f.damage([]int64{2, 3}, nil)
+		c.prepare(f)
+		var history [][]int64
+		f.settle(func() { history = append(history, f.voters()) })
+		want := [][]int64{{1, 2, 3}, {1, c.stays}, {1, c.stays, 4}, {1, 4}, {1, 4, 5}}
+		require.Equal(t, want, slices.CompactFunc(history, slices.Equal), name)
+	}
+}
+
+func TestRepairInPlaceOutlastsTheMetaLeaderAtEveryStep(t *testing.T) {
+	for seconds := 60; seconds < 110; seconds++ {
+		f := restingFleet(t, 3, 1)
+		f.damage([]int64{2, 3}, nil)
+		f.run(seconds)
+		f.reelect(1)
+		f.settle(func() { require.GreaterOrEqual(t, len(f.voters()), 2) })
+		require.Equal(t, []int64{1, 4, 5}, f.voters())
+	}
+}
+
+func TestRepairInPlaceWaitsAndSaysForWhat(t *testing.T) {
+	also := func(edit func(*arion.ReplicaReport)) func(*fleet) {
+		return func(f *fleet) { f.damage([]int64{2, 3}, edit) }
+	}
+	lagging := []*arion.FollowerLag{{ReplicaID: 2}, {ReplicaID: 3}}
+	for _, c := range []struct {
+		says    string
+		prepare func(*fleet)
+	}{
+		{"the leader has read all", func(f *fleet) { f.checksum = `[{"error": "Input/output error"}]` }},
+		{"a replica without damage", also(func(r *arion.ReplicaReport) { r.Error = "damaged" })},
+		{"too few other replicas", also(func(r *arion.ReplicaReport) { r.Lagging = lagging })},
+		{"no other node", func(f *fleet) { f.setAlive(3, false) }},
+		{"a second copy", func(f *fleet) { f.setFree(2, 10); f.setFree(3, 10) }},
+	} {
+		f := restingFleet(t, 3, 1)
+		f.damage([]int64{2, 3}, nil)
+		c.prepare(f)
+		f.run(300)
+		require.Equal(t, []int64{1, 2, 3}, f.voters(), c.says)
+		require.Contains(t, f.trouble(), c.says)
+	}
+}
+
+func TestLastDamagedFollowerStaysWhileAReplicaIsMissing(t *testing.T) {
+	f := restingFleet(t, 3, 1)
+	f.setFree(2, 5)
+	f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
+	f.run(10)
+	f.damage([]int64{3}, nil)
+	f.run(300)
+	require.Equal(t, []int64{1, 3}, f.voters())
+	require.Contains(t, f.trouble(), "no other node")
+	f.setFree(2, 50)
+	f.settle(f.w.check)
+	require.Equal(t, []int64{1, 4, 5}, f.voters())
 }
 
 func TestFailedReplicaStaysUntilTheLeaderHasReadAllItsData(t *testing.T) {

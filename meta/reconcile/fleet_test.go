@@ -16,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -27,6 +28,8 @@ import (
 // and the loop has one round. Commands commit at once, and elections take no time.
 type fleet struct {
 	checksum string // the answer to replica.checksum; empty for a sound replica
+	// commanded answers remote commands, unless it is nil or returns "".
+	commanded func(node int64, c *admin.Command) string
 
 	w         *world
 	loop      *Loop
@@ -256,6 +259,9 @@ func (f *fleet) Call(_ context.Context, addr, _ string, arg, result frame.Messag
 		f.reported += int64(len(r.Replicas) * reportBytes)
 	case *base.String:
 		r.V = cmp.Or(f.checksum, `[{"checksum": "00"}]`)
+		if f.commanded != nil {
+			r.V = cmp.Or(f.commanded(n.sync.Node.NodeID, arg.(*admin.Command)), r.V)
+		}
 	case *arion.ChangeMemberResponse:
 		r.Err = base.ErrorCodeOf(f.changeMember(n, arg.(*arion.ChangeMemberRequest)))
 	}

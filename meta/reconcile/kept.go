@@ -25,7 +25,6 @@ func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport)
 			sound++
 		}
 	}
-	disk := v.Disk(nodeID)
-	hasRoom := disk.AvailableBytes-shard.SizeBytes >= disk.CapacityBytes*roomShare/100
+	hasRoom := roomOn(v.Disk(nodeID)) >= shard.SizeBytes
 	return !shard.LeaderUp || (sound < t.ReplicaCount && hasRoom)
 }

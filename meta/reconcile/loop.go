@@ -91,6 +91,8 @@ type Loop struct {
 	learns    *calls[int64]
 	claims    *calls[struct{}]
 	sources   *sourceChecks
+	reclaims  *calls[struct{}]
+	proofs    *calls[string] // by the name of a trashed replica
 
 	uncommitted error // of a command of the last round
 
@@ -121,6 +123,7 @@ func New(o Options) *Loop {
 		pokes: newCalls[int64](pokeAgain), poked: map[int64]uint64{}, moves: newCalls[shardID](moveAgain),
 		shifts: newCalls[shardID](shiftAgain), changes: newCalls[shardID](changeAgain), asks: newCalls[int64](askAgain),
 		learns: newCalls[int64](learnAgain), claims: newCalls[struct{}](0), sources: newSourceChecks(),
+		reclaims: newCalls[struct{}](reclaimAgain), proofs: newCalls[string](proofAgain),
 		dead: map[int64]time.Time{}, since: map[replicaID]time.Time{},
 	}
 }
@@ -162,6 +165,7 @@ func (l *Loop) wait() {
 	l.learns.wait()
 	l.claims.wait()
 	l.sources.calls.wait()
+	l.reclaims.wait()
 }
 
 // round plans and acts once. On becoming leader it resets its timers, since it has not watched the
@@ -254,6 +258,7 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 	for _, leader := range plan.Verify {
 		l.verify(ctx, leader, now)
 	}
+	l.reclaim(ctx, plan.Reclaim, now)
 }
 
 // remember tracks the progress of tables that are being created. It uses this leader's clock rather

@@ -327,7 +327,7 @@ func TestTroublesSayWhatIsWaitedFor(t *testing.T) {
 			f.rewrite(func(r *arion.ReplicaReport) { r.LeaderReplicaID = 0 })
 			f.run(1)
 		},
-		"too new; start them with the newest release, .* behind entry 7": func(f *fleet) {
+		"too new; start them with the newest release, .* skip entry 7": func(f *fleet) {
 			f.rewrite(func(r *arion.ReplicaReport) { r.State, r.StuckIndex, r.Error = arion.ReplicaState_FAILED, 7, "too new" })
 			f.run(200)
 		},

@@ -110,7 +110,7 @@ func (p *Plan) remove(cluster *clusterState, q *shardView, r track.Replica) {
 		p.leadElsewhere(cluster, q, r.ID)
 		return
 	}
-	if m := q.Member(r.ID); m != nil && m.Voting && !q.Group().CanRemove(r.ID) {
+	if m := q.Member(r.ID); m != nil && m.Voting && !q.Group().CanRemove(r.ID) && !q.canRemoveBesideDamaged(r) {
 		// Removing it would cost the quorum, and a leaving replica blocks all other changes,
 		// including repair. Withdraw the retirement.
 		p.command(&catalog.RestoreReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
@@ -209,7 +209,7 @@ func (q *shardView) voters() int {
 func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	if victim, ok := cluster.victim(q, voters > want); ok {
-		if q.Group().CanRemove(victim.ID) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
+		if q.canRetire(victim) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
 			if slices.Contains(q.failed, victim.ID) && !p.sourceVerified(cluster, q, in) {
 				return
 			}
@@ -217,9 +217,8 @@ func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 			if n := cluster.nodes[victim.NodeID]; n != nil {
 				n.replicas-- // the next shard sees it, so that they do not all go from one node
 			}
-		} else if voters <= want && victim.Error != "" && !q.allDamaged() {
-			// Damaged followers still vote, but do not count for a removal. A further sound copy makes it possible.
-			p.place(cluster, q, victim.ID, catalog.ForRepair, in)
+		} else {
+			p.repairDamaged(cluster, q, victim, in)
 		}
 		return
 	}
@@ -247,6 +246,9 @@ func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 func (p *Plan) place(cluster *clusterState, q *shardView, replaces int64, why catalog.Reason, in Input) {
 	to, ok := cluster.target(q, replaces, in.Knobs)
 	if !ok {
+		if why == catalog.ForRepair && cluster.canSend(q, in.Knobs) && !cluster.hasSpareNode(q) {
+			p.needSpareNode(cluster, q)
+		}
 		return
 	}
 	p.command(&catalog.AddReplica{TableID: q.table.ID, Shard: q.index, NodeID: to, Replaces: replaces, Why: why})

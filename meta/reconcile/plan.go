@@ -46,6 +46,7 @@ type Plan struct {
 	Changes  []Change              // of memberships
 	Ask      []*catalog.Node       // whose death has to be confirmed
 	Verify   []source              // leaders that have to read all their data before a failed replica is removed
+	Reclaim  map[int64]int64       // by node: the room, in bytes, that its trash is to make for a repair
 	Differ   []replicaID           // replicas that do not hold the same records as the others
 
 	found finding // of balancing

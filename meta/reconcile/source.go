@@ -73,10 +73,8 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 // verify has a leader read all its data, in the background.
 func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
-		defer cancel()
 		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
-		answer := peer.Command(ctx, l.o.Caller, leader.address, "replica.checksum", name)
+		answer := l.readAll(ctx, leader.address, leader.shardID)
 		readable := showsNoDamage(answer)
 		if !readable {
 			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
@@ -88,12 +86,25 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	})
 }
 
+// readAll has a server read all the data of its replica of a shard, and returns the answer.
+func (l *Loop) readAll(ctx context.Context, address string, id shardID) string {
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	return peer.Command(ctx, l.o.Caller, address, "replica.checksum", fmt.Sprintf("%d.%d", id.table, id.shard))
+}
+
 // showsNoDamage judges an answer of replica.checksum. A shard that is too large to be read in time passes, or it could
 // never be repaired. The data of the removed replica is kept in any case.
 func showsNoDamage(answer string) bool {
+	failure, answered := readFailure(answer)
+	return answered && (failure == "" || failure == context.DeadlineExceeded.Error())
+}
+
+// readFailure returns the error in an answer of replica.checksum, which is empty if the replica has read everything.
+func readFailure(answer string) (failure string, answered bool) {
 	var replicas []struct{ Error string }
 	if json.Unmarshal([]byte(answer), &replicas) != nil || len(replicas) != 1 {
-		return false
+		return "", false
 	}
-	return replicas[0].Error == "" || replicas[0].Error == context.DeadlineExceeded.Error()
+	return replicas[0].Error, true
 }

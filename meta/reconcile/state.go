@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
 	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
 )
 
 // clusterState joins the catalog with the nodes' reports, as the input of planning. The loop keeps it
@@ -93,9 +94,10 @@ type shardView struct {
 	unclear   bool    // it is not known which of them are right
 }
 
-// roomShare is the percentage of a disk that must be free for its node to receive another replica.
-// Only balancing takes the size of that replica into account.
-const roomShare = 10 // percent
+// roomOn returns the free bytes of a disk beyond its reserve. Below zero, its node receives no replica.
+func roomOn(disk arion.DiskStat) int64 {
+	return disk.AvailableBytes - disk.CapacityBytes*ops.RoomPercent/100
+}
 
 func newPicture(s *catalog.State, v View, in Input) *clusterState {
 	cluster := new(clusterState)
@@ -142,10 +144,12 @@ func (cluster *clusterState) updateNodes(v View, in Input, stale map[int32]bool)
 		lost := n.State == catalog.NodeReplaced && givenUp(n, in.Knobs, in.NowUnixSec)
 		now := nodeCondition{
 			alive: v.Alive(n.ID), gone: lost || in.Dead[n.ID] && !cluster.network.CutOff[n.ID], lost: lost, waits: Predecessor(s, n, in.Knobs, in.NowUnixSec) != nil,
-			full:     disk.CapacityBytes > 0 && disk.AvailableBytes*100 < disk.CapacityBytes*roomShare,
+			full:     disk.CapacityBytes > 0 && roomOn(disk) < 0,
 			impaired: usage.Unfit || !cluster.network.Impaired[n.ID].IsZero(), strained: usage.Strained >= copyAfter,
 		}
-		views[i] = nodeView{Node: n, nodeCondition: now, usage: usage, disk: float64(disk.CapacityBytes), room: disk.AvailableBytes - disk.CapacityBytes*roomShare/100}
+		views[i] = nodeView{
+			Node: n, nodeCondition: now, usage: usage, disk: float64(disk.CapacityBytes), room: roomOn(disk),
+		}
 		if views[i].usable() {
 			cluster.usable[n.Zone]++
 		}
@@ -409,10 +413,16 @@ func (n *nodeView) rank(q *shardView) int {
 	return node.Rank(q.planned.LeaderZones, n.leads())
 }
 
+// canSend reports whether the limits on running copies let the shard's leader begin another one.
+func (cluster *clusterState) canSend(q *shardView, k Knobs) bool {
+	source := cluster.nodes[q.Leader.NodeID]
+	return cluster.copies < k.Copies && source != nil && source.copies < k.CopiesPerNode
+}
+
 // target picks the node for a new replica of q, or returns false if no copy can start now. The
 // replica being replaced, if any, is ignored when spreading over zones, since it is going to leave.
 func (cluster *clusterState) target(q *shardView, replaced int64, k Knobs) (int64, bool) {
-	if source := cluster.nodes[q.Leader.NodeID]; cluster.copies >= k.Copies || source == nil || source.copies >= k.CopiesPerNode {
+	if !cluster.canSend(q, k) {
 		return 0, false
 	}
 	var others []placement.Node

@@ -151,8 +151,14 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	}
 	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
 		text := fmt.Sprintf("%d replicas, %d wanted", voters, want)
-		if voters < want && !cluster.hasRoom(q) {
-			text += ": no node can take another one"
+		switch {
+		case voters > want:
+		case !cluster.hasSpareNode(q):
+			text += ": " + ops.NoNode
+		case q.held():
+			text += ": " + waitsForSplit
+		case cluster.copies > 0:
+			text += ": " + waitsForCopies
 		}
 		return text
 	}
@@ -175,11 +181,15 @@ func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now
 	n := cluster.nodes[r.NodeID]
 	text := cluster.describe(r)
 	switch {
+	case r.NodeUp && (r.State == arion.ReplicaState_FAILED || (cluster.lost(r) && !q.canRetire(r))):
+		return text + "; " + cluster.awaited(q, r, k)
 	case n == nil || n.lost || r.NodeUp || cluster.network.CutOff[n.ID]:
 	case !cluster.hasRoom(q):
-		return text + ", and no other node can take its place"
+		return text + ", and " + ops.NoSpareNode
 	case away(n.Node, now) < k.RepairDelay:
 		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
+	case cluster.copies > 0:
+		return text + "; " + waitsForCopies
 	}
 	return text
 }
@@ -211,6 +221,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "catching up: " + r.Lag.String()
 	case r.State == arion.ReplicaState_SERVING:
 		return "catching up"
+	case r.StillVotes:
+		return "damaged, but still votes (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED && r.Error != "":
 		return "closed after a failure (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED:
@@ -222,8 +234,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 // leaderless says why a shard has no leader, which is a matter of counting who could vote.
 func (cluster *clusterState) leaderless(q *shardView) string {
 	if entry, why := q.Stopped(); entry != 0 {
-		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, or `shard recover` lets them go on behind entry %d",
-			why, entry)
+		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, "+
+			"or use `shard recover` to skip entry %d", why, entry)
 	}
 	voters, there, cutOff, copies := 0, 0, 0, 0
 	failed := 0
@@ -247,7 +259,7 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			failed++
 		}
 	}
-	text := fmt.Sprintf("no leader: %d of %d voting replicas are at work", there, voters)
+	text := fmt.Sprintf("no leader: %d of %d voting replicas are running", there, voters)
 	if len(absent) > 0 {
 		text += "; " + strings.Join(absent, "; ")
 	}

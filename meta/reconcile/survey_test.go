@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
 )
 
 // troubleAfter returns what an operator is told of the one shard of a scene.
@@ -37,12 +38,12 @@ func TestWhyAReplicaIsNotAtWork(t *testing.T) {
 		}
 	}
 	for want, happens := range map[string]event{
-		"catching up":                           lags(3),
-		"not reported yet":                      third(func(r *track.Replica) { r.Heard = false }),
-		"opening":                               third(func(r *track.Replica) { r.State = arion.ReplicaState_OPENING }),
-		"closed after a failure":                third(func(r *track.Replica) { r.State = arion.ReplicaState_FAILED }),
-		`missing .*disk mounted.* \(1s to go\)`: emptyFor(59),
-		"gone with its node's disk":             emptyFor(60),
+		"catching up":                            lags(3),
+		"not reported yet":                       third(func(r *track.Replica) { r.Heard = false }),
+		"opening":                                third(func(r *track.Replica) { r.State = arion.ReplicaState_OPENING }),
+		"closed after a failure; .* for 1m0s .*": third(func(r *track.Replica) { r.State = arion.ReplicaState_FAILED }),
+		`missing .*disk mounted.* \(1s to go\)`:  emptyFor(59),
+		"gone with its node's disk":              emptyFor(60),
 	} {
 		require.Regexp(t, "^replica 3 on node3 is "+want+"$", troubleAfter(t, happens))
 	}
@@ -71,12 +72,12 @@ func TestAdviceForAShardWithoutALeader(t *testing.T) {
 func TestDrainIsStuckOnlyWithoutAPlaceToGo(t *testing.T) {
 	f := restingFleet(t, 4, 1)
 	disk := f.servers[3].sync.Disk
-	*disk = arion.DiskStat{CapacityBytes: 100, AvailableBytes: roomShare - 1}
+	*disk = arion.DiskStat{CapacityBytes: 100, AvailableBytes: ops.RoomPercent - 1}
 	f.w.must(&catalog.SetNodeState{NodeID: 3, State: catalog.NodeDraining})
 	f.run(1)
 	require.Equal(t, 1, Nodes(f.w.s, f.tracker)[2].Stuck, "the only free node is full")
 
-	disk.AvailableBytes = roomShare
+	disk.AvailableBytes = ops.RoomPercent
 	f.settle(func() { require.Zero(t, Nodes(f.w.s, f.tracker)[2].Stuck, "%+v", f.w.s.Shard(1, 0).Replicas) })
 	require.Zero(t, f.w.on(3))
 }

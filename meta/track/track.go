@@ -492,6 +492,8 @@ type Replica struct {
 	// position in the log. Lag is set instead if only the last is missing.
 	CaughtUp bool
 	Lag      *ops.Lag
+	// StillVotes is set for a damaged follower, which reports FAILED, if it meets the other conditions of CaughtUp.
+	StillVotes bool
 
 	// Of one that is outdated, Applied is the end of its log.
 	LogTerm       int64 // of the last entry there
@@ -566,6 +568,8 @@ func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 		if r := &v.Replicas[i]; v.LeaderUp && r.CaughtUp && r.ID != v.Leader.ID {
 			r.Lag = t.lagLocked(table.ID, index, p, v.Leader, r.Replica)
 			r.CaughtUp = r.Lag == nil
+		} else if r.StillVotes {
+			r.StillVotes = v.LeaderUp && t.lagLocked(table.ID, index, p, v.Leader, r.Replica) == nil
 		}
 	}
 	return v
@@ -586,7 +590,10 @@ func (t *Tracker) livingLocked(v *View, table, index int32, p *catalog.Shard) {
 			}
 			one.EndSlot, one.SplitAttempt, one.BaseReady = uint32(report.EndSlot), report.SplitAttempt, report.BaseReady
 			one.Doubted = t.nodes[r.NodeID].doubted
-			one.CaughtUp = up && !one.Doubted && report.Term+p.TermBase == v.Term && report.LeaderReplicaID == v.Leader.ID && v.Leader.ID != 0
+			knowsLeader := report.Term+p.TermBase == v.Term && report.LeaderReplicaID == v.Leader.ID && v.Leader.ID != 0
+			follows := one.NodeUp && !one.Doubted && knowsLeader // a closed replica knows no leader
+			one.CaughtUp = follows && up
+			one.StillVotes = follows && report.State == arion.ReplicaState_FAILED && report.StuckIndex == 0
 		}
 		if up {
 			v.Work.add(report, r.ID == v.Leader.ID)

@@ -99,7 +99,7 @@ func TestRepairFindsTheLeadersUnreadDamage(t *testing.T) {
 func TestRepairFindsDamageThatARestartHasHidden(t *testing.T) {
 	withDamagedShard(t, 3, func(d *damagedShard) {
 		d.damageVisibly(0)
-		_, passSecond := d.damageVisibly(1)
+		d.damageVisibly(1)
 		_, passThird := d.damageVisibly(2)
 		d.sleep(2 * repairDelay)
 		for _, server := range d.servers[:2] {
@@ -109,7 +109,29 @@ func TestRepairFindsDamageThatARestartHasHidden(t *testing.T) {
 		passThird()
 		d.sleep(repairDelay)
 		require.Len(d.t, d.command(d.site, "full_scan --table t --limit 1000").Rows, d.written)
-		passSecond() // there is no fourth server, which the replacement of two replicas needs
+	})
+}
+
+func TestThreeNodesReplaceTwoDamagedReplicas(t *testing.T) {
+	withDamagedShard(t, 3, func(d *damagedShard) {
+		unread, _ := d.damage(0)
+		reported, _ := d.damageVisibly(1)
+		for range 3 * repairDelay / time.Second {
+			d.write(1)
+			d.sleep(time.Second)
+		}
+		d.succeeds(d.awaitReplacement(d.site, []string{unread, reported}))
+	})
+}
+
+func TestTrashGivesWayToTheReplacement(t *testing.T) {
+	withDamagedShard(t, 3, func(d *damagedShard) {
+		dir, _ := d.damageVisibly(1)
+		server := d.servers[1]
+		lowWater := int64(d.site.Config(server).Replica.DiskLowWater)
+		d.succeeds(durable.ReplaceFile(filepath.Join(dir, "ballast"), make([]byte, 30*lowWater)))
+		disk := d.site.Disk(server)
+		disk.SetCapacity(disk.Used() + 3*lowWater)
 	})
 }
 

@@ -1,0 +1,131 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
+)
+
+// A damaged follower still logs entries and votes, but stops when a write needs its damaged data. So a removal does not
+// usually count on it, and a shard with too few sound replicas first gets another one on a spare node.
+//
+// Without a spare node, the followers are replaced in place, one at a time. For a sound leader L, damaged followers
+// A and B, and their replacements a and b, the voters are:
+//
+//	L A B  →  L B  →  L a B  →  L a  →  L a b
+//
+// Every write thus reaches two logs, and the data of a removed replica stays beside its replacement; see StillNeeded.
+
+// repairDamaged plans the next step for a shard that cannot simply retire victim.
+func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.Replica, in Input) {
+	if q.allDamaged() || !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.Error != "" }) {
+		return
+	}
+	if q.voters() <= int(q.table.ReplicaCount) {
+		p.place(cluster, q, victim.ID, catalog.ForRepair, in)
+	}
+	if cluster.addsFirst(q) {
+		return
+	}
+	for _, r := range q.Replicas {
+		n := cluster.nodes[r.NodeID]
+		switch {
+		case !cluster.lost(r) || !q.canRemoveBesideDamaged(r) || n == nil || !n.leads():
+		case n.room < q.SizeBytes:
+			p.needRoom(n, q.SizeBytes)
+		case n.takes(in.Knobs) && cluster.canSend(q, in.Knobs): // else the shard would lack a voter while it waits
+			if p.sourceVerified(cluster, q, in) {
+				p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
+				cluster.copying(q, n, catalog.ForRepair)
+				n.room -= q.SizeBytes
+			}
+			return
+		}
+	}
+}
+
+// addsFirst reports whether a shard with too few sound replicas has to get another one before any is removed.
+func (cluster *clusterState) addsFirst(q *shardView) bool {
+	voters, want := q.voters(), int(q.table.ReplicaCount)
+	return voters < want || (voters == want && cluster.hasSpareNode(q))
+}
+
+// hasSpareNode reports whether a node without a replica of the shard could take one, ignoring running copies.
+func (cluster *clusterState) hasSpareNode(q *shardView) bool {
+	for id, n := range cluster.nodes {
+		if _, holds := q.p.On(id); !holds && n.usable() {
+			return true
+		}
+	}
+	return false
+}
+
+// canRetire reports whether the sound replicas can do without r. Even a damaged follower holds a second copy of the
+// log, so the last one stays until a missing replica has been added.
+func (q *shardView) canRetire(r track.Replica) bool {
+	needed := r.Error != "" && q.isLastFollower(r) && q.table.ReplicaCount > 2
+	return !needed && q.Group().CanRemove(r.ID)
+}
+
+func (q *shardView) isLastFollower(r track.Replica) bool {
+	return q.Member(r.ID) != nil && len(q.Group().Voters) == 2
+}
+
+// canRemoveBesideDamaged reports whether r is out of service, and a leader without errors would go on committing
+// without it, by the votes of damaged followers.
+func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
+	leader := q.replica(q.Leader.ID)
+	if r.State == arion.ReplicaState_SERVING || !leader.CaughtUp || leader.Error != "" || q.isLastFollower(r) {
+		return false
+	}
+	g := q.Group()
+	for i, v := range g.Voters {
+		g.Voters[i].CaughtUp = v.CaughtUp || q.replica(v.ID).StillVotes
+	}
+	return g.CanRemove(r.ID)
+}
+
+// replica returns the replica with an id, or the zero Replica.
+func (q *shardView) replica(id int64) track.Replica {
+	if at := slices.IndexFunc(q.Replicas, func(r track.Replica) bool { return r.ID == id }); at >= 0 {
+		return q.Replicas[at]
+	}
+	return track.Replica{}
+}
+
+// awaited says what the replacement of the failed or lost replica r waits for.
+func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) string {
+	fitsInPlace := func(o track.Replica) bool {
+		n := cluster.nodes[o.NodeID]
+		return q.canRemoveBesideDamaged(o) && n != nil && n.usable() && n.room >= q.SizeBytes
+	}
+	switch {
+	case q.allDamaged():
+		return "repair waits for a replica without damage to copy from"
+	case q.held():
+		return waitsForSplit
+	case q.canRetire(r), cluster.hasSpareNode(q):
+	case cluster.addsFirst(q) || !slices.ContainsFunc(q.Replicas, q.canRemoveBesideDamaged):
+		return "too few other replicas work to remove it, and " + ops.NoSpareNode
+	case !slices.ContainsFunc(q.Replicas, fitsInPlace):
+		return ops.NoSpareNode + ", nor can its own node take a second copy"
+	}
+	if !q.canRetire(r) && !cluster.canSend(q, k) {
+		return waitsForCopies
+	}
+	if r.State != arion.ReplicaState_FAILED {
+		return "it is about to be replaced"
+	}
+	return fmt.Sprintf("it is replaced once it has been failing for %s and the leader has read all its own data",
+		k.RepairDelay)
+}
+
+// What a repair may wait for without any need for an operator.
+const (
+	waitsForSplit  = "repair waits for the shard's split to finish"
+	waitsForCopies = "repair waits for the copies of other shards to finish"
+)

@@ -1,0 +1,153 @@
+package reconcile
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/ops"
+)
+
+// Replaced replicas stay in the trash for a day, where they may take the room that the next repair needs. Their node
+// cannot know whether they hold the last readable copy of some records. So the meta leader has a majority of the
+// present replicas read all their data, and only then tells the node to delete the old one.
+
+const (
+	// reclaimAgain leaves a node time to report the space that it has gained.
+	reclaimAgain = 3 * time.Second
+	// proofAgain keeps a shard that cannot be read in time from being read all day.
+	proofAgain = 30 * time.Minute
+	// trashTimeout bounds the listing of a trash, and the deletion of one replica.
+	trashTimeout = time.Minute
+)
+
+// needRoom notes that a repair could go on if a node had so many bytes free beyond its reserve.
+func (p *Plan) needRoom(n *nodeView, bytes int64) {
+	if p.Reclaim == nil {
+		p.Reclaim = map[int64]int64{}
+	}
+	if least, noted := p.Reclaim[n.ID]; !noted || bytes < least {
+		p.Reclaim[n.ID] = bytes
+	}
+}
+
+// needSpareNode notes the nodes that could take a replica of the shard if they were not full.
+func (p *Plan) needSpareNode(cluster *clusterState, q *shardView) {
+	for id, n := range cluster.nodes {
+		if _, holds := q.p.On(id); !holds && n.leads() && n.full && !n.waits {
+			p.needRoom(n, 0)
+		}
+	}
+}
+
+// reclaim makes room on one of the nodes of Plan.Reclaim, in the background. That may be enough for all repairs.
+func (l *Loop) reclaim(ctx context.Context, wanted map[int64]int64, now time.Time) {
+	if len(wanted) == 0 {
+		return
+	}
+	l.reclaims.start(ctx, struct{}{}, now, func(ctx context.Context) {
+		for _, node := range slices.Sorted(maps.Keys(wanted)) {
+			if l.reclaimOn(ctx, node, wanted[node]) {
+				return
+			}
+		}
+	})
+}
+
+// reclaimOn deletes replicas from a node's trash, the oldest first, and reports whether that has given it the wanted
+// room. It stops when those that may go would not be enough.
+func (l *Loop) reclaimOn(ctx context.Context, node, wanted int64) bool {
+	address := l.o.Group.State().AddressOf(node)
+	lacking := func() int64 { return wanted - roomOn(l.o.Tracker.Disk(node)) }
+	var trash []ops.TrashedReplica
+	if json.Unmarshal([]byte(l.askTrash(ctx, address, "list")), &trash) != nil {
+		return false // it is away, or its release lacks the command
+	}
+	trash = slices.DeleteFunc(trash, func(r ops.TrashedReplica) bool { return l.successors(r) == nil })
+	toFree, deletable := lacking(), int64(0)
+	for _, r := range trash {
+		deletable += r.Bytes
+	}
+	for _, r := range trash {
+		if toFree <= 0 || toFree > deletable || lacking() <= 0 {
+			break
+		}
+		deletable -= r.Bytes
+		if !l.provenElsewhere(ctx, r) {
+			continue
+		}
+		answer := l.askTrash(ctx, address, "delete", r.Name)
+		l.o.Log.WithField("node", address).WithField("replica", r.Name).WithField("answer", answer).
+			Info("a node was told to delete a replica from its trash, to make room for a repair")
+		toFree -= r.Bytes
+	}
+	return toFree <= 0
+}
+
+func (l *Loop) askTrash(ctx context.Context, address string, args ...string) string {
+	ctx, cancel := context.WithTimeout(ctx, trashTimeout)
+	defer cancel()
+	return peer.Command(ctx, l.o.Caller, address, ops.TrashCommand, args...)
+}
+
+// provenElsewhere has the successors of a trashed replica read all their data, and reports whether they could.
+func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
+	before := l.successors(r)
+	if before == nil || !l.proofs.begin(r.Name, l.o.Now()) {
+		return false
+	}
+	defer l.proofs.end(r.Name)
+	for _, s := range before {
+		answer := l.readAll(ctx, s.address, s.shardID)
+		if failure, answered := readFailure(answer); !answered || failure != "" {
+			l.o.Log.WithField("replica", r.Name).WithField("reader", s.address).WithField("answer", answer).
+				Warn("a replica stays in the trash, because its shard has not been proven sound")
+			return false
+		}
+	}
+	if !slices.Equal(before, l.successors(r)) { // reading may have taken minutes
+		l.proofs.forget(r.Name)
+		return false
+	}
+	return true
+}
+
+// successor is a replica that holds records of a trashed one.
+type successor struct {
+	replicaID
+	address string
+}
+
+// successors returns a majority of working replicas for the shard of a trashed replica, and for each shard that was
+// split from it. It returns nil if there is none, or if the replica must stay for another reason: the trash has the
+// last copy of a purged table, and a former raft group may have writes that its recovery has lost.
+func (l *Loop) successors(r ops.TrashedReplica) (all []successor) {
+	s := l.o.Group.State()
+	own := s.Shard(r.TableID, r.Shard)
+	repairs := l.o.Group.IsLeader() && s.Settings.Level > catalog.LevelFreezed
+	if !repairs || own == nil || own.Group != r.Group || !own.HasRemoved(r.ReplicaID) {
+		return nil
+	}
+	t := s.Table(r.TableID)
+	for i := range int32(len(t.Shards)) {
+		p := &t.Shards[i]
+		if i != r.Shard && (p.Slots.From < own.Slots.From || p.Slots.From >= own.MadeEnd) {
+			continue
+		}
+		v, lacking := l.o.Tracker.Shard(t, i), t.ReplicaCount/2+1
+		for _, o := range v.Replicas {
+			if lacking > 0 && o.Settled() && o.CaughtUp && o.Error == "" {
+				all = append(all, successor{replicaID{shardID{t.ID, i}, o.ID}, s.AddressOf(o.NodeID)})
+				lacking--
+			}
+		}
+		if differing, _ := v.Differing(); lacking > 0 || !v.LeaderUp || len(differing) > 0 || p.Cut() {
+			return nil
+		}
+	}
+	return all
+}
