@@ -176,10 +176,11 @@ func (p Placement) AddReplica(node string) ([]Step, error) {
 // proposal arrives, so the meta servers check again that a working majority is left.
 func (p Placement) RemoveReplica(node string) ([]Step, error) {
 	switch {
-	case len(p.Followers) == 0:
-		return nil, misuse("this is the only replica", "it would be lost")
+	case p.Leader == node && len(p.Followers) == 0:
+		return nil, misuse("this is the only replica that works", "it would be lost")
 	case p.Leader != node && !slices.Contains(p.Followers, node):
-		return nil, misuse(node+" has no replica of it", "shard list shows who has")
+		return nil, misuse(node+" has no replica of it, or one that has failed or is behind",
+			"shard list shows those that work; doctor says when repair replaces the others")
 	}
 	return []Step{{Kind: StepRemove, Target: p.Leader, Node: node}}, nil
 }
