@@ -31,9 +31,10 @@ func TestStuckPartition(t *testing.T) {
 		}
 		require.Eventually(t, func() bool {
 			text := c.command(0, "shard.recover", "t")
-			return strings.Contains(text, "behind entry 12") && strings.Contains(text, "is nonsense") && strings.Contains(text, "add `yes`")
+			return strings.Contains(text, "would skip log entry 12") && strings.Contains(text, "is nonsense") &&
+				strings.Contains(text, "add `yes`")
 		}, patience, 10*time.Millisecond)
-		require.Contains(t, c.command(0, "shard.recover", "t", "yes"), "goes on behind entry 12")
+		require.Contains(t, c.command(0, "shard.recover", "t", "yes"), "skips log entry 12")
 		for _, n := range c.nodes {
 			require.Eventually(t, func() bool {
 				return n.lookup(func() bool {
@@ -102,7 +103,8 @@ func TestNothingRecovered(t *testing.T) {
 		for _, yes := range [][]string{{"all"}, {"all", "yes"}} {
 			require.Eventually(t, func() bool {
 				text := c.command(0, "shard.recover", yes...)
-				return strings.Contains(text, "refused: no replica is at work") && strings.HasPrefix(text, "error: ") == (len(yes) == 2)
+				return strings.Contains(text, "refused: no replica is running") &&
+					strings.HasPrefix(text, "error: ") == (len(yes) == 2)
 			}, patience, 10*time.Millisecond)
 		}
 	})

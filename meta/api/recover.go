@@ -80,14 +80,14 @@ func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64
 // group and all other entries are kept.
 func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, entry int64, why string, really bool) (string, error) {
 	if !really {
-		return fmt.Sprintf("would go on behind entry %d, which then counts for nothing; all others stay: %s", entry, why), nil
+		return fmt.Sprintf("would skip log entry %d, losing its writes, and keep all other entries: %s", entry, why), nil
 	}
 	if err := s.apply(ctx, &catalog.SkipEntry{TableID: t.ID, Shard: index, Index: entry}); err != nil {
 		return "", err
 	}
 	s.Log.WithFields(logrus.Fields{"table": t.ID, "shard": index, "entry": entry, "reason": why}).
 		Error("log entry is skipped, as shard recover has ordered")
-	return fmt.Sprintf("goes on behind entry %d", entry), nil
+	return fmt.Sprintf("skips log entry %d", entry), nil
 }
 
 // termOf asks a replica's node for its current term and adds the shard's TermBase. The terms of the
@@ -114,10 +114,10 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, state.AddressOf(best.NodeID), best.Applied)
 	if !really {
-		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that is not in the log of this one",
-			from, len(t.Shards[index].Replicas)-1)
+		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas would be removed, "+
+			"and every write that is not in this replica's log would be lost", from, len(t.Shards[index].Replicas)-1)
 		if len(copies) > 0 {
-			text += "; in older copies of their nodes' directories, as they were put back: " + strings.Join(copies, ", ")
+			text += "; replicas in directories that were restored from older copies: " + strings.Join(copies, ", ")
 		}
 		return text, nil
 	}
@@ -160,9 +160,9 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 	}
 	switch {
 	case best.ID == 0:
-		return best, nil, errors.New("no replica is at work; bring back one of the nodes that hold it")
+		return best, nil, errors.New("no replica is running; bring back one of the nodes that hold it")
 	case 2*there > voters:
-		return best, nil, errors.New("a majority is at work, a leader will be elected")
+		return best, nil, errors.New("a majority of its replicas is running, so a leader will be elected")
 	}
 	return best, copies, nil
 }

@@ -41,8 +41,8 @@ func TestSurvivor(t *testing.T) {
 		"one at work before an equal copy":     {replicas: []track.Replica{serving(5), copied(3, 5), dead}},
 		"one without a vote makes no majority": {replicas: []track.Replica{learner(8), serving(7), dead, dead}},
 		"one is still opening":                 {[]track.Replica{serving(7), in(arion.ReplicaState_OPENING, 0), dead}, "wait for it"},
-		"a copy without data":                  {[]track.Replica{copied(0, 0), dead, dead}, "no replica is at work"},
-		"a new one that got nothing yet":       {[]track.Replica{learner(0), dead}, "no replica is at work"},
+		"a copy without data":                  {[]track.Replica{copied(0, 0), dead, dead}, "no replica is running"},
+		"a new one that got nothing yet":       {[]track.Replica{learner(0), dead}, "no replica is running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLeader(t, 0)

@@ -80,11 +80,11 @@ func TestRecover(t *testing.T) {
 		formedBy int64 // replica
 	}{
 		{name: "a leader is at work", dead: []int64{3}, says: "no shard of these is without a leader"},
-		{name: "a majority is at work", dead: []int64{1}, says: "a majority is at work"},
+		{name: "a majority is at work", dead: []int64{1}, says: "a majority of its replicas is running"},
 		{name: "a missing node answers", dead: []int64{1, 2}, answers: 2, says: "answers but does not report"},
 		{name: "one is left", dead: []int64{1, 2}, says: "formed anew from replica 3 on 10.0.0.3:9001 (index 30)", formedBy: 3},
 		{name: "one is left and does not confirm", dead: []int64{1, 2}, silent: true, says: "does not confirm that it holds replica 3"},
-		{name: "none is left", dead: []int64{1, 2, 3}, says: "no replica is at work"},
+		{name: "none is left", dead: []int64{1, 2, 3}, says: "no replica is running"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			l := newLeader(t, 3)
