@@ -26,6 +26,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
@@ -178,6 +179,9 @@ func (w *Writer) Bytes() []byte {
 	}
 	return w.buf
 }
+
+// Grow makes room for changes of so many bytes.
+func (w *Writer) Grow(bytes int) { w.buf = slices.Grow(w.buf, bytes) }
 
 // Shrink discards the buffer, including the current batch, if its capacity exceeds keep bytes.
 func (w *Writer) Shrink(keep int) {

@@ -231,7 +231,7 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 		out.Status = kv.Incomplete
 		return nil
 	}
-	u.batch.Grow(cost * u.copies())
+	u.makeRoom(cost + len(s.Value))
 	if exists {
 		st.Modifications, st.CreatedMS = old.Modifications+1, old.CreatedMS
 		u.eraseAll(u.appendTies(nil, &old, k))
@@ -283,12 +283,30 @@ func (u *update) eraseAll(rows [][]byte) {
 	for _, k := range rows {
 		size += rowFraming + len(k)
 	}
-	u.batch.Grow(size * u.copies())
+	u.makeRoom(size)
 	u.run.writes = slices.Grow(u.run.writes, len(rows)+rowsOfUpdate)
 	for _, k := range rows {
 		u.erase(k)
 	}
 }
+
+// makeRoom reserves memory for rows of so many bytes, in the batch and in the feed. A large reservation includes the
+// rows with which the update ends, since one byte too many would have both buffers copied.
+func (u *update) makeRoom(size int) {
+	if size > largeRunBytes {
+		size += closingBytes
+		for i := range u.events {
+			size += rowFraming + len(u.events[i].Key) + len(u.events[i].End)
+		}
+	}
+	if u.follow {
+		u.changes.feed.Grow(size)
+	}
+	u.batch.Grow(size*u.copies() + len(u.changes.feed.Bytes())) // the feed enters the batch last
+}
+
+// closingBytes is room for one more event, an update's outcome and the shard's state, with the longest keys.
+const closingBytes = 256 << 10
 
 // rowsOfUpdate is room for the rows with which an update ends, such as its counters and its outcome.
 const rowsOfUpdate = 8
