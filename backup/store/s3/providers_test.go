@@ -131,3 +131,17 @@ func TestCredentialsOutlastAFailedRenewal(t *testing.T) {
 		}
 	})
 }
+
+func TestErrorSaysThatTheEndpointsPathWasIgnored(t *testing.T) {
+	withKeys(t)
+	failure := func(path string) string {
+		s := openAt(t, store.Options{}, path+"&region=north", func(w http.ResponseWriter, _ *http.Request) {
+			refuse(w, http.StatusNotFound, "NoSuchBucket")
+		})
+		_, err := s.List(t.Context(), "")
+		require.Error(t, err)
+		return err.Error()
+	}
+	require.Contains(t, failure("/storage/s3"), `path "/storage/s3" was ignored`)
+	require.NotContains(t, failure("/"), "ignored")
+}

@@ -32,6 +32,8 @@ type bucket struct {
 	keys   *keyChain
 	name   string
 	prefix string // ends with a slash, or is empty
+	// ignoredPath is the path of the endpoint, which the library cannot send.
+	ignoredPath string
 }
 
 const amazon = "https://s3.amazonaws.com"
@@ -64,6 +66,7 @@ func open(u *url.URL) (store.Store, error) {
 		return nil, err
 	}
 	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
+	b.ignoredPath = strings.TrimRight(at.Path, "/")
 	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
 	o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*at))
 	if b.client, err = newClient(u, at, &o); err != nil {
@@ -116,6 +119,9 @@ func (b *bucket) failed(name string, err error) error {
 		err = fmt.Errorf("%w: restore it with the provider's tools, and check the lifecycle rules", store.ErrCold)
 	case reply.StatusCode == http.StatusForbidden, reply.StatusCode == http.StatusUnauthorized:
 		err = fmt.Errorf("%w (%s; backups need s3:ListBucket, GetObject, PutObject and DeleteObject)", err, b.keys.describe())
+	}
+	if b.ignoredPath != "" {
+		err = fmt.Errorf("%w (the endpoint's path %q was ignored: only its host and port are used)", err, b.ignoredPath)
 	}
 	return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, name, err)
 }
