@@ -33,17 +33,15 @@ func WriteCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Cat
 	return putSummed(ctx, at, catalogName(cluster), text)
 }
 
-// EnsureCatalog writes c unless the cluster with that number has a catalog, and returns the name of the object.
+// EnsureCatalog writes c unless the cluster with that number has a catalog, and returns the name of the object,
+// also after a failure.
 func EnsureCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Catalog) (name string, err error) {
 	name = catalogName(cluster)
 	_, err = readAll(ctx, at, name)
 	if errors.Is(err, store.ErrNotExist) {
 		err = WriteCatalog(ctx, at, cluster, c)
 	}
-	if err != nil {
-		return "", err
-	}
-	return name, nil
+	return name, err
 }
 
 // ReadCatalog returns the catalog of the cluster with a number, which is empty if it wrote none.

@@ -42,7 +42,7 @@ func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 	return errors.Join(bad...)
 }
 
-// verifyCatalog fails if the catalog that was written with the backup is gone.
+// verifyCatalog fails if the catalog that belongs to the backup is gone, or has never been written.
 func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
 	if m.Catalog == "" {
 		return nil

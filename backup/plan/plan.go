@@ -57,6 +57,8 @@ type Result struct {
 	Error   string   `json:",omitempty"`
 	Missing []string `json:",omitempty"` // tables of the plan that were gone
 	Whole   int64    `json:",omitempty"` // unix second when the last one began that did not fail
+	// Warning says what a backup lacks that has not failed. Only the meta leader that has made the backup knows it.
+	Warning string `json:",omitempty"`
 }
 
 // Parse reads the text in the catalog.
@@ -69,6 +71,8 @@ func Parse(text string) (p Plan, err error) {
 
 // Text is the form for the catalog.
 func (p Plan) Text() string {
+	// Earlier releases could never change a plan with a member that they do not know.
+	p.Last.Warning = ""
 	b, _ := json.Marshal(p) // plain data always marshals
 	return string(b)
 }

@@ -130,6 +130,7 @@ func (s *Service) Plans(state *catalog.State) ([]plan.Status, error) {
 		if err != nil {
 			return nil, fault.Wrap(fault.Corrupt, err)
 		}
+		p.Last.Warning = s.Backups.Warning(p)
 		status := plan.Status{Plan: p}
 		if now, ok := s.Backups.Progress(p); ok {
 			status.Now = &now

@@ -96,18 +96,21 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (_ *backup.Ma
 	if err := m.Whole(ctx, at, k.o.Stores.Key); err != nil {
 		return nil, err
 	}
-	m.Catalog = k.ensureCatalog(ctx, at, p.To)
+	m.Catalog, err = k.ensureCatalog(ctx, at, p.To)
+	if err != nil {
+		r.warning = "its catalog could not be written, so a restore may not know of renamed or swapped tables: " +
+			err.Error()
+	}
 	return m, m.Write(ctx, at)
 }
 
 // ensureCatalog returns the name of the cluster's catalog in a place. A first backup may end before the watcher has
-// written one. After a failure the name is empty: the backup is usable without it, and the watcher reports the cause.
-func (k *Scheduler) ensureCatalog(ctx context.Context, at store.Store, url string) string {
+// written one. It returns the name after a failure too, so that verification fails until the catalog exists.
+func (k *Scheduler) ensureCatalog(ctx context.Context, at store.Store, url string) (string, error) {
 	state := k.o.Group.State()
 	var c plan.Catalog
 	k.update(&c, state, url, false)
-	name, _ := backup.EnsureCatalog(ctx, at, state.Settings.ClusterID, c)
-	return name
+	return backup.EnsureCatalog(ctx, at, state.Settings.ClusterID, c)
 }
 
 // errDropped: the table is gone.

@@ -14,6 +14,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -56,6 +57,8 @@ type Scheduler struct {
 
 	mu   sync.Mutex
 	runs map[string]*run // by plan
+	// warned has, by plan, the last result with a warning, which the catalog does not store.
+	warned map[string]plan.Result
 
 	memory   memory
 	usedDirs usedDirs
@@ -68,13 +71,16 @@ type run struct {
 	cancel context.CancelFunc
 	plan.Progress
 	missing []string // tables that were dropped; of the run's goroutine
+	warning string   // see plan.Result; of the run's goroutine
 	// others is the progress without the table that is being copied.
 	others plan.Progress
 }
 
 // New makes a Scheduler.
 func New(o Options) *Scheduler {
-	return &Scheduler{o: o, runs: map[string]*run{}, scans: scans{all: map[saved]*scan{}}}
+	return &Scheduler{
+		o: o, runs: map[string]*run{}, warned: map[string]plan.Result{}, scans: scans{all: map[saved]*scan{}},
+	}
 }
 
 // round is how often plans are looked at.
@@ -129,6 +135,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 func (k *Scheduler) endOthers(plans map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	maps.DeleteFunc(k.warned, func(name string, _ plan.Result) bool { return plans[name] == "" })
 	for name, r := range k.runs {
 		if p, err := plan.Parse(plans[name]); err != nil || p.Run != r.id {
 			r.cancel()
@@ -170,6 +177,13 @@ func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup
 			}
 			log.WithFields(logrus.Fields{"bytes": result.Bytes, "sent_bytes": result.Sent}).Info("backup is complete")
 		}
+		if err == nil && r.warning != "" {
+			result.Warning = r.warning
+			log.Warn("backup has all its tables, but " + r.warning)
+			k.mu.Lock()
+			k.warned[p.Name] = result
+			k.mu.Unlock()
+		}
 		k.finish(ctx, p.Name, result)
 	})
 }
@@ -198,6 +212,16 @@ func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) error {
 		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("plan of backups is not changed yet")
 	}
 	return err
+}
+
+// Warning returns the plan.Result.Warning of a plan's last backup.
+func (k *Scheduler) Warning(p plan.Plan) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if last := k.warned[p.Name]; last.ID == p.Last.ID {
+		return last.Warning
+	}
+	return ""
 }
 
 // Progress tells how far the backup of a plan is; false if none is under way here.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/client/admin/verify"
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -79,7 +80,8 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	every := time.Duration(0)
 	if text := c.FlagText("every"); text != "" {
 		var err error
-		if every, err = cli.Duration(text); err != nil || every < time.Minute {
+		every, err = duration.Parse(text)
+		if err != nil || every < time.Minute {
 			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of a minute or more, such as 24h")
 		}
 	}
@@ -122,6 +124,10 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		text := fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent)
 		if made.Sent > made.Bytes {
 			text = fmt.Sprintf("backup %s is complete: %d bytes; the transfer took %d, since some were sent more than once", id, made.Bytes, made.Sent)
+		}
+		if made.Warning != "" {
+			text = fmt.Sprintf("backup %s has all its tables, %d bytes, but %s", id, made.Bytes, made.Warning)
+			fields = append(fields, render.Field{Name: "warning", Value: made.Warning})
 		}
 		return c.Done(render.Summary{Text: text,
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
