@@ -13,12 +13,17 @@ case $(uname -m) in
 x86_64) platform=linux-64 ;;
 *) platform=linux-$(uname -m) ;;
 esac
+libstdcxx=libstdcxx-devel_$platform
+if [[ $1 == "$rocksdb_release" ]]; then
+  wanted="rocksdb=$1=*_${rocksdb_release_build}_default"
+  libstdcxx+="=$libstdcxx_release"
+fi
 if [[ ! -f $prefix/lib/librocksdb.a ]]; then
   if ! command -v micromamba >/dev/null; then
     echo "error: RocksDB $1 comes from conda-forge: install micromamba, or make packages with ROCKSDB=system" >&2
     exit 1
   fi
-  micromamba create -y -q -p "$prefix" -c conda-forge "$wanted" "libstdcxx-devel_$platform" >&2
+  micromamba create -y -q -p "$prefix" -c conda-forge "$wanted" "$libstdcxx" >&2
 fi
 # The path is part of the keys of Go's build cache. Checkouts that link to one .build/rocksdb get the same path.
 realpath "$prefix"

@@ -12,6 +12,9 @@ go_release=$go_oldest
 # From conda-forge, since Debian builds its RocksDB with assertions. Run `make test-rocksdb ROCKSDB=VERSION` before
 # you change it.
 rocksdb_release=11.8.1
+# The number of conda-forge's build of it, and the C++ library that it is linked with.
+rocksdb_release_build=1
+libstdcxx_release=16.2.0
 lua_release=5.4.9
 lua_release_sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb8e6
 
