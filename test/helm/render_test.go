@@ -97,7 +97,7 @@ type probe struct {
 // helm runs the pinned helm. Its error includes what helm has said.
 func helm(t *testing.T, args ...string) ([]byte, error) {
 	if found, _ := filepath.Glob(root + ".build/tools/helm-*/installed"); len(found) == 0 {
-		t.Skip("helm is not installed; make test and make test-helm install it")
+		t.Skip("helm is not installed; make test-deep and make test-helm install it")
 	}
 	cluster.DependOnCheckout()
 	out, err := exec.Command(root+"scripts/tool.sh", append([]string{"helm"}, args...)...).Output()

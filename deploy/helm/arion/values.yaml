@@ -78,6 +78,7 @@ runAsUser: 65532
 # How long a server may take to open its port before it is restarted.
 startupSeconds: 1800
 # How long an updated server must have been ready, which includes catching up, before the next one stops.
+# Kubernetes before 1.34 does not wait for this.
 minReadySeconds: 30
 # Lets an upgrade or rollback fail, before it changes anything, unless every shard and the meta group can spare any
 # one server. Turn it off for an upgrade that is to repair a cluster, or to start one that is stopped.
