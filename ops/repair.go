@@ -71,7 +71,7 @@ func (d *doctor) repairsWithoutRoom() {
 // the replacement must fit beside that.
 func lacksRoom(n *Node, reports []placedReport) bool {
 	var size int64
-	if at := slices.IndexFunc(reports, func(r placedReport) bool { return r.node == n.Addr }); at >= 0 {
+	if at := slices.IndexFunc(reports, func(r placedReport) bool { return n.Has(r.node) }); at >= 0 {
 		if !isBroken(reports[at].ReplicaReport) {
 			return false
 		}
