@@ -106,11 +106,6 @@ func deleting(names [][]byte) []byte {
 	return object.AppendOp(nil, object.TakeFields, object.Remove|object.Lengths, 0, names...)
 }
 
-// refilling deletes the first n fields, and adds as many behind them. Each of those looks for the first live one.
-func refilling(n int) []byte {
-	return append(deleting(fieldNames(0, n)), settingEach(fieldNames(n, n))...)
-}
-
 func mutating(hashKey string, kind kv.Kind, n int) kv.Part {
 	p := kv.Part{HashKey: []byte(hashKey)}
 	for _, name := range shuffledNames(0, n) {
