@@ -37,6 +37,10 @@ func TestMain(m *testing.M) {
 			Version: "arion test", Profiles: profile.Store{Path: os.Getenv("ARION_PROFILES")},
 		}))
 	}
+	if os.Getenv(echoEnv) != "" {
+		echoLines()
+		return
+	}
 	os.Exit(m.Run())
 }
 
@@ -184,7 +188,7 @@ func TestPromptInATerminal(t *testing.T) {
 
 	// What is pasted is one line, run when Enter is pressed.
 	x.types("\x1b[200~get user1 name\rget user1 note\r\x1b[201~")
-	x.waits("⏎")
+	x.waits("get user1 note")
 	x.line("", `"two\nlines"`)
 	x.waits(`"Ada"`)
 
@@ -221,6 +225,48 @@ func TestRandomBytesPastedInATerminal(t *testing.T) {
 	}
 	x.types("exit\r")
 	x.ends(0)
+}
+
+func TestLargePasteIsNotDrawnForEachCharacter(t *testing.T) {
+	cluster := fakekv.Start(t, fakekv.Options{})
+	cluster.CreateTable("temp", 8)
+	x := openTerminal(t, cluster)
+	value := "[" + strings.Repeat(`{"city": "東京"}, `, 10_000) + "1]"
+	for key, form := range map[string]string{"bracketed": "\x1b[200~%s\x1b[201~", "plain": "%s"} {
+		x.line(fmt.Sprintf(form, "set "+key+" s "+value), "OK")
+		got, _ := cluster.Value("temp", []byte(key), []byte("s"))
+		require.Equal(t, value, string(got))
+		x.mu.Lock()
+		drawn := x.shown.Len()
+		x.mu.Unlock()
+		if key == "bracketed" { // otherwise it depends on the pieces in which the text arrives
+			require.Less(t, drawn, 2*len(value))
+		}
+	}
+}
+
+func TestPromptUnderExpect(t *testing.T) {
+	if _, err := exec.LookPath("expect"); err != nil {
+		t.Skip("expect is not installed")
+	}
+	const script = `set timeout 60
+		spawn $env(PROGRAM)
+		expect_after timeout {exit 1}
+		expect -re {temp> $}
+		for {set i 0} {$i < 20} {incr i} {send "set $env(TERM) $i v\r"}
+		send "exit\r"
+		expect eof`
+	for _, term := range []string{"xterm", "dumb"} {
+		cluster := fakekv.Start(t, fakekv.Options{})
+		cluster.CreateTable("temp", 8)
+		cmd := exec.Command("expect", "-c", script)
+		cmd.Env = append(os.Environ(),
+			"PROGRAM="+os.Args[0], "TERM="+term, promptEnv+"="+cluster.Metas()[0], "ARION_HISTORY="+os.DevNull)
+		shown, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", shown)
+		require.Equal(t, 20, cluster.Len("temp"), "%s", shown)
+		require.Equal(t, term != "dumb", bytes.ContainsRune(shown, '\x1b'))
+	}
 }
 
 func bytesUpTo(random *rand.Rand, most int) []byte {

@@ -2,11 +2,8 @@ package repl
 
 import (
 	"errors"
-	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/chzyer/readline"
 
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
@@ -18,7 +15,7 @@ type completer struct{ s *command.Session }
 // Do returns the missing suffix of each candidate, and the length in runes of what is typed. A
 // directory or a field gets no trailing blank, so that the path can be continued.
 func (c completer) Do(line []rune, pos int) ([][]rune, int) {
-	words, last, quoted := WordsBefore(strings.Map(undisguised, string(line[:pos])))
+	words, last, quoted := WordsBefore(string(line[:pos]))
 	if quoted {
 		return nil, 0
 	}
@@ -53,39 +50,9 @@ func WordsBefore(text string) (words []string, last string, quoted bool) {
 	return words, last, !marked || of[len(of)-1].Literal && !command.TakesFields(words)
 }
 
-// painter shows the hint behind the line, and pasted line ends as a sign.
-type painter struct {
-	width  func() int
-	prompt *int // columns that the prompt takes
-	plain  bool // colours are off, so a hint could not be told from what was typed
-}
-
-// Paint returns the line as it is displayed. The editor positions the cursor by the unpainted line,
-// so each rune is replaced by exactly one, and the cursor is moved back over the hint.
-func (p *painter) Paint(line []rune, pos int) []rune {
-	shown := make([]rune, len(line))
-	for i, r := range line {
-		if r == lineEnd {
-			r = '⏎'
-		} else if control := undisguised(r); control != r {
-			r = '␀' + control // its symbol, such as ␉
-		}
-		shown[i] = r
-	}
-	hint := p.hint(line, pos)
-	if hint == "" {
-		return shown
-	}
-	return append(shown, []rune("\x1b[90m"+hint+"\x1b[0m\x1b["+strconv.Itoa(utf8.RuneCountInString(hint))+"D")...)
-}
-
-// hint returns the arguments that are still expected. It is empty unless the cursor is at the end
-// and everything fits in one row, because moving the cursor left does not cross rows.
-func (p *painter) hint(line []rune, pos int) string {
-	if p.plain || len(line) == 0 || pos != len(line) || line[len(line)-1] == '\n' {
-		return ""
-	}
-	words, last, quoted := WordsBefore(strings.Map(undisguised, string(line)))
+// hint returns the arguments that are still expected after a line.
+func hint(line string) string {
+	words, last, quoted := WordsBefore(line)
 	if quoted {
 		return ""
 	}
@@ -93,9 +60,5 @@ func (p *painter) hint(line []rune, pos int) string {
 	if !blank {
 		words = append(words, last)
 	}
-	hint := command.Hint(words, blank)
-	if hint == "" || *p.prompt+(readline.Runes{}).WidthAll(line)+len(hint)+1 >= p.width() {
-		return ""
-	}
-	return hint
+	return command.Hint(words, blank)
 }

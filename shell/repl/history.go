@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -42,9 +41,8 @@ func protect(path string) {
 	}
 }
 
-// tidy removes repeated lines from the history file, keeping the latest of each. It must run before
-// the line editor opens the file, because it replaces the file by a rename. After any failure the
-// file stays as it was.
+// tidy removes repeated lines from the history file, keeping the latest of each, and those beyond
+// historyLines. After any failure the file stays as it was.
 func tidy(path string) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -60,7 +58,7 @@ func tidy(path string) {
 	if scanner.Err() != nil {
 		return // a strange file is left alone
 	}
-	kept := dedupe(lines)
+	kept := newest(dedupe(lines))
 	if len(kept) == len(lines) {
 		return
 	}
@@ -81,20 +79,71 @@ func dedupe(lines []string) []string {
 	return kept
 }
 
-// history decides what is remembered.
-type history struct{ last string }
+func newest(lines []string) []string { return lines[max(len(lines)-historyLines, 0):] }
 
-// remember keeps a line unless it begins with a blank, repeats the last one, or
-// holds a secret.
-func (h *history) remember(rl editor, text string) {
-	flat := strings.Map(disguised, text) // read() turns it back
-	if flat == "" || flat[0] == ' ' || flat == h.last || secrets.MatchString(flat) {
-		return
-	}
-	h.last = flat
-	// A history that cannot be written must not disturb the work.
-	_ = rl.SaveHistory(flat)
+// history holds the lines that can be recalled.
+type history struct {
+	path        string // empty if there is no file
+	lines       []string
+	afterSecret bool // the previous line was about a password, so this one may be the password
 }
 
-// secrets finds passwords, tokens, and URLs with credentials.
-var secrets = regexp.MustCompile(`(?i)password|secret=|token=|--token\b|://[^/\s]+@`)
+// loadHistory reads a history file. A history that cannot be read or written must not disturb the work.
+func loadHistory(path string) history {
+	tidy(path)
+	protect(path)
+	text, _ := os.ReadFile(path)
+	var lines []string
+	for line := range strings.Lines(string(text)) {
+		if trimmed := strings.TrimSpace(line); trimmed != "" {
+			lines = append(lines, strings.Map(undisguised, trimmed))
+		}
+	}
+	return history{path: path, lines: newest(lines)}
+}
+
+// remember keeps a line unless it begins with a blank or holds a secret. A line that was not understood is kept
+// only in memory, so that it can be corrected.
+func (h *history) remember(text string, understood bool) {
+	suspect := h.afterSecret && !understood
+	h.afterSecret = secrets.MatchString(text) || (!understood && logins.MatchString(text))
+	if text == "" || text[0] == ' ' || suspect || h.afterSecret {
+		return
+	}
+	if len(h.lines) == 0 || text != h.lines[len(h.lines)-1] {
+		h.lines = newest(append(h.lines, text))
+		if understood {
+			h.save(text)
+		}
+	}
+}
+
+// save opens the file for each line, since another shell may have replaced it.
+func (h *history) save(text string) {
+	f, err := os.OpenFile(h.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	_, _ = f.WriteString(strings.Map(disguised, text) + "\n")
+}
+
+// The file has one line for each entry, so control character b is stored as firstControl+b. These 32 code points are
+// Unicode noncharacters, reserved for internal use.
+const firstControl = '\ufdd0'
+
+// disguised returns the stand-in for r if it is a control character, or else r.
+func disguised(r rune) rune {
+	if r < ' ' {
+		return firstControl + r
+	}
+	return r
+}
+
+// undisguised returns the control character that r stands for, or else r.
+func undisguised(r rune) rune {
+	if firstControl <= r && r < firstControl+' ' {
+		return r - firstControl
+	}
+	return r
+}

@@ -87,3 +87,49 @@ func TestWhenTheHistoryFileIsReplaced(t *testing.T) {
 		require.NoFileExists(t, path+".tmp")
 	}
 }
+
+func TestNoMistypedPasswordIsSaved(t *testing.T) {
+	for keys, recalled := range map[string]bool{
+		"auth hunter2":                                false,
+		"HELLO 3 AUTH bob hunter2":                    false,
+		"user passwd bob hunter2":                     false,
+		"user passwd hunter2":                         false,
+		"usr paswd bob hunter2":                       false,
+		"user add bob hunter2":                        false,
+		"user passwd bob|hunter2":                     false,
+		"login bob|hunter2":                           false,
+		"alter user bob identified by 'hunter2'":      false,
+		"config set requirepass hunter2":              false,
+		"ls --pass hunter2":                           false,
+		"use bob:hunter2@host:6379":                   false,
+		"use arion_hunter2" + strings.Repeat("x", 36): false,
+		"hunter2":                     true,
+		"hunter2's":                   true,
+		"atuh hunter2":                true,
+		"whoami -p hunter2":           true,
+		"table show missing; hunter2": true,
+	} {
+		atPrompt(t, keys, func(t *testing.T, y *typist) {
+			y.history = loadHistory(filepath.Join(t.TempDir(), "history"))
+			valid := []string{"set auth pass 1", "get login secret", "table show missing"}
+			y.types(append(strings.Split(keys, "|"), valid...)...)
+			require.Equal(t, valid, loadHistory(y.history.path).lines)
+			require.Equal(t, recalled, strings.Contains(strings.Join(y.history.lines, " "), "hunter2"))
+		})
+	}
+}
+
+func TestHistoryFileHasOneLineForEachEntry(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "history")
+	var old []byte
+	for n := range historyLines {
+		old = fmt.Appendln(old, n)
+	}
+	require.NoError(t, os.WriteFile(path, append(old, "a\ufddab\n"...), 0o600))
+	h := loadHistory(path)
+	h.remember("c\n\td", true)
+	require.Equal(t, []string{"a\nb", "c\n\td"}, h.lines[historyLines-2:])
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Equal(t, string(old[len("0\n"):])+"a\ufddab\nc\ufdda\ufdd9d\n", string(text))
+}

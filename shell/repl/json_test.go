@@ -26,7 +26,7 @@ func TestJSONOverSeveralLines(t *testing.T) {
 		"long":         "[\n" + strings.Repeat("{\n\"a\": 1\n},\n", 5000) + "2]",
 	} {
 		atPrompt(t, name, func(t *testing.T, y *typist) {
-			y.types(pasted("set pasted s " + value))
+			y.types("set pasted s " + value)
 			require.Equal(t, value, y.value("pasted"))
 			require.Zero(t, y.runsFile("set file s "+value+"\nset next s v\n"), y.shown.String())
 			require.Equal(t, value, y.value("file"))

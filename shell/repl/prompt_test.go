@@ -3,18 +3,16 @@ package repl
 import (
 	"context"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/chzyer/readline"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/shell/lineedit"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
@@ -22,26 +20,19 @@ import (
 )
 
 // typist plays the line editor, and the person who uses it. Each of lines is one result of
-// Readline. The suffix ^C stands for Ctrl-C in place of Enter, and the prefix … for a pause.
+// ReadLine. The suffix ^C stands for Ctrl-C in place of Enter, and the prefix … for a pause.
 type typist struct {
 	*prompt
-	t              *testing.T
-	kv             *fakekv.Cluster
-	lines          []string
-	prompts, saved []string
-	shown          strings.Builder
+	t       *testing.T
+	kv      *fakekv.Cluster
+	lines   []string
+	prompts []string
+	request lineedit.Request // the latest
+	shown   strings.Builder
 }
 
-func (y *typist) SetPrompt(text string) { y.prompts = append(y.prompts, text) }
-func (y *typist) Close() error          { return nil }
-
-// SaveHistory fails, which must not disturb the session.
-func (y *typist) SaveHistory(line string) error {
-	y.saved = append(y.saved, line)
-	return io.ErrShortWrite
-}
-
-func (y *typist) Readline() (string, error) {
+func (y *typist) ReadLine(r lineedit.Request) (string, error) {
+	y.prompts, y.request = append(y.prompts, r.Prompt), r
 	if len(y.lines) == 0 {
 		return "", io.EOF
 	}
@@ -51,7 +42,7 @@ func (y *typist) Readline() (string, error) {
 		time.Sleep(10 * time.Second)
 	}
 	if line, interrupted := strings.CutSuffix(line, "^C"); interrupted {
-		return line, readline.ErrInterrupt
+		return line, lineedit.ErrInterrupt
 	}
 	return line, nil
 }
@@ -64,7 +55,6 @@ func (y *typist) types(lines ...string) {
 // atPrompt runs a subtest on a simulated clock, with a fake cluster whose table temp is in use.
 func atPrompt(t *testing.T, name string, test func(*testing.T, *typist)) {
 	t.Run(name, func(t *testing.T) {
-		t.Setenv("TERM", "dumb")
 		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
 			y := &typist{t: t, kv: fakekv.Start(t, fakekv.Options{Nodes: 1, Listen: network.Listen})}
 			y.kv.CreateTable("temp", 2)
@@ -79,12 +69,6 @@ func atPrompt(t *testing.T, name string, test func(*testing.T, *typist)) {
 			test(t, y)
 		})
 	})
-}
-
-// pasted is what the line editor receives when text is pasted.
-func pasted(text string) string {
-	b, _ := io.ReadAll(&pasteReader{in: io.NopCloser(strings.NewReader(pasteBegin + text + pasteEnd))})
-	return string(b)
 }
 
 func TestWhatEndsThePrompt(t *testing.T) {
@@ -120,9 +104,9 @@ func TestHowMuchOfALineRuns(t *testing.T) {
 		`set a s v; get \q`:              0,
 		"set a s v^C":                    0,
 		"set a s 'never closed":          0,
-		pasted("set a s v\nset b s v"):   2,
-		pasted("nonsense\nset b s v"):    0,
-		pasted("# note\nset b s v"):      1,
+		"set a s v\nset b s v":           2,
+		"nonsense\nset b s v":            0,
+		"# note\nset b s v":              1,
 	} {
 		atPrompt(t, line, func(t *testing.T, y *typist) {
 			y.types(line)
@@ -135,9 +119,8 @@ func TestContinuationLines(t *testing.T) {
 	atPrompt(t, "are aligned, and recalled as one command", func(t *testing.T, y *typist) {
 		y.types(`set k \`, "s 'one", "", "two'")
 		require.Equal(t, []string{"fakekv/temp> ", "...........> "}, y.prompts[:2])
-		require.Len(t, y.saved, 1)
-		require.NotContains(t, y.saved[0], "\n", "the history file has one command per line")
-		y.types("del k s", y.saved[0])
+		require.Len(t, y.history.lines, 1)
+		y.types("del k s", y.history.lines[0])
 		value, _ := y.kv.Value("temp", []byte("k"), []byte("s"))
 		require.Equal(t, "one\n\ntwo", string(value))
 	})
@@ -153,7 +136,7 @@ func TestWhatIsRemembered(t *testing.T) {
 	} {
 		atPrompt(t, keys, func(t *testing.T, y *typist) {
 			y.types(strings.Split(keys, "|")...)
-			require.Equal(t, want, y.saved)
+			require.Equal(t, want, y.history.lines)
 		})
 	}
 }
@@ -163,11 +146,10 @@ func TestTextOfThePrompt(t *testing.T) {
 		y.types("enable", "disable", `use "\x1b[2J"`)
 		require.Equal(t, []string{"fakekv/temp> ", "fakekv/temp! ", "fakekv/temp> ", `fakekv/\x1B[2J> `}, y.prompts)
 	})
-	atPrompt(t, "warns of --yes in a colour that takes no columns", func(t *testing.T, y *typist) {
+	atPrompt(t, "warns of --yes in a colour", func(t *testing.T, y *typist) {
 		y.s.Yes, y.s.Printer.Terminal, y.s.Profile = true, true, &profile.Profile{Name: "köln"}
 		y.types()
 		require.Equal(t, []string{"\x1b[31mköln/temp!\x1b[0m "}, y.prompts)
-		require.Equal(t, 11, y.columns)
 	})
 	atPrompt(t, "is stale only while the meta servers are silent", func(t *testing.T, y *typist) {
 		y.types()
@@ -215,14 +197,14 @@ func TestMutationsAreSentOnlyAfterOK(t *testing.T) {
 // brokenEditor is a terminal that cannot be read.
 type brokenEditor struct{ editor }
 
-func (brokenEditor) Readline() (string, error) { return "temp", io.ErrClosedPipe }
+func (brokenEditor) ReadLine(lineedit.Request) (string, error) { return "temp", io.ErrClosedPipe }
 
 // A prompt that went on after a read error would spin, and might act on what was half read.
 func TestTerminalThatFails(t *testing.T) {
 	atPrompt(t, "ends the prompt with its error", func(t *testing.T, y *typist) {
 		y.rl = brokenEditor{y}
 		require.ErrorIs(t, y.loop(t.Context()), io.ErrClosedPipe)
-		require.Empty(t, y.saved)
+		require.Empty(t, y.history.lines)
 	})
 	atPrompt(t, "confirms nothing", func(t *testing.T, y *typist) {
 		y.rl = brokenEditor{y}
@@ -241,23 +223,4 @@ func TestPromptEndsWithItsContext(t *testing.T) {
 		require.NoError(t, y.loop(ctx))
 		require.Equal(t, []string{"unread"}, y.lines)
 	})
-}
-
-// A terminal left in bracketed paste mode sends its markers to the next program that reads it.
-func TestPasteModeIsOnOnlyWhileALineIsRead(t *testing.T) {
-	for term, want := range map[string]string{"xterm": strings.Repeat(pasteOn+pasteOff, 3), "dumb": ""} {
-		atPrompt(t, term, func(t *testing.T, y *typist) {
-			t.Setenv("TERM", term)
-			screen, err := os.Create(filepath.Join(t.TempDir(), "screen"))
-			require.NoError(t, err)
-			defer screen.Close()
-			defer func(stdout *os.File) { os.Stdout = stdout }(os.Stdout)
-			os.Stdout = screen
-
-			y.types("version", "half^C") // and the end of input
-			got, err := os.ReadFile(screen.Name())
-			require.NoError(t, err)
-			require.Equal(t, want, string(got))
-		})
-	}
 }
