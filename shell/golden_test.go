@@ -80,6 +80,10 @@ func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
 	case "write":
 		require.NoError(t, os.WriteFile(filepath.Join(g.dir, d.CmdArgs[0].Key), []byte(d.Input+"\n"), 0o600))
 		return ""
+	case "prompt": // with this history
+		t.Setenv("VISUAL", "true")
+		g.session.Prompt = typedLines(strings.Split(d.Input, "\n"))
+		return ""
 	case "files":
 		return g.files(t, strings.Fields(d.Input))
 	case "world":
@@ -122,6 +126,12 @@ func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
 	d.Fatalf(t, "unknown command %s", d.Cmd)
 	return ""
 }
+
+// typedLines is a prompt at which nobody types any more.
+type typedLines []string
+
+func (l typedLines) History() []string { return l }
+func (typedLines) Offer(string)        {}
 
 func (g *golden) script(d *datadriven.TestData) string {
 	var out bytes.Buffer

@@ -163,7 +163,7 @@ const ValuesMark = "values"
 
 // flagValues are the words that a flag takes.
 var flagValues = map[string][]string{
-	"output":               Mapped(render.Formats, func(f render.Format) string { return string(f) }),
+	"output":               render.FormatNames(),
 	"format":               {"jsonl", "csv", "binary"},
 	"hash_key_filter_type": {"anywhere", "prefix", "postfix"}, "sort_key_filter_type": {"anywhere", "prefix", "postfix"},
 	"value_filter_type": {"anywhere", "prefix", "postfix", "exact"}, "match_type": {"all", "exact", "anywhere", "prefix", "postfix"},

@@ -44,7 +44,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "dump unload", Here: "export"},
 	{Words: "cp copy", Here: "copy_data"},
 	{Words: "list tables", Here: "table list"},
-	{Words: "show", Here: "table list, or table show <table>"},
+	{Words: "show", Reason: "in Arion, use show tables, or table show <table>"},
 	{Words: "create_table", Here: "table create"},
 	{Words: "drop_table", Here: "table drop"},
 	{Words: "mv", Here: "table rename"},

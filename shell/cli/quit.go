@@ -15,6 +15,7 @@ import (
 // The terminal is in raw mode until the returned function is called, so Ctrl-C arrives as a byte
 // and not as a signal.
 func (c *Run) UntilQuit(ctx context.Context) (context.Context, func()) {
+	c.Session.skipPager()
 	ctx, cancel := context.WithCancel(ctx)
 	if c.Session.Printer.Screen == nil || !c.Session.Printer.People() {
 		return ctx, cancel

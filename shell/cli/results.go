@@ -80,7 +80,7 @@ func (l Listing) MarshalJSON() ([]byte, error) { return json.Marshal(l.Data) }
 // values are taken by name.
 func (c *Run) MayAddColumns() bool {
 	p := c.Session.Printer
-	return p.Screen != nil || c.Session.Allow != nil || len(p.View.Columns) > 0 ||
+	return p.Screen != nil || c.Session.Allow != nil || len(p.View.Columns) > 0 || p.Format == render.Vertical ||
 		slices.Contains([]render.Format{render.Wide, render.JSON, render.JSONL, render.YAML}, p.Format)
 }
 

@@ -64,6 +64,12 @@ type Session struct {
 	// Ask reads an answer from the terminal on which a single command was typed. It is nil for scripts,
 	// and if any standard stream is redirected.
 	Ask func(prompt string) (string, error)
+	// ScriptLine reads the next line of the running script. It is nil if none runs.
+	ScriptLine func() (string, error)
+	// Source runs a script file, and returns its status. It is nil outside scripts and the prompt.
+	Source func(ctx context.Context, path, encoding string) (int, error)
+	Prompt Prompt // nil unless a person types
+	Output Output
 
 	Client   *client.Client
 	scope    *scope // nil between commands
@@ -75,10 +81,28 @@ type Session struct {
 	paging   bool                  // a command that shows pages is running
 	Quitting bool
 	Failed   bool // the last command; see Stops
-	// What timeout and escape_all choose. The flags of a command are for the command
+	// What timeout, escape_all and output choose. The flags of a command are for the command
 	// alone, so these take effect once it is over.
 	NextTimeout time.Duration
 	NextBytes   *render.ByteForm
+	NextFormat  render.Format
+}
+
+// Prompt is what commands may do with the prompt.
+type Prompt interface {
+	// History returns the earlier lines, the oldest first.
+	History() []string
+	// Offer puts a text into the next line, where Enter runs it.
+	Offer(text string)
+}
+
+// NextLine reads a further line of the running command from where its first one came. That differs from More in a
+// script that runs at the prompt.
+func (s *Session) NextLine(prompt string) (string, error) {
+	if s.ScriptLine != nil {
+		return s.ScriptLine()
+	}
+	return s.More(prompt)
 }
 
 // lastCall is a hook of the client that remembers where the latest call went, for the footer. The
@@ -165,13 +189,14 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 		}
 	}
 	defer s.settle()
+	defer s.divert(v)()
 	if v.Changes { // a name may be that of another table afterwards
 		defer clear(s.models)
 	}
 	return inv.execute(ctx, v, args)
 }
 
-// settle applies the settings chosen by the verbs timeout and escape_all. It runs after the
+// settle applies the settings chosen by the verbs timeout, escape_all and output. It runs after the
 // per-command flags have been undone, which would otherwise revert them.
 func (s *Session) settle() {
 	if s.NextTimeout > 0 {
@@ -182,6 +207,10 @@ func (s *Session) settle() {
 	if s.NextBytes != nil {
 		s.Printer.Bytes, s.NextBytes = *s.NextBytes, nil
 		s.Origins.Set("bytes", "escape_all")
+	}
+	if s.NextFormat != "" {
+		s.Printer.Format, s.NextFormat = s.NextFormat, ""
+		s.Origins.Set("output", "output")
 	}
 }
 

@@ -116,7 +116,8 @@ func (s *scanner) variable(out []byte) ([]byte, error) {
 
 // command reads words up to a semicolon, a line end or the end of the text.
 func (s *scanner) command() ([]Word, error) {
-	var words []Word
+	s.skipBlanks()
+	words := s.shortcut()
 	for {
 		s.skipBlanks()
 		if s.at >= len(s.text) || s.text[s.at] == ';' || s.text[s.at] == '\n' {

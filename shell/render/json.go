@@ -61,6 +61,9 @@ func (r *jsonResult) summary(buf []byte, s Summary) error {
 
 // Fail ends the object with the failure. If Out cannot be written, as on a full disk, the failure goes to Err as text.
 func (r *jsonResult) Fail(f Failure, took time.Duration) error {
+	if r.p.Unseen {
+		r.p.PrintFailure(f)
+	}
 	err := r.failure(r.closeRows(), f, took)
 	if err != nil {
 		r.p.PrintFailure(f)

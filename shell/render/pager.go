@@ -43,11 +43,20 @@ func (p *Pager) fill() error {
 		if _, err := p.out.Write(line); err != nil {
 			return err
 		}
-		if p.held, p.used = p.held[len(line):], p.used+1; p.width > 0 {
-			p.used += max(utf8.RuneCount(line)-len("\n")-1, 0) / p.width
-		}
+		p.held, p.used = p.held[len(line):], p.used+Rows(line, p.width)
 	}
 	return nil
+}
+
+// Rows returns how many rows of a screen whole lines take. A width of 0 means that no line wraps.
+func Rows(text []byte, width int) (rows int) {
+	for line := range bytes.Lines(text) {
+		rows++
+		if width > 0 {
+			rows += max(utf8.RuneCount(line)-len("\n")-1, 0) / width
+		}
+	}
+	return rows
 }
 
 // Lines returns the length of a page.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,19 +26,27 @@ const (
 	CSV   Format = "csv"   // a header, then a line per row
 	YAML  Format = "yaml"  // a list of mappings, one per row
 	Plain Format = "raw"   // values alone, parted by tabs
+
+	Vertical Format = "vertical" // all columns for people, each on a line of its own
 )
 
-// Formats lists what ParseFormat accepts.
+// Formats lists the formats that -o can name even where it also stands for an operand. A further one would change the
+// meaning of a line that has its name as the operand.
 var Formats = []Format{Table, Wide, JSON, JSONL, CSV, YAML, Plain}
+
+// FormatNames lists what ParseFormat accepts.
+func FormatNames() (names []string) {
+	for _, f := range Formats {
+		names = append(names, string(f))
+	}
+	return append(names, string(Vertical))
+}
 
 // ParseFormat reads the value of -o.
 func ParseFormat(text string) (Format, error) {
-	names := make([]string, len(Formats))
-	for i, f := range Formats {
-		if text == string(f) {
-			return f, nil
-		}
-		names[i] = string(f)
+	names := FormatNames()
+	if slices.Contains(names, text) {
+		return Format(text), nil
 	}
 	return "", fmt.Errorf("unknown output format %q; the choices are %s", text, strings.Join(names, ", "))
 }
@@ -51,6 +60,7 @@ type Printer struct {
 	Cut      int  // longest value shown in full, in bytes; 0 = any
 	Quiet    bool // no footers
 	Exact    bool // sizes in bytes, without units
+	Unseen   bool // nobody watches Out, so an error in JSON is also printed to Err
 	// Terminal enables colours and cursor movement. It is also false on a real terminal if NO_COLOR
 	// is set or TERM is "dumb"; Screen tells whether Out is a terminal at all.
 	Terminal bool
@@ -169,7 +179,7 @@ type Result interface {
 }
 
 // People tells whether a person reads what is printed.
-func (p *Printer) People() bool { return p.Format == Table || p.Format == Wide }
+func (p *Printer) People() bool { return p.Format == Table || p.Format == Wide || p.Format == Vertical }
 
 // Begin starts the result of one command. Nothing is written yet, and a mistake in the View is
 // reported by Row or Done. A Result is not safe for concurrent use.
@@ -194,6 +204,8 @@ func (p *Printer) begin(shape Shape) Result {
 		return &lineResult{p: p, shape: shape, write: new(yamlRows).appendRow}
 	case JSONL, CSV, Plain:
 		return &lineResult{p: p, shape: shape, write: lineWriters[p.Format]}
+	case Vertical:
+		shape.Line = nil
 	}
 	return &tableResult{p: p, shape: shape}
 }

@@ -21,6 +21,11 @@ type tableResult struct {
 
 func (r *tableResult) Row(values ...any) error {
 	r.count++
+	if r.p.Format == Vertical { // which needs no widths, so a long scan is not held in memory
+		r.rows = [][]any{values}
+		defer func() { r.rows = nil }()
+		return r.onSide(r.cells(r.shown()))
+	}
 	if r.shape.Line == nil {
 		r.rows = append(r.rows, values)
 		return nil
@@ -109,7 +114,7 @@ func (r *tableResult) onSide(cells [][]string) error {
 		width = max(width, utf8.RuneCountInString(name))
 	}
 	for n, row := range cells[1:] {
-		if _, err := fmt.Fprintf(r.p.rowsOut(), "--- row %d\n", n+1); err != nil {
+		if _, err := fmt.Fprintf(r.p.rowsOut(), "--- row %d\n", r.count-len(r.rows)+n+1); err != nil {
 			return err
 		}
 		for i, cell := range row {
@@ -125,7 +130,7 @@ func (r *tableResult) onSide(cells [][]string) error {
 func (r *tableResult) shown() []int {
 	var columns []int
 	for i, c := range r.shape.Columns {
-		if !c.Wide || r.p.Format == Wide {
+		if !c.Wide || r.p.Format == Wide || r.p.Format == Vertical {
 			columns = append(columns, i)
 		}
 	}

@@ -28,6 +28,7 @@ type prompt struct {
 	s       *command.Session
 	rl      editor
 	history history
+	offered string // the text with which the next command begins
 	// interruptible derives a context that Ctrl-C cancels.
 	interruptible func(context.Context) (context.Context, context.CancelFunc)
 }
@@ -43,11 +44,7 @@ func Prompt(ctx context.Context, s *command.Session) error {
 	ignored := make(chan os.Signal, 1)
 	signal.Notify(ignored, os.Interrupt)
 	defer signal.Stop(ignored)
-	s.Interactive = true
-	s.More = p.ask
-	s.Secret = func(prompt string) (string, error) { // the editor holds what was typed ahead
-		return p.rl.ReadLine(lineedit.Request{Prompt: prompt, Secret: true})
-	}
+	p.attach()
 	s.Known() // on its way while the first line is typed
 	return p.loop(ctx)
 }
@@ -61,6 +58,22 @@ func (p *prompt) open() {
 	}
 	p.rl, p.history = lineedit.New(), loadHistory(historyFile(profile))
 }
+
+// attach lets the session's commands use the prompt.
+func (p *prompt) attach() {
+	p.s.Interactive = true
+	p.s.Prompt, p.s.More = p, p.ask
+	p.s.Secret = func(prompt string) (string, error) { // the editor holds what was typed ahead
+		return p.rl.ReadLine(lineedit.Request{Prompt: prompt, Secret: true})
+	}
+	allowSource(p.s)
+}
+
+// History implements cli.Prompt.
+func (p *prompt) History() []string { return p.history.lines }
+
+// Offer implements cli.Prompt.
+func (p *prompt) Offer(text string) { p.offered = text }
 
 // loop asks for lines and runs them. Two Ctrl-C in a row at an empty line leave.
 func (p *prompt) loop(ctx context.Context) error {
@@ -124,14 +137,15 @@ func (p *prompt) run(ctx context.Context, text string) (understood bool) {
 // corrected. With an error it returns what was typed so far.
 func (p *prompt) command() (string, error) {
 	plain, shown := p.text()
-	text, err := p.read(shown)
+	text, err := p.read(shown, p.offered)
+	p.offered = ""
 	for err == nil {
 		if _, syntax := parse.Line(text); !errors.Is(syntax, parse.ErrIncomplete) {
 			return text, nil
 		}
 		more := strings.Repeat(".", len([]rune(plain))-2) + "> "
 		var next string
-		next, err = p.read(more)
+		next, err = p.read(more, "")
 		text += "\n" + next
 	}
 	return text, err
@@ -162,16 +176,16 @@ func (p *prompt) text() (plain, shown string) {
 // ask reads one line for a running command. After Ctrl-C it discards what was typed, which might
 // otherwise count as a confirmation.
 func (p *prompt) ask(prompt string) (string, error) {
-	text, err := p.read(prompt)
+	text, err := p.read(prompt, "")
 	if errors.Is(err, lineedit.ErrInterrupt) {
 		return "", io.EOF
 	}
 	return text, err
 }
 
-// read reads one line.
-func (p *prompt) read(prompt string) (string, error) {
-	r := lineedit.Request{Prompt: prompt, History: p.history.lines, Complete: completer{p.s}.Do}
+// read reads one line, which begins as text.
+func (p *prompt) read(prompt, text string) (string, error) {
+	r := lineedit.Request{Prompt: prompt, Text: text, History: p.history.lines, Complete: completer{p.s}.Do}
 	if p.s.Printer.Terminal { // without colours, a hint could not be told from what was typed
 		r.Hint = hint
 	}

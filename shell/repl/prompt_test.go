@@ -63,7 +63,7 @@ func atPrompt(t *testing.T, name string, test func(*testing.T, *typist)) {
 				ClientOptions: []client.Option{client.WithDialer(network.Dial)},
 				Printer:       &render.Printer{Out: &y.shown, Err: &y.shown, Format: render.Table, Quiet: true},
 			}}
-			y.s.More = y.ask
+			y.attach()
 			defer y.s.Close()
 			defer time.Sleep(time.Minute) // lets a lookup of names time out
 			test(t, y)

@@ -52,6 +52,18 @@ func (o Options) place(line int) string {
 // stop the script, and count as its status when they come last. With KeepGoing
 // the first error is the status.
 func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int {
+	allowSource(s)
+	s.More = func(string) (string, error) {
+		if s.ScriptLine == nil {
+			return "", io.EOF
+		}
+		return s.ScriptLine()
+	}
+	return runScript(ctx, s, o, r)
+}
+
+// runScript may run within a command of another script or of the prompt, which then goes on.
+func runScript(ctx context.Context, s *command.Session, o Options, r io.Reader) int {
 	if o.Name == inline {
 		o.Encoding = textfile.Raw // the system's shell has passed the bytes that are meant
 	}
@@ -60,9 +72,13 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 		return s.Complain(o.Name+": "+err.Error(), "")
 	}
 	lines := &lines{in: in, options: o, warnings: s.Printer.Err}
-	s.More = func(string) (string, error) { return lines.next() }
-	s.Variables = o.Variables
-	defer func() { s.At, s.Variables, s.Queued = "", nil, nil }()
+	at, queued := s.At, s.Queued
+	scriptLine, variables := s.ScriptLine, s.Variables
+	defer func() {
+		s.At, s.Queued = at, queued
+		s.ScriptLine, s.Variables = scriptLine, variables
+	}()
+	s.ScriptLine, s.Variables = lines.next, o.Variables
 	// status is that of the latest command, and failed that of the first error that was passed
 	// over.
 	status, failed := command.ExitOK, command.ExitOK

@@ -14,7 +14,7 @@ import (
 
 // SessionVerbs returns the commands about the session itself.
 func SessionVerbs() []cli.Verb {
-	return []cli.Verb{
+	return slices.Concat([]cli.Verb{
 		cli.HelpVerb(),
 		{
 			Use: "use [table]", Short: "choose the table that record commands work on, or show it",
@@ -41,7 +41,7 @@ func SessionVerbs() []cli.Verb {
 			Use: "exit", Short: "leave the shell",
 			Example: "exit\nquit", Aliases: []string{"quit"}, Run: runExit,
 		},
-	}
+	}, outputVerbs(), inputVerbs())
 }
 
 func runEnable(_ context.Context, c *cli.Run) error {

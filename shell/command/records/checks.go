@@ -210,7 +210,7 @@ func askMutations(c *cli.Run) ([]client.Mutation, error) {
 	var mistake error
 	for s := c.Session; s.More != nil && (mistake == nil || !s.Interactive); {
 		if len(s.Queued) == 0 {
-			text, err := s.More("mutation> ")
+			text, err := s.NextLine("mutation> ")
 			if errors.Is(err, io.EOF) {
 				break
 			}

@@ -35,7 +35,7 @@ func TableVerbs() []cli.Verb {
 		{
 			Use: "table list", Short: "list the tables",
 			Example: "table list\nls -s all\ntable list --like '^user' --sort -partitions",
-			Aliases: []string{"ls", "list_tables"}, Flags: lsFlags, Run: runLs,
+			Aliases: []string{"ls", "list_tables", "show tables"}, Flags: lsFlags, Run: runLs,
 			Related: []string{"table show", "table stat"},
 		}, {
 			Use: "table show [table]", Short: "show a table's size, shards, settings, indexes, groups and last backup",
