@@ -128,6 +128,7 @@ func (s *scanner) command() ([]Word, error) {
 			return nil, err
 		}
 		words = append(words, word)
+		s.joinLead(words)
 		if len(words) <= longestLead && BeginsStatement(Texts(words)) {
 			rest, err := (&statementReader{scanner: s}).readAll()
 			return append(words, rest...), err

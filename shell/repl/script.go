@@ -148,10 +148,15 @@ func (l *lines) peek(n int) (textfile.Piece, error) {
 
 // goesOn reports whether the next line continues a statement or a JSON value at the end of text.
 func (l *lines) goesOn(text string, commands [][]parse.Word) bool {
-	if !l.options.Whole || len(commands) == 0 {
+	if len(commands) == 0 {
 		return false
 	}
-	statement := parse.HasStatement(commands[len(commands)-1])
+	last := commands[len(commands)-1]
+	awaited := parse.AwaitsClause(text, last)
+	if !l.options.Whole && !awaited {
+		return false
+	}
+	statement := awaited || parse.HasStatement(last)
 	if !statement && !slices.ContainsFunc(commands, parse.HasBracket) {
 		return false
 	}
@@ -160,6 +165,9 @@ func (l *lines) goesOn(text string, commands [][]parse.Word) bool {
 		return false
 	}
 	next := string(line.Text)
+	if awaited && command.Name(strings.Fields(next)) == "" && !textfile.IsFence(line.Text) {
+		return true // perhaps a misspelt clause, which the statement refuses if it is queued
+	}
 	if _, isJSON := parse.Nesting(next); isJSON && !statement { // a string alone does not tell yet
 		if line, err := l.peek(1); err == nil {
 			next += "\n" + string(line.Text)
@@ -228,7 +236,8 @@ func (l *lines) continued(text string, quoted bool) (string, error) {
 		if err != nil {
 			return text, err
 		}
-		if l.broken = len(all)+len(more) > maxLine; l.broken {
+		if len(all)+len(more) > maxLine {
+			l.broken = true
 			return text, errTooLong
 		}
 		all = append(textfile.Append(all, []byte(joint), maxLine+1), more...)

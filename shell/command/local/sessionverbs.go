@@ -56,7 +56,7 @@ func runDisable(_ context.Context, c *cli.Run) error {
 
 // runUse does not ask whether the table exists: the first command on it does,
 // and a script may create it in between.
-func runUse(_ context.Context, c *cli.Run) error {
+func runUse(ctx context.Context, c *cli.Run) error {
 	if len(c.Args) == 0 {
 		if c.Session.Table == "" {
 			return cli.Usagef("no table is in use; choose one: use <table>")
@@ -66,9 +66,8 @@ func runUse(_ context.Context, c *cli.Run) error {
 	c.Session.Table = c.Text(0)
 	c.Session.Origins.Set("table", "use")
 	if c.Session.Interactive {
-		known := c.Session.Known()
-		if len(known.Tables) > 0 && !known.Stale && !slices.Contains(known.Tables, c.Session.Table) {
-			text := "no table " + cli.Quoted(c.Session.Table) + " exists yet; table create makes it, and table list shows others"
+		if advice := c.Session.AdviseOnTable(ctx, c.Session.Table); advice != "" {
+			text := "no table " + cli.Quoted(c.Session.Table) + " exists yet; " + advice
 			if !c.Session.Printer.People() {
 				c.Say("%s", text)
 			}
