@@ -167,20 +167,6 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }
 
-// hasRecords reports whether a table has any record.
-func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
-	scanners, err := t.UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true})
-	if err != nil {
-		return false, err
-	}
-	defer scanners[0].Close()
-	_, err = scanners[0].Next(ctx)
-	if errors.Is(err, io.EOF) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}

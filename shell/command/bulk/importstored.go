@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -31,7 +30,7 @@ func (m *importer) sample(ctx context.Context, count int) (values [][]byte, err 
 		return len(values) < count
 	}
 	err = m.c.Brief(ctx, func(ctx context.Context) error { return m.scanValues(ctx, wantsMore) })
-	if errors.Is(err, io.EOF) || mayNotRead(err) {
+	if mayNotRead(err) {
 		return values, nil
 	}
 	return values, err
@@ -50,17 +49,7 @@ func (m *importer) scanValues(ctx context.Context, wantsMore func([]byte) bool) 
 		}
 		return nil
 	}
-	scanners, err := m.table.UnorderedScanners(ctx, 1, client.ScanOptions{PageSize: sampledDocuments})
-	if err != nil {
-		return err
-	}
-	defer scanners[0].Close()
-	for {
-		r, err := scanners[0].Next(ctx)
-		if err != nil || !wantsMore(r.Value) {
-			return err
-		}
-	}
+	return scanRecords(ctx, m.table, client.ScanOptions{PageSize: sampledDocuments}, wantsMore)
 }
 
 // fieldsOf returns the sorted names of a document's fields. Any other value has none.

@@ -1,0 +1,36 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/arionkv/arion/client"
+)
+
+// scanRecords passes the values of a table to wantsMore, until that returns false or the table ends.
+func scanRecords(ctx context.Context, t *client.Table, o client.ScanOptions, wantsMore func([]byte) bool) error {
+	scanners, err := t.UnorderedScanners(ctx, 1, o)
+	if err != nil {
+		return err
+	}
+	defer scanners[0].Close()
+	for {
+		r, err := scanners[0].Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil || !wantsMore(r.Value) {
+			return err
+		}
+	}
+}
+
+// hasRecords reports whether a table has any record.
+func hasRecords(ctx context.Context, t *client.Table) (found bool, err error) {
+	err = scanRecords(ctx, t, client.ScanOptions{NoValue: true}, func([]byte) bool {
+		found = true
+		return false
+	})
+	return found, err
+}
