@@ -59,12 +59,13 @@ type filterCheck struct {
 	err     error // of the first read that has failed
 }
 
-// CheckRead warns if a filter spells a time in another way than the records do.
+// CheckRead warns if a filter spells a time in another way than the records do, or names a key without its $.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	if c.Position != "" || c.Flags.Changed("cursor") { // the first page has had the warning
 		return
 	}
 	check := filterCheck{c: c, query: q}
+	check.missingDollars(ctx, check.terms())
 	check.times(ctx)
 	check.warn()
 }
@@ -77,6 +78,9 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	}
 	check := filterCheck{c: c, query: q, changes: true}
 	check.negatedFields(ctx, updated)
+	check.missingDollars(ctx, slices.DeleteFunc(check.terms(), func(t expr.Term) bool {
+		return t.IfMissing || sets(updated, t.Path) // negatedFields has judged the former
+	}))
 	check.negatedTypes(ctx, updated)
 	check.times(ctx)
 	check.timelessBounds(ctx)
@@ -172,6 +176,23 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 	}
 }
 
+// missingDollars looks for the name of a printed column, such as hash_key, which a filter takes for a field.
+func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
+	for _, term := range terms {
+		at := slices.IndexFunc(recordColumns, func(column string) bool { return letters(column) == letters(term.Path) })
+		if at < 0 || strings.HasPrefix(term.Path, "$") {
+			continue
+		}
+		if len(f.search(ctx, "exists("+term.Path+")", 1)) == 0 && len(f.search(ctx, "", 1)) > 0 {
+			column := recordColumns[at]
+			f.note(doubt{
+				cause: "no sampled record has the field " + term.Path,
+				fix:   fmt.Sprintf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
+			})
+		}
+	}
+}
+
 // sets reports whether an update of some paths may introduce a field, also by setting one of its parents.
 func sets(updated []string, field string) bool {
 	return slices.ContainsFunc(updated, func(path string) bool {
@@ -183,6 +204,9 @@ var (
 	arrayPosition = regexp.MustCompile(`\[\d+\]`)
 	punctuation   = regexp.MustCompile(`^\$value[.\[]|[^\pL\pN]`)
 )
+
+// letters returns a path in lower case, and without its punctuation.
+func letters(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
 
 // shortestTypo is the length from which two names that differ in one letter are unlikely to be two fields.
 const shortestTypo = 5
@@ -200,7 +224,6 @@ func meantField(path, table string, known []string) (meant string, evident bool)
 			path = path[at:]
 		}
 	}
-	letters := func(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
 	typed, near := letters(path), ""
 	for _, candidate := range known {
 		name := letters(candidate)

@@ -139,3 +139,22 @@ func TestSlowedUpdateGoesOnAfterAnInterrupt(t *testing.T) {
 		require.Equal(t, "n 1", s.csv("select distinct n"))
 	})
 }
+
+func TestKeyWithoutItsDollarGetsAHint(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const statement = `select * from temp where hash_key = "u1"`
+		require.NotContains(t, s.ok(statement), "warning", "an empty table shows nothing about fields")
+		s.ok(`set u1 s '{"n":1}'`)
+		require.Contains(t, s.ok(statement), "write $hash_key")
+		for _, verb := range []string{"query --scan", "scan", "delete --yes", "clear_data --yes", "update --set 'n = 2'"} {
+			for field, meant := range map[string]string{"hash_key": "$hash_key", "sortKey": "$sort_key", "value": "$value"} {
+				assert.Contains(t, s.ok(verb+` --where '`+field+` = "u1"'`), "write "+meant, verb)
+				assert.NotContains(t, s.ok(verb+` --where '`+meant+` = "none"'`), "warning", verb)
+			}
+		}
+		require.Equal(t, `{"n":1}`, s.ok("get u1 s -o raw"))
+		require.NotContains(t, s.ok("update --where 'exists(hash_key)' --remove hash_key"), "warning")
+		s.ok(`set u2 s '{"hash_key":"u2"}'`)
+		require.NotContains(t, s.ok(statement), "warning")
+	})
+}
