@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -122,18 +123,47 @@ func isFiller(line []byte) bool { return textfile.IsFence(line) || string(line) 
 // that has no quotes.
 func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	named, n := len(r.header.cells), len(r.spans)
+	if n < named && r.m.ShortRows {
+		r.pad(whole)
+		return nil
+	}
 	if r.width == 0 {
 		r.width = n
 	}
 	switch {
 	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
-		return fmt.Errorf("it has %s, and --column_names has %s", plural.Count(n, "cell"), plural.Count(named, "name"))
+		return fmt.Errorf("it has %s, and --column_names has %s%s",
+			plural.Count(n, "cell"), plural.Count(named, "name"), adviceOnWidth(n, named))
 	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > r.header.width() && n != r.width):
-		return fmt.Errorf("it has %s, the header has %d", plural.Count(n, "cell"), named)
+		return fmt.Errorf("it has %s, the header has %d%s", plural.Count(n, "cell"), named, adviceOnWidth(n, named))
 	case n > r.header.width():
 		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
 	}
 	return nil
+}
+
+// adviceOnWidth ends the error for a row whose cells do not line up with the columns.
+func adviceOnWidth(cells, columns int) string {
+	if cells >= columns {
+		return ""
+	}
+	return "; --allow_short_rows reads missing last cells as empty"
+}
+
+// pad adds the empty cells that a row lacks. It warns where a row is likely to be short for another reason.
+func (r *csvRows) pad(whole textfile.Piece) {
+	switch {
+	case bytes.ContainsAny(whole.Text, "\r\n") && !r.backslashes:
+		r.m.warnings.add(whole.Line, "a short row spans several lines; check that no stray quote has joined rows")
+	case len(r.spans) == 1:
+		r.m.warnings.add(whole.Line, "a short row has a single cell, and is read as data; check that it is no remark")
+	case whole.End == "":
+		r.m.warnings.add(whole.Line, "the file ends in a short row without a line break; check that it was not cut off")
+	}
+	r.width = cmp.Or(r.width, len(r.header.cells))
+	for len(r.spans) < len(r.header.cells) {
+		r.spans = append(r.spans, span{from: len(whole.Text), to: len(whole.Text)})
+	}
 }
 
 // fill pairs the cells with their columns.

@@ -162,7 +162,8 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"as pandas numbers them", "0,1\n5,6\n", key("0"), "5/1=6", ""},
 		{"a header on request", "1,Ada\n2,Bob\n", with(key("1"), func(o *Options) { o.Header = true }), "2/Ada=Bob", ""},
 		{"the advice", "1,Ada\n", byID, `refused: there is no column "id" among "1", "Ada"; --hash_key_column names the one to take; ` + adviceOnNoHeader, ""},
-		{"given names", "\n1;\"A\nda\"\n2;Bob\n3\n", named, "1/name=A\nda | 2/name=Bob | line 5: it has 1 cell, and --column_names has 2 names", ""},
+		{"given names", "\n1;\"A\nda\"\n2;Bob\n3\n", named, "1/name=A\nda | 2/name=Bob | " +
+			"line 5: it has 1 cell, and --column_names has 2 names; --allow_short_rows reads missing last cells as empty", ""},
 		{"an empty last cell", "1,\n2,Bob\n", named, "1/name= | 2/name=Bob", ""},
 		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, and --column_names has 2 names", ""},
 		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", "line 1: skipped, because it is a header"},

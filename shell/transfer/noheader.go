@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -45,13 +46,20 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 			splits = append(splits, split)
 		case m.Header && split.width() > 1 && split.width() == want-1: // it may lack a cell for row names
 			short = append(short, split)
+		case m.ShortRows && split.width() < want && (split.width() > 1 || len(candidates) == 1):
+			short = append(short, split)
 		}
 	}
 	if len(splits) == 0 {
 		splits = short
 	}
 	if len(splits) == 0 {
-		return nil, fmt.Errorf("line %d has %s, and --column_names has %s%s", first.Line, plural.Count(most, "cell"), plural.Count(want, "name"), m.adviceOnCommas(first.Text))
+		advice := adviceOnWidth(most, want)
+		if most == 1 && len(candidates) > 1 {
+			advice = "; --delimiter names what separates the columns"
+		}
+		return nil, fmt.Errorf("line %d has %s, and --column_names has %s%s", first.Line,
+			plural.Count(most, "cell"), plural.Count(want, "name"), cmp.Or(m.adviceOnCommas(first.Text), advice))
 	}
 	fitting, err := m.chooseSplit(splits)
 	if err != nil {

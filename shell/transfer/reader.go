@@ -56,6 +56,8 @@ type Options struct {
 	AlsoNull []string
 	// SkipEmpty leaves out empty cells and empty strings.
 	SkipEmpty bool
+	// ShortRows accepts rows of CSV that lack their last cells, which then count as empty.
+	ShortRows bool
 	// Plain keeps the type wrappers of DynamoDB and MongoDB in JSON as they stand.
 	Plain bool
 	// Sheet names the sheet of a workbook; empty = the first visible one.
@@ -132,6 +134,9 @@ func (o *Options) check() error {
 func (o *Options) refuseCellFlags(kind string) error {
 	if len(o.ColumnNames) > 0 || o.Null != nil {
 		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
+	}
+	if o.ShortRows {
+		return fmt.Errorf("--allow_short_rows is for CSV, and this file is %s", kind)
 	}
 	if o.HeaderLine > 0 || len(o.AlsoNull) > 0 {
 		return fmt.Errorf("--header_line and --also_null are for CSV and workbooks, and this file is %s", kind)

@@ -83,6 +83,7 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.String("null", "", "leave out the cells that have this text without quotes, such as NULL, or '' for PostgreSQL's CSV")
 	f.StringArray("also_null", nil, "a further text like the one of --null; repeatable")
 	f.Bool("skip_empty", false, "leave out empty cells and empty strings")
+	f.Bool("allow_short_rows", false, "csv: import rows that lack their last cells, and read those cells as empty")
 	f.String("sheet", "", "xlsx: the sheet to import; default: the first")
 	f.String("delimiter", "", "csv: what separates the cells, such as ';' or tab; default: detected")
 	f.String("encoding", "", "such as windows-1251 or shift_jis, or raw to keep the bytes; default: detected")
@@ -105,6 +106,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		Spread: c.FlagOn("spread"), Document: c.FlagOn("document"),
 		ExpiresColumn: c.FlagText("expires_column"), TTLColumn: c.FlagText("ttl_column"), DateOrder: c.FlagText("date_order"),
 		Set: c.FlagText("set"), SetColumn: c.FlagText("set_column"), KeyType: c.FlagText("key_type"), DecimalComma: c.FlagOn("decimal_comma"),
+		ShortRows: c.FlagOn("allow_short_rows"),
 	}
 	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has parsed it
 	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil for a verb without the flag

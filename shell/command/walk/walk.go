@@ -302,7 +302,7 @@ func (w *Walk) finished(i int) {
 var importScopeFlags = []string{
 	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "document", "ignore_columns", "delimiter", "encoding", "literal",
 	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
-	"types", "generate_keys", "century_start", "header_line", "also_null",
+	"types", "generate_keys", "century_start", "header_line", "also_null", "allow_short_rows",
 }
 
 // Scanners divides the table among at most split scanners, or returns one for the partition of
