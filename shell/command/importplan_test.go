@@ -96,3 +96,26 @@ func TestExportOfPlainCSV(t *testing.T) {
 		s.rejects(map[string]string{"export x.jsonl --no_escapes": "for csv"})
 	})
 }
+
+func TestAdvisedFlagsKeepCodes(t *testing.T) {
+	advice := regexp.MustCompile(`; add (--.*) to store `)
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, column := range []struct{ first, second, want string }{
+			{"356,064", "840", `"356,064"`}, {"356,064", "008", `"356,064"`}, {"01067", "10115", `"01067"`},
+			// These resemble codes.
+			{"356,064", "84", "356.064"}, {"12,50", "15", "12.50"}, {"0,125", "840", "0.125"},
+			{"01.02.2031", "13.02.2031", `"2031-02-01T00:00:00.000000000Z"`},
+		} {
+			s.write("x.csv", "id;price;v\n1;2,5;"+column.first+"\n2;3,5;"+column.second+"\n")
+			flags := advice.FindStringSubmatch(s.ok(importDocuments))
+			require.NotNil(t, flags, column)
+			require.NotContains(t, s.ok(importDocuments+" "+flags[1]), "may separate codes")
+			require.Equal(t, `{"id":1,"price":2.5,"v":`+column.want+"}", s.ok("get 1 '' -o raw"))
+		}
+		s.write("x.csv", "id;v\n1;356,064\n2;840\n")
+		require.Contains(t, s.ok(importDocuments), "codes, which --types 'auto,v=text' keeps")
+		require.Contains(t, s.ok(importDocuments+" --decimal_comma"), "may separate codes")
+		require.Equal(t, `{"id":1,"v":356.064}`, s.ok("get 1 '' -o raw"), "the inferred type is frozen")
+		require.NotContains(t, s.ok(importDocuments+",v=number --decimal_comma"), "codes")
+	})
+}

@@ -73,7 +73,7 @@ type advice struct {
 
 // adviceFor returns the advice that converts most of some columns.
 func (s *TypeSurvey) adviceFor(columns []*surveyedColumn) *advice {
-	best := &advice{}
+	best := &advice{survey: s}
 	for _, decimalComma := range []bool{false, true} {
 		for _, order := range dateOrders {
 			a := &advice{survey: s, decimalComma: decimalComma, dateOrder: order}
@@ -85,6 +85,7 @@ func (s *TypeSurvey) adviceFor(columns []*surveyedColumn) *advice {
 			}
 		}
 	}
+	best.keepCodes()
 	return best
 }
 
@@ -118,7 +119,7 @@ func (a *advice) allows(v *conversion, c *surveyedColumn) bool {
 		return v.mapper.DateOrder == a.dateOrder
 	}
 	mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // as 50% and 0.25 do
-	return v.mapper.DecimalComma == a.decimalComma && !mixesScales
+	return v.mapper.DecimalComma == a.decimalComma && !mixesScales && !c.codes.found()
 }
 
 func (a *advice) addConversion(c *surveyedColumn, v *conversion) {
@@ -175,6 +176,15 @@ func (a *advice) keepsNumbers() bool {
 	return !a.survey.decimalPoints
 }
 
+// keepCodes names the lists of codes, which an advised --decimal_comma would turn into numbers.
+func (a *advice) keepCodes() {
+	for _, c := range a.survey.columns {
+		if slices.Contains(a.flags, decimalCommaFlag) && c.codes.hasLists() && a.survey.canName(c) {
+			a.items = append(a.items, typeItem(c.name, typeText))
+		}
+	}
+}
+
 // String returns the end of a warning.
 func (a *advice) String() string {
 	var flags, effects []string
@@ -186,7 +196,7 @@ func (a *advice) String() string {
 		flags, effects = append(flags, flag+shellWord(text)), append(effects, fmt.Sprintf("%q as null in all columns", text))
 	}
 	if len(a.items) > 0 {
-		flags = append(flags, "--types "+shellWord("auto,"+strings.Join(a.items, ",")))
+		flags = append(flags, typesFlag(a.items...))
 	} else if !a.survey.given.Types.Auto {
 		flags = append(flags, "--types auto")
 	}
@@ -198,9 +208,13 @@ func (a *advice) String() string {
 func (a *advice) warning(c *surveyedColumn, problem string) string {
 	text := fmt.Sprintf("the column %.60q %s %s", c.name, problem, c.firstText)
 	converts := slices.Contains(a.columns, c)
+	makesNumbers := func(v *conversion) bool { return v.kind == typeNumber }
 	switch {
 	case converts && len(a.columns) == 1:
 		return text + a.String()
+	case !converts && c.codes.found() && slices.ContainsFunc(c.conversions, makesNumbers) && a.survey.canName(c):
+		return fmt.Sprintf("%s; it seems to hold codes, which %s keeps; if they are amounts, give the type number",
+			text, typesFlag(typeItem(c.name, typeText)))
 	case !converts && c.obstacle != "" && c.obstacle != c.firstText:
 		return text + ", and " + c.obstacle
 	}

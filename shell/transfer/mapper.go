@@ -23,6 +23,7 @@ type mapper struct {
 	// decimalCommas says that a cell has had one. doubtfulPoints are the columns with a number such as 1.234.
 	decimalCommas  bool
 	doubtfulPoints []*column
+	maybeCodes     []*column // see noteCodes
 	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
 	keylessAllowed bool
 	revision       int   // see OldestEqualCount

@@ -33,6 +33,7 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		return bins.ParticleString, data, err
 	}
 	m.noteComma(data)
+	m.noteCodes(r, c, data)
 	wasMixed := c.numbers && c.strings
 	particle, bits := parseNumber(data, m.DecimalComma && !c.number)
 	if particle == bins.ParticleFloat && !m.DecimalComma {

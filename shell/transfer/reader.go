@@ -304,7 +304,7 @@ func (t *textReader) Warnings() (all []string) {
 			all = append(all, fmt.Sprintf("no row has the column %q of %s", n.name, n.flag))
 		}
 	}
-	return slices.Concat(all, t.warnings.list(), t.warningsOfPoints())
+	return slices.Concat(all, t.warnings.list(), t.warningsOfPoints(), t.warningsOfCodes())
 }
 
 // checkEncoding returns an error for a row that is not valid in the file's encoding.

@@ -50,6 +50,8 @@ type column struct {
 	// doubtfulPoint is the line of its first number such as 1.234. decimalPoints says that it has had one such as 1.5.
 	doubtfulPoint int64
 	decimalPoints bool
+	// codes is nil unless its numbers are inferred under --decimal_comma.
+	codes *codeSigns
 }
 
 func newColumn(name string) *column { return &column{name: name, folded: fold(name)} }

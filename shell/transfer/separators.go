@@ -40,7 +40,7 @@ func (m *mapper) warningsOfPoints() []string {
 		}
 		flags := "--decimal_comma"
 		if m.Document && m.Types.given[c.folded] == "" {
-			flags += " --types " + shellWord("auto,"+typeItem(c.name, typeNumber))
+			flags += " " + typesFlag(typeItem(c.name, typeNumber))
 		}
 		all.add(c.doubtfulPoint, fmt.Sprintf("the point in the column %.60q is read as a decimal point; with %s it is not",
 			c.name, flags))

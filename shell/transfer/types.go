@@ -84,6 +84,11 @@ func typeItem(name string, kind cellType) string {
 	return item
 }
 
+// typesFlag returns the flag that names some types, and leaves the others to be inferred.
+func typesFlag(items ...string) string {
+	return "--types " + shellWord("auto,"+strings.Join(items, ","))
+}
+
 // appendField appends the JSON that a cell becomes in a document.
 func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	kind := m.Types.given[c.folded]
@@ -103,6 +108,9 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	if kind == "" {
 		m.Survey.observe(m, r, c)
 		kind = cmp.Or(m.Types.Inferred[c.name], typeText)
+		if kind == typeNumber {
+			m.noteCodes(r, c, content)
+		}
 	}
 	return m.appendAs(out, r, c, kind, content)
 }

@@ -61,6 +61,7 @@ type surveyedColumn struct {
 	yearIsLast bool
 	// sortedDates counts the dates that sort as they stand, unless dates of another spelling are among them.
 	sortedDates int64
+	codes       codeSigns
 }
 
 var (
@@ -94,6 +95,7 @@ func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
 		column.pointed = true
 	}
 	column.isKey = c.folded == m.key.folded
+	column.codes.observe(r.line, content)
 	column.cells++
 	column.counts[kind]++
 	if kind == typeText {
