@@ -36,7 +36,8 @@ type Options struct {
 	Format    render.Format
 	Bytes     render.ByteForm
 	Quiet     bool
-	Yes       bool // changes need no confirmation
+	Yes       bool  // changes need no confirmation
+	Strict    *bool // nil = as the profile says
 	Timeout   time.Duration
 	Version   string
 	Profile   *profile.Profile
@@ -68,7 +69,7 @@ func session(o Options) *command.Session {
 	}
 	s := &command.Session{
 		Metas: o.Metas, Table: o.Table, Proof: o.Proof, Timeout: o.Timeout, Printer: printer, Version: o.Version, Yes: o.Yes,
-		Profile: o.Profile, Profiles: o.Profiles, Origins: o.Origins,
+		Profile: o.Profile, Profiles: o.Profiles, Origins: o.Origins, Strict: o.Strict,
 	}
 	if readline.IsTerminal(int(os.Stdin.Fd())) {
 		s.Secret = func(prompt string) (string, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,6 +31,7 @@ type shellFlags struct {
 	ctx, metas, cert, user               string
 	table, output, timeout               string
 	quiet, yes, hex, b64, raw, escapeAll bool
+	strict                               bool
 	overrides
 }
 
@@ -44,6 +46,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, json, jsonl, csv, yaml or raw")
 	f.BoolVarP(&s.quiet, "quiet", "q", false, "no footers")
 	f.BoolVarP(&s.yes, "yes", "y", false, "administer without asking, at the prompt without enable")
+	f.BoolVar(&s.strict, "strict", false, "let any warning stop an import or a change by a filter before it writes")
 	f.StringVar(&s.timeout, "timeout", command.DefaultTimeout.String(), "timeout of one command")
 	f.BoolVar(&s.hex, "hex", false, "print keys and values as hex:…")
 	f.BoolVar(&s.b64, "b64", false, "print keys and values as b64:…")
@@ -91,7 +94,23 @@ func (s *shellFlags) options() (shell.Options, error) {
 	if o.Bytes, err = s.byteForm(); err != nil {
 		return o, usageError{err}
 	}
+	if o.Strict, err = s.strictness(o.Origins); err != nil {
+		return o, usageError{err}
+	}
 	return o, nil
+}
+
+// strictness returns nil if the choice is left to the profile, which a session may change.
+func (s *shellFlags) strictness(origins command.Origins) (*bool, error) {
+	if s.given("strict") == byNobody {
+		return nil, nil
+	}
+	text := s.resolve("strict", new(strconv.FormatBool(s.strict)), "", origins)
+	on, err := strconv.ParseBool(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s is %q; give 1 or 0", envOf("strict"), text)
+	}
+	return &on, nil
 }
 
 // chosen returns the profile to use. It returns nil if there is none, or if meta servers were given

@@ -118,3 +118,15 @@ func TestNoFlagOfTheProgramSwallowsAnother(t *testing.T) {
 		expect(t, line, 0, "")
 	}
 }
+
+func TestStrictModeComesFromTheFlagOrTheEnvironment(t *testing.T) {
+	isolate(t)
+	const show = "-o csv config show --origin"
+	expect(t, show, 0, "strict,false,default")
+	expect(t, "--strict "+show, 0, "strict,true,flag --strict")
+	t.Setenv("ARION_STRICT", "1")
+	expect(t, show, 0, "strict,true,environment ARION_STRICT")
+	expect(t, "--strict=false "+show, 0, "strict,false,flag --strict")
+	t.Setenv("ARION_STRICT", "always")
+	expect(t, show, statusUsage, "give 1 or 0")
+}

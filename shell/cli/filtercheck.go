@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,17 +24,20 @@ import (
 // checkedRecords is the size of the sample from which a check takes the names of fields.
 const checkedRecords = 100
 
-// AsWrittenFlag adds the flag that turns Run.CheckChange off.
+// AsWrittenFlag adds the flag that turns Run.CheckChange off, and those that make it strict.
 func AsWrittenFlag(f *pflag.FlagSet) {
 	f.Bool("as_written", false, "do not check the fields and times of --where against the records")
+	StrictFlags(f)
 }
 
 // asWrittenVariable stands for --as_written in scripts that also run with shells which lack that flag.
+// Strict mode ignores it, since a forgotten variable would disable its checks.
 const asWrittenVariable = "ARION_AS_WRITTEN"
 
 func (c *Run) takesFilterAsWritten() (bool, error) {
 	text := os.Getenv(asWrittenVariable)
-	if text == "" || c.Flags.Changed("as_written") || c.Session.Allow != nil { // a console has the server's environment
+	isConsole := c.Session.Allow != nil // which has the server's environment
+	if text == "" || c.Flags.Changed("as_written") || isConsole || c.IsStrict() {
 		return c.FlagOn("as_written"), nil
 	}
 	on, err := strconv.ParseBool(text)
@@ -67,14 +71,15 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	check := filterCheck{c: c, query: q}
 	check.missingDollars(ctx, check.terms())
 	check.times(ctx)
-	check.warn()
+	c.PrintWarnings(check.warnings())
 }
 
 // CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields and types that
-// no sampled record has. It returns a refusal if the filter evidently selects other records than were meant.
+// no sampled record has. It returns a refusal if the filter evidently selects other records than were meant, and
+// in strict mode at any warning.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
 	if asWritten, err := c.takesFilterAsWritten(); asWritten || err != nil {
-		return err
+		return cmp.Or(err, c.CheckStrict(nil))
 	}
 	check := filterCheck{c: c, query: q, changes: true}
 	check.negatedFields(ctx, updated)
@@ -92,10 +97,15 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 			}
 		}
 	}
-	check.warn()
+	warnings := check.warnings()
 	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
-		c.PrintWarnings([]string{"the filter could not be checked against the records: " + check.err.Error()})
+		warnings = append(warnings, "the filter could not be checked against the records: "+check.err.Error())
 	}
+	if err := c.CheckStrict(warnings); err != nil {
+		return err
+	}
+	c.doubts = check.doubts
+	c.PrintWarnings(warnings)
 	return nil
 }
 
@@ -110,8 +120,8 @@ func (f *filterCheck) note(d doubt) {
 	}
 }
 
-func (f *filterCheck) warn() {
-	f.c.PrintWarnings(Mapped(f.doubts, func(d doubt) string { return d.cause + "; " + d.fix }))
+func (f *filterCheck) warnings() []string {
+	return Mapped(f.doubts, func(d doubt) string { return d.cause + "; " + d.fix })
 }
 
 // search returns some records within the query's keys that pass a filter, as far as a short search finds them.

@@ -45,6 +45,9 @@ type Invocation struct {
 	rest *rest
 	// previewed is set by a dry run, and incomplete by a listing that has stopped at a limit.
 	previewed, incomplete bool
+	// warned is for CheckStrict. doubts are those about the filter, which a confirmation repeats.
+	warned warningLog
+	doubts []doubt
 }
 
 // Open starts the result. columns are the JSON names of a row's values; line

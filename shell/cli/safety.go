@@ -109,6 +109,11 @@ func noteLines(notes []string) string {
 // Callers must test the boolean and not the error: a dry run returns false and nil.
 func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
+	if !c.FlagOn("dry_run") || s.Allow != nil { // the console makes its question of a dry run
+		for _, d := range c.doubts {
+			p.Radius = strings.TrimPrefix(p.Radius+"; the filter may be wrong, because "+d.cause, "; ")
+		}
+	}
 	switch {
 	case c.FlagOn("dry_run"):
 		c.previewed = true

@@ -49,6 +49,8 @@ type Session struct {
 	Allow func(verb string) error
 	// HideKeys keeps the keys of records out of hot_keys and slow_log.
 	HideKeys bool
+	// Strict is the program's --strict or ARION_STRICT. If it is nil, the profile decides.
+	Strict *bool
 	// At is the file and line of the script that the command is from.
 	At string
 	// Variables are those of the running script, for commands that parse further lines of it.

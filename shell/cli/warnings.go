@@ -3,6 +3,8 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/shell/render"
 )
@@ -20,7 +22,10 @@ func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
 }
 
 // PrintWarnings writes to standard error, even with --quiet.
-func (c *Run) PrintWarnings(warnings []string) { c.Session.PrintWarnings(warnings) }
+func (c *Run) PrintWarnings(warnings []string) {
+	c.warned.add(warnings)
+	c.Session.PrintWarnings(warnings)
+}
 
 // PrintWarnings is Run.PrintWarnings for what concerns no command.
 func (s *Session) PrintWarnings(warnings []string) {
@@ -32,4 +37,22 @@ func (s *Session) PrintWarnings(warnings []string) {
 		}
 		_, _ = fmt.Fprintf(s.Printer.Err, "%s\n", line)
 	}
+}
+
+// warningLog has the warnings that a command has printed, from any goroutine.
+type warningLog struct {
+	mu    sync.Mutex
+	texts []string
+}
+
+func (l *warningLog) add(texts []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.texts = append(l.texts, texts...)
+}
+
+func (l *warningLog) list() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.texts)
 }

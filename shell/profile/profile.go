@@ -27,6 +27,8 @@ type Profile struct {
 	Timeout string   `json:"timeout,omitempty"` // a duration, as in 10s
 	Output  string   `json:"output,omitempty"`
 	Cert    string   `json:"cert,omitempty"` // directory of a certificate, see auth/cert
+	// Strict makes a warning stop an import or a change by a filter.
+	Strict bool `json:"strict,omitempty"`
 	// TLS is set in profiles of commit 849759f that asked for encryption. It is kept as it is; see Check.
 	TLS *FormerTLS `json:"tls,omitempty"`
 }

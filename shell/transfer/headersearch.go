@@ -39,7 +39,7 @@ func (m *mapper) endWithoutHeader() error {
 func (s *headerSearch) accepts(h *header) bool {
 	if h.suffices(s.m) {
 		for _, title := range s.titles {
-			s.m.warnings.skip(title, aboveHeader)
+			s.m.warnings.skip(title, fmt.Sprintf("%s; --header_line %d ends this warning", aboveHeader, h.line))
 		}
 		return true
 	}

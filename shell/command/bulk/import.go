@@ -55,6 +55,7 @@ type importer struct {
 	causes       []string  // of the first rejects
 
 	spooled map[string]string // the temporary copies of pipes, by the pipes' names
+	dry     bool              // neither records nor rejects are written
 }
 
 // importState is the content of an import's resume file. The position is a count of records and not
@@ -132,7 +133,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
 	m.warnOfEarlierRecords(ctx)
-	if c.FlagOn("dry_run") {
+	if m.dry {
 		return m.preview(ctx)
 	}
 	var release func() error
@@ -169,6 +170,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
+	m.spooled, m.dry = map[string]string{}, isDryRun(c)
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
 		m.warnings = append(m.warnings, "--ttl "+ttl+" is taken as a duration of more than 31 years, and not as a Unix time")

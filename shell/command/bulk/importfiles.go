@@ -76,6 +76,22 @@ func (m *importer) open(ctx context.Context) (err error) {
 	if err := m.settlePlan(ctx); err != nil {
 		return err
 	}
+	if m.c.IsStrict() && !m.dry {
+		if err := m.rehearse(ctx, resumes); err != nil {
+			return err
+		}
+	}
+	return m.beginPass(ctx, resumes)
+}
+
+// beginPass sets up what changes while the files are read, and opens the first file that is not done.
+func (m *importer) beginPass(ctx context.Context, resumes bool) error {
+	if m.state.Plan.WhyRejected != "" {
+		m.census = m.takeCensus(ctx, m.options, m.state.Records)
+	}
+	if m.options.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
+		m.options.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
+	}
 	m.options.ItemTimes = &transfer.ItemTimes{Survey: func() { m.survey(ctx, m.options, nil) }}
 	if resumes {
 		return m.skipDone()

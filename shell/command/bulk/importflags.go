@@ -90,6 +90,7 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
 	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; default: if export wrote the file")
 	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
+	cli.StrictFlags(f)
 	f.IntP("max_batch_count", "b", 2000, "records per batch")
 	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
 	f.String("rejects", "", "file for what cannot be read or is refused; default: FILE.rejects")

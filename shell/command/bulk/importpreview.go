@@ -22,17 +22,16 @@ var previewColumns = map[setting.Model][]string{
 	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
 }
 
-// preview reads all files as an import would, but writes neither records nor rejects. It cannot
-// tell which records the server would refuse.
-func (m *importer) preview(ctx context.Context) error {
+// readDry reads all files as an import would, and prints at most shown records. It writes neither records nor
+// rejects, so it cannot tell which records the server would refuse.
+func (m *importer) readDry(ctx context.Context, shown int64) error {
 	defer m.bar.End()
-	m.c.Columns(previewColumns[m.model]...)
 	for more := true; more; {
 		batch, read, err := m.read(m.batchSize())
 		if err != nil {
 			return err
 		}
-		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, previewRecords-m.state.Written))] {
+		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, shown-m.state.Written))] {
 			if err := m.showRecord(r, batch.lines[i]); err != nil {
 				return err
 			}
@@ -43,7 +42,15 @@ func (m *importer) preview(ctx context.Context) error {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	m.bar.End()
+	return m.c.CheckStrict(m.doubts())
+}
+
+// preview is the dry run of an import.
+func (m *importer) preview(ctx context.Context) error {
+	m.c.Columns(previewColumns[m.model]...)
+	if err := m.readDry(ctx, previewRecords); err != nil {
+		return err
+	}
 	s := m.state
 	text := fmt.Sprintf("dry run: %s would be imported into %s, %d have expired, %d would be rejected", plural.Count(s.Written, "record"), cli.Quoted(s.Table), s.Expired, s.Rejected)
 	return m.finish(render.Summary{Text: text, Local: true, Fields: []render.Field{

@@ -65,16 +65,18 @@ func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) erro
 	return m.reject(&transfer.Malformed{Line: line, Cause: cause}, members)
 }
 
+// rejectedPrefix begins the warning about a reject.
+const rejectedPrefix = "rejected "
+
 // reject appends members to the rejects file, with the line and the cause. The file is created at the
 // first reject and never truncated, so the rejects of a batch that is repeated appear twice.
 func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {
 	m.state.Rejected++
 	m.bar.Add(0, 1)
-	dry := m.c.FlagOn("dry_run")
-	if len(m.causes) == 0 || dry && len(m.causes) < previewRecords {
-		m.causes = append(m.causes, "rejected "+m.inCurrentFile(bad.Error()))
+	if len(m.causes) == 0 || (m.dry && len(m.causes) < previewRecords) {
+		m.causes = append(m.causes, rejectedPrefix+m.inCurrentFile(bad.Error()))
 	}
-	if dry {
+	if m.dry {
 		return nil
 	}
 	if m.rejects == nil {

@@ -59,18 +59,24 @@ func (m *importer) addClosingWarnings() {
 		}
 		m.warnings = append(m.warnings, text)
 	}
+	m.warnings = append(m.warnings, m.planWarnings()...)
+}
+
+// planWarnings returns the warnings about types and keys that wait until all rows have been read.
+func (m *importer) planWarnings() (all []string) {
 	if m.options.Survey != nil {
-		m.warnings = append(m.warnings, m.options.Survey.Hint()...)
+		all = append(all, m.options.Survey.Hint()...)
 	}
 	plan := m.state.Plan
 	if plan.WhyGenerated != "" && m.state.Written > 0 {
-		m.warnings = append(m.warnings, "the keys are generated, because "+plan.WhyGenerated+
+		all = append(all, "the keys are generated, because "+plan.WhyGenerated+
 			"; --hash_key_column names the columns of a key, and --generate_keys ends this warning")
 	}
 	if plan.WhyRejected != "" {
-		m.warnings = append(m.warnings, plan.WhyRejected+
+		all = append(all, plan.WhyRejected+
 			", but that column stays the key, because the table has records under its values")
 	}
+	return all
 }
 
 // shownColumns are enough to tell a header from a row of data.

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -61,12 +60,6 @@ func (m *importer) settlePlan(ctx context.Context) (err error) {
 		}
 	}
 	m.options = m.state.Plan.applyTo(m.options)
-	if m.state.Plan.WhyRejected != "" {
-		m.census = m.takeCensus(ctx, m.options, m.state.Records)
-	}
-	if m.options.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
-		m.options.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
-	}
 	return nil
 }
 
@@ -74,7 +67,7 @@ func (m *importer) settlePlan(ctx context.Context) (err error) {
 func (m *importer) makePlan(ctx context.Context) (plan *importPlan, err error) {
 	o := m.options
 	if o.Types.Auto {
-		if err := m.spoolPipes(); err != nil {
+		if err := m.spoolPipes("--types auto"); err != nil {
 			return nil, err
 		}
 	}
@@ -150,9 +143,8 @@ func (m *importer) isPipe(path string) bool {
 	return path == cli.StdStream || !isRegular(path)
 }
 
-// spoolPipes copies such inputs to temporary files.
-func (m *importer) spoolPipes() error {
-	m.spooled = map[string]string{}
+// spoolPipes copies such inputs to temporary files, for a flag that needs to read them twice.
+func (m *importer) spoolPipes(flag string) error {
 	for _, path := range m.files {
 		if !m.isPipe(path) {
 			continue
@@ -169,7 +161,7 @@ func (m *importer) spoolPipes() error {
 		}
 		m.closeCurrent()
 		if err != nil {
-			return fmt.Errorf("--types auto needs a temporary copy of %s: %w", path, err)
+			return fmt.Errorf("%s needs a temporary copy of %s: %w", flag, path, err)
 		}
 	}
 	return nil

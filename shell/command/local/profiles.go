@@ -50,6 +50,7 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("default_table", "", "table to use")
 	f.String("default_timeout", "", "longest time of one command, such as 10s")
 	f.String("default_output", "", "output format")
+	f.Bool("default_strict", false, "run imports and changes by a filter as with --strict")
 	f.String("client_cert", "", "directory of the certificate to connect with, as arion cert client makes it")
 	formerTLSFlags(f)
 }
@@ -63,7 +64,7 @@ func runCtxAdd(_ context.Context, c *cli.Run) error {
 	p := &profile.Profile{
 		Name: c.Text(0), Metas: strings.Split(c.Text(1), ","), Table: c.FlagText("default_table"),
 		Timeout: c.FlagText("default_timeout"), Output: c.FlagText("default_output"),
-		Cert: absolute(c.FlagText("client_cert")),
+		Cert: absolute(c.FlagText("client_cert")), Strict: c.FlagOn("default_strict"),
 	}
 	if p.Timeout != "" {
 		d, err := cli.ParseDuration(p.Timeout)
@@ -155,11 +156,13 @@ func runConfigShow(_ context.Context, c *cli.Run) error {
 	if s.Profile != nil {
 		name = s.Profile.Name
 	}
+	strict, origin := s.Strictness()
+	s.Origins.Set("strict", origin)
 	settings := []struct{ name, value string }{
 		{"context", name}, {"meta", strings.Join(s.Metas, ",")}, {"table", cmp.Or(s.Table, "-")}, {"cert", cmp.Or(s.Cert, "-")}, {"timeout", s.Timeout.String()},
 		{"output", string(s.Printer.Format)}, {"bytes", string(s.Printer.Bytes)}, {"quiet", fmt.Sprint(s.Printer.Quiet)},
 		{"yes", fmt.Sprint(s.Yes)}, {"enabled", fmt.Sprint(s.Enabled)}, {"profiles", cmp.Or(s.Profiles.Path, "-")},
-		{"history", cmp.Or(os.Getenv("ARION_HISTORY"), "-")},
+		{"history", cmp.Or(os.Getenv("ARION_HISTORY"), "-")}, {"strict", fmt.Sprint(strict)},
 	}
 	columns := []string{"setting", "value"}
 	if c.FlagOn("origin") {

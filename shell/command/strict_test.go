@@ -1,0 +1,155 @@
+package command
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
+)
+
+var acceptAdvice = regexp.MustCompile(`add( --accept .*); --strict=false`)
+
+// stopsStrictly requires that a command changes nothing, and returns the flags that its error advises.
+func (s *testShell) stopsStrictly(line, cause string) (flags string) {
+	s.t.Helper()
+	before := s.records("temp")
+	out := s.ends(ExitRefused, line)
+	require.Contains(s.t, out, cause)
+	require.Regexp(s.t, acceptAdvice, out)
+	require.Equal(s.t, before, s.records("temp"))
+	return acceptAdvice.FindStringSubmatch(out)[1]
+}
+
+func TestEveryImportAndChangeByFilterCanBeStrict(t *testing.T) {
+	eachForm(func(v *cli.Verb, flags *pflag.FlagSet) {
+		changesByFilter := flags.Lookup("where") != nil && (v.Writes || v.Deletes)
+		assert.Equal(t, changesByFilter || strings.HasSuffix(v.Name(), "import"), flags.Lookup("strict") != nil, v.Name())
+	})
+}
+
+func TestStrictChangeStopsAtAnyWarning(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, verb := range []string{"delete", "clear_data", "update --set 'n = 2'"} {
+			for where, cause := range map[string]string{
+				`'archived != true'`:         "field archived",
+				`'n != "none"'`:              "a text in n",
+				`'n = 1 or hash_key = "u1"'`: "$hash_key",
+				`'$value["it''s"] is null'`:  "no sampled record",
+				`'at < "2031-03-03 00:00"'`:  "times compare as texts",
+				`'status != ?' --arg -q`:     "takes -q as its value",
+			} {
+				s.ok(`set u1 s '{"n":1,"status":"paid","at":"2031-03-01T00:00:00Z"}'`)
+				line := verb + " --strict --yes --where " + strings.ReplaceAll(where, "''", `'\''`)
+				s.stopsStrictly(line+" --dry-run --accept 'another warning'", cause)
+				flags := s.stopsStrictly(line, cause)
+				require.Contains(t, s.ok(line+flags), cause, "an accepted warning is still printed")
+				require.NotContains(t, s.ok("scan -o raw"), `"n":1`, line)
+			}
+		}
+		const typo = `update --strict --where 'staus != "paid"' --set 'n = 3'`
+		s.stopsStrictly(typo, "write status")
+		s.ends(ExitUsage, typo+" --accept ''")
+		require.NotContains(t, s.ok(typo+" --as_written"), "warning")
+		require.NotContains(t, s.ok(`delete --strict --yes --where 'status != "open"'`), "warning")
+		require.Zero(t, s.kv.Len("temp"))
+	})
+}
+
+func TestSourcesOfStrictMode(t *testing.T) {
+	t.Setenv("ARION_AS_WRITTEN", "1") // which must not disable it
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = "update --where 'archived != true' --set 'n = 1'"
+		s.ok("set u1 s '{}'")
+		s.ok("ctx add careful " + meta0 + " --default_table temp --default_strict")
+		s.ok(line)
+		s.ok("cc careful")
+		require.Contains(t, s.ok("config show --origin -o csv"), "strict,true,profile careful")
+		s.stopsStrictly(line, "archived")
+		s.ok(line + " --strict=false")
+		s.Strict = new(false)
+		s.ok(line)
+		s.Strict = new(true)
+		s.ok("cc " + meta0)
+		s.stopsStrictly(line+" --table temp", "archived")
+	})
+}
+
+func TestConfirmationShowsTheDoubt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s '{"n":1}'`)
+		s.Interactive, s.Enabled = true, true
+		s.types()
+		for _, verb := range []string{"delete", "clear_data"} {
+			out := s.ends(ExitRefused, verb+" --where 'archived != true'")
+			require.Regexp(t, "This will delete .*may be wrong, because no sampled record has the field archived", out)
+			require.NotContains(t, s.ends(ExitRefused, verb+" --where 'n != 2'"), "may be wrong")
+		}
+	})
+}
+
+func TestStrictImportStopsBeforeItsFirstWrite(t *testing.T) {
+	const rows, byID = "id,name\n1,Ada\n2,Bob\n", "--hash_key_column id --spread"
+	for _, c := range []struct {
+		cause, file, flags string
+		exit               int
+	}{
+		{"--header_line 2", "Staff\n" + rows, byID, ExitOK},
+		{"--header_line 3", "Station,Harbour\n\nsensor,level\nnorth,3\nsouth,4\n", "--document --types auto", ExitOK},
+		{"Windows-1252", rows + "3,Ren\xe9e\n", byID, ExitOK},
+		{"an earlier record", rows + "1,Cleo\n", byID, ExitOK},
+		{"looks like a total", rows + "Total,2\n", byID, ExitOK},
+		{"keys are generated", rows + "1,Cleo\n", "--document", ExitOK},
+		{"stored as text", "id,n\na,1\nb,2\n", "--document", ExitOK},
+		{"--allow_short_rows", rows + "3\n", byID, ExitFailed},
+	} {
+		scenario(t, c.cause, func(t *testing.T, s *testShell) {
+			s.write("x.csv", c.file)
+			line := "import x.csv -b 1 -o csv " + c.flags
+			flags := s.stopsStrictly(line+" --strict", c.cause)
+			require.Equal(t, flags, s.stopsStrictly(line+" --strict --dry-run", c.cause))
+			require.NoFileExists(t, "x.csv.rejects")
+			require.Equal(t, s.ends(c.exit, line+" --table other"), s.ends(c.exit, line+" --strict"+flags))
+			require.Equal(t, s.records("other"), s.records("temp"))
+		})
+	}
+	scenario(t, "a later file", func(t *testing.T, s *testShell) {
+		const line = "import a.csv b.csv --strict " + byID
+		s.write("a.csv", rows)
+		s.write("b.csv", "id,name\nTotal,2\n")
+		flags := s.stopsStrictly(line, "b.csv: line 2")
+		s.write("b.csv", "other,columns\n3,4\n")
+		s.ends(ExitFailed, line+flags)
+		require.Zero(t, s.kv.Len("temp"))
+		s.write("b.csv", "id,name\n3,Cleo\nTotal,3\n")
+		s.ok(line + flags)
+	})
+	scenario(t, "a guessed refresh", func(t *testing.T, s *testShell) {
+		s.write("x.csv", "id,amount\nann,10\nbob,20\n")
+		s.ok(importDocuments + " --strict")
+		s.write("x.csv", "id,amount\nann,5\ncy,7\ncy,8\ndee,9\n")
+		s.stopsStrictly(importDocuments+" --strict", "--generate_keys")
+		s.ok(importDocuments + " --strict --generate_keys")
+		require.Equal(t, 6, s.kv.Len("temp"))
+	})
+	scenario(t, "a pipe", func(t *testing.T, s *testShell) {
+		const line = "import - --strict -b 1 " + byID
+		s.Stdin = strings.NewReader(rows + "Total,2\n")
+		s.stopsStrictly(line, "total")
+		s.Stdin = strings.NewReader(rows)
+		s.ok(line)
+		require.Equal(t, 2, s.kv.Len("temp"))
+	})
+	scenario(t, "a resumed run", func(t *testing.T, s *testShell) {
+		const line = "import x.csv -b 1 " + byID
+		s.write("x.csv", rows+"3\n4,Dan\nTotal,4\n")
+		resume := regexp.MustCompile(` --resume \S+`).FindString(s.ends(ExitFailed, line+" --max_errors 1"))
+		flags := s.stopsStrictly(line+resume+" --strict", "stops at 1 warning")
+		s.ends(ExitFailed, line+resume+" --strict"+flags) // for the earlier reject
+		require.Equal(t, 4, s.kv.Len("temp"))
+	})
+}
