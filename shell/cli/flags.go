@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -172,7 +173,7 @@ func ParseDuration(text string) (time.Duration, error) {
 }
 
 func parseDurationOrZero(text string) (time.Duration, error) {
-	d, err := Duration(text)
+	d, err := duration.Parse(text)
 	if err != nil {
 		d, err = time.ParseDuration(text + "ms")
 	}

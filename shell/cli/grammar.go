@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -172,14 +173,14 @@ func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
 
 // withoutUnits rewrites a duration to what the flag's own parser takes.
 func withoutUnits(f *pflag.Flag, text string) string {
-	switch d, err := Duration(text); {
+	switch d, err := duration.Parse(text); {
 	case err != nil:
 	case f.Value.Type() == "duration":
 		return d.String()
 	case strings.HasSuffix(f.Name, "_seconds"):
-		return InUnits(text, time.Second)
+		return duration.InUnits(text, time.Second)
 	case strings.HasSuffix(f.Name, "_ms"):
-		return InUnits(text, time.Millisecond)
+		return duration.InUnits(text, time.Millisecond)
 	}
 	return text
 }

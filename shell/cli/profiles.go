@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/profile"
 )
 
@@ -34,7 +35,7 @@ func (s *Session) Adopt(p *profile.Profile) {
 	s.Origins.Set("meta", "profile "+p.Name)
 	s.Origins.Set("table", "profile "+p.Name)
 	s.Origins.Set("cert", "profile "+p.Name)
-	if d, err := Duration(p.Timeout); err == nil {
+	if d, err := duration.Parse(p.Timeout); err == nil {
 		s.Timeout = d
 		s.Origins.Set("timeout", "profile "+p.Name)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
@@ -148,7 +149,7 @@ func inServersForm(name, value string) string {
 	if size, err := config.ParseSize(value); name == "shard_size" && err == nil && !cli.IsNumber(value) && size%gigabyte == 0 {
 		return fmt.Sprint(int64(size / gigabyte))
 	}
-	if d, err := cli.Duration(value); err == nil && strings.ContainsAny(value, "dw") {
+	if d, err := duration.Parse(value); err == nil && strings.ContainsAny(value, "dw") {
 		return d.String()
 	}
 	return value
