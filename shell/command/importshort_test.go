@@ -39,7 +39,7 @@ func TestRowsWithoutTheirLastCells(t *testing.T) {
 			s.write("x.csv", file)
 			require.NotContains(t, s.ends(ExitFailed, line), flag)
 		}
-		s.write("x.csv", `{"id":1,"a":2}`)
-		require.Contains(t, s.ends(ExitUsage, line), "is for CSV")
+		s.write("x.csv", "")
+		require.Contains(t, s.ok(line), "has no records")
 	})
 }

@@ -135,9 +135,6 @@ func (o *Options) refuseCellFlags(kind string) error {
 	if len(o.ColumnNames) > 0 || o.Null != nil {
 		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
 	}
-	if o.ShortRows {
-		return fmt.Errorf("--allow_short_rows is for CSV, and this file is %s", kind)
-	}
 	if o.HeaderLine > 0 || len(o.AlsoNull) > 0 {
 		return fmt.Errorf("--header_line and --also_null are for CSV and workbooks, and this file is %s", kind)
 	}
