@@ -152,7 +152,7 @@ func (m *importer) warnOfEarlierRecords(ctx context.Context) {
 		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
 	case m.state.Plan.KeyColumn != "":
 		effect = "each row replaces any record whose key is its " + m.state.Plan.KeyColumn +
-			"; --generate_keys adds the rows instead"
+			"; --generate_keys adds the rows instead, and " + m.keyFlag() + " confirms the key"
 	default:
 		return
 	}
