@@ -32,6 +32,7 @@ func (s *Session) Strictness() (on bool, origin string) {
 
 // IsStrict reports whether a warning stops this command.
 func (c *Run) IsStrict() bool {
+	c.FlagList("accept") // marks it as used, since a script may run both with and without strict mode
 	if c.Flags.Changed("strict") {
 		return c.FlagOn("strict")
 	}
