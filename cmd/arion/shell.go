@@ -43,7 +43,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&s.cert, "cert", "", certHelp)
 	f.StringVar(&s.user, "user", "", "user to log in as; the password is asked for, or read from ARION_PASSWORD. A token in ARION_TOKEN needs no user")
 	f.StringVar(&s.table, "table", "", "table to use")
-	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, json, jsonl, csv, yaml or raw")
+	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, vertical, json, jsonl, csv, yaml or raw")
 	f.BoolVarP(&s.quiet, "quiet", "q", false, "no footers")
 	f.BoolVarP(&s.yes, "yes", "y", false, "administer without asking, at the prompt without enable")
 	f.BoolVar(&s.strict, "strict", false, "let any warning stop an import or a change by a filter before it writes")

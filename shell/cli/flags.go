@@ -21,7 +21,7 @@ type sharedFlag struct {
 // commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
 // shorthand if that letter is taken, and is omitted if its name is.
 var commonFlags = []sharedFlag{
-	{"output", "o", "table, wide, json, jsonl, csv, yaml or raw", true},
+	{"output", "o", "table, wide, vertical, json, jsonl, csv, yaml or raw", true},
 	{"quiet", "q", "no footer", false},
 	{"timeout", "", "longest time of the command, such as 10s", true},
 	{"table", "", "table to work on instead of the one in use", true},
