@@ -59,6 +59,9 @@ func (e *BatchError) Error() string {
 // Unwrap gives the first failure.
 func (e *BatchError) Unwrap() error { return e.First }
 
+// Timeout reports whether the first failure is a timeout, for os.IsTimeout.
+func (e *BatchError) Timeout() bool { return isTimeout(e.First) }
+
 // BatchGet reads records of any hash keys: one call per partition, all at the
 // same time. Results come in the order of keys. The error is a *BatchError if an
 // item failed for another reason than ErrNotFound. The reads are not one atomic

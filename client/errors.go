@@ -156,6 +156,15 @@ func (e *Error) Unwrap() []error {
 	return errs
 }
 
+// Timeout reports whether time has run out, for os.IsTimeout. It does not say that the call may be repeated.
+func (e *Error) Timeout() bool { return errors.Is(e.Kind, ErrTimeout) || isTimeout(e.Cause) }
+
+// isTimeout is os.IsTimeout, but sees through wrappers.
+func isTimeout(err error) bool {
+	var timed interface{ Timeout() bool }
+	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &timed) && timed.Timeout())
+}
+
 // IsUnknownOutcome reports whether err belongs to a write that may have taken
 // effect nevertheless. Reading the record back tells; for a call that can be
 // applied twice without harm, so does calling again.
