@@ -6,17 +6,45 @@ import (
 	"time"
 )
 
-// Async runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
+// AsyncOn runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
 // any function that takes a context, such as one that makes several calls. Cancel ends the context of f.
+// Like a call, it first waits until c has room, and from then on c.Drain waits for it.
 //
 // The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
-// and from the first of them on, their client's Drain waits for f.
+// and of the changes that they make through package admin.
 //
 // A Wait whose context has ended can return while f still runs. So let f itself close what it uses, such as a Bins.
+func AsyncOn[T any](ctx context.Context, c *Client, f func(context.Context) (T, error)) *Deferred[T] {
+	if c == nil {
+		return Fail[T](invalid("async", "", "the client is nil"))
+	}
+	s := admitted[T](ctx, c)
+	s.d.chain.foreign = true
+	return s.start(ctx, mayLinger(f))
+}
+
+// Async is AsyncOn for a function that belongs to no client until it makes its first call. A Drain that comes sooner
+// does not wait for it, so prefer AsyncOn.
 func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
 	s := new(spawned[T])
 	s.d.chain.foreign = true
-	return s.start(ctx, f)
+	return s.start(ctx, mayLinger(f))
+}
+
+// mayLinger wraps a spawned function that runs code of the application, and so may outlive its context. A cancelled
+// context does not tell when it has ended, which callbackGrace needs.
+func mayLinger[T any](f func(context.Context) (T, error)) func(context.Context) (T, error) {
+	return func(ctx context.Context) (T, error) {
+		stop := context.AfterFunc(ctx, taskOf(ctx).chain.noteInterruption)
+		defer stop()
+		return f(ctx)
+	}
+}
+
+func (ch *chain) noteInterruption() {
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	ch.interrupted, ch.arrived = true, time.Now()
 }
 
 // spawned is a function on a goroutine of its own, with its Deferred and its context in one allocation.
@@ -34,6 +62,7 @@ func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, erro
 		s.d.resolveWith(func() (T, error) {
 			defer stop()
 			v, err := f(&s.task)
+			stop() // so that no chain which f has left running can write after the error is decided
 			ch.writes.Add(-intended)
 			if ch.foreign {
 				err = ch.errorOfWhole(err)
@@ -44,7 +73,7 @@ func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, erro
 	return &s.d
 }
 
-// inBackground is Async for a read that takes several calls.
+// inBackground is AsyncOn for a read that takes several calls.
 func inBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
 	return admitted[T](ctx, t.c).start(ctx, f)
 }

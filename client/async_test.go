@@ -49,6 +49,8 @@ func TestAsync(t *testing.T) {
 		waiting.Cancel()
 		require.ErrorIs(t, errOf(waiting.Wait(t.Context())), context.Canceled)
 
+		require.ErrorIs(t, errOf(client.AsyncOn[int](t.Context(), nil, nil).Result()), client.ErrInvalidArgument)
+
 		var panicked *client.PanicError
 		require.ErrorAs(t, errOf(client.Async(t.Context(), func(context.Context) (int, error) { panic("no") }).Wait(t.Context())), &panicked)
 	})

@@ -10,11 +10,6 @@ import (
 // canceler stops what will fire a Deferred; it fires it, unless that has happened.
 type canceler interface{ cancel(cause error) }
 
-// members are the chains for which a gathering Deferred waits.
-type members []*chain
-
-func (m members) cancel(cause error) { cancelAll(m, cause) }
-
 func (ch *chain) cancel(cause error) { cancelAll(ch, cause) }
 
 func cancelAll(root canceler, cause error) {
@@ -28,8 +23,9 @@ func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 	for todo := []canceler{root}; len(todo) > 0; todo = todo[1:] {
 		switch node := todo[0].(type) {
 		case nil:
-		case members:
-			for _, ch := range node {
+		case *gathering:
+			leaf(node)
+			for _, ch := range node.members {
 				todo = append(todo, ch)
 			}
 		case *chain:
@@ -53,6 +49,9 @@ type ownDeferred[T any] struct {
 	canceller func() // may be nil
 	cancelled atomic.Bool
 }
+
+// firedByProgram lets a survey recognise this source, whatever T is.
+func (*ownDeferred[T]) firedByProgram() {}
 
 func (o *ownDeferred[T]) cancel(cause error) {
 	again := o.cancelled.Swap(true)

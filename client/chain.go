@@ -47,6 +47,10 @@ type chain struct {
 	// The rest lets a survey tell what has happened so far.
 	foreign  bool // a function of the application brings the first result
 	starting bool // an asynchronous step runs, and may have made a call that is not yet the source
+	// interrupted says that the function which brings the first result has outlived its context, since arrived.
+	interrupted bool
+	// leftRunning is the work of gatherings behind this Deferred that have fired early. It only grows.
+	leftRunning []*gatheredWork
 	// writes is positive if a write behind this Deferred is in flight, or has or may have taken effect.
 	writes atomic.Int64
 	ctx    context.Context // of the latest call; may be nil
@@ -146,11 +150,15 @@ func (ch *chain) joinLocked(c *Client) {
 func (ch *chain) inherit(from *chain) {
 	from.mu.Lock()
 	owner, ctx := from.owner, from.ctx
+	leftRunning := from.leftRunning
 	from.mu.Unlock()
 	ch.writes.Add(min(from.writes.Load(), 1))
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	ch.joinLocked(owner)
+	for _, work := range leftRunning {
+		ch.answerForLocked(work)
+	}
 	if ctx != nil {
 		ch.ctx = ctx
 	}
@@ -266,7 +274,7 @@ func (ch *chain) catchPanic(err *error) {
 		return
 	}
 	stack := debug.Stack()
-	*err = &PanicError{Value: p, Stack: stack}
+	*err = ch.errorOfCallback(&PanicError{Value: p, Stack: stack})
 	ch.mu.Lock()
 	owner := ch.owner
 	ch.mu.Unlock()

@@ -40,7 +40,7 @@ var ErrPending = errors.New("result is not there yet")
 // The error of a chain is about the whole chain. If a call times out, is cancelled or
 // finds the servers busy after an earlier call has written, IsUnknownOutcome is true.
 // An error that no errback handles and nobody reads goes to the client's Logger and
-// UnhandledHook.
+// UnhandledHook, unless it only says that a read found no record or that a scan has ended.
 //
 // # Cancel
 //
@@ -129,6 +129,9 @@ func (d *Deferred[T]) ChainErrback(f func(error) *Deferred[T]) *Deferred[T] {
 // AddTimeout cancels the Deferred unless the steps that were added so far have finished within timeout. Errbacks
 // among them see ErrCanceled. If they pass it on, later steps and Wait see ErrTimeout, of which IsUnknownOutcome is
 // true if the chain may have written. A callback that is running is not interrupted.
+//
+// It cancels once, so it does not bound a call that a ChainErrback makes in answer to that cancellation. To bound a
+// call together with its fallback, give both one context with a deadline.
 func (d *Deferred[T]) AddTimeout(timeout time.Duration) *Deferred[T] {
 	t := &chainTimeout{chain: &d.chain}
 	t.timer = time.AfterFunc(timeout, t.expire)
@@ -197,7 +200,7 @@ func (d *Deferred[T]) invoke(c callback) (*chain, callback) {
 	case onErrorAsync:
 		return d.await(c.target.(func(error) *Deferred[T])(err))
 	}
-	if err == nil || !errors.Is(d.chain.err, err) {
+	if !IsRetryable(err) || !errors.Is(d.chain.err, err) {
 		d.chain.err = d.chain.errorOfCallback(d.chain.err)
 	}
 	return nil, callback{}

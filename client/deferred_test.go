@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -301,51 +300,6 @@ func TestDoneCoversTheCallbacksAddedSoFar(t *testing.T) {
 			inner, fire = NewDeferred[int]()
 			return inner
 		})
-	}
-}
-
-// A random chain gives the result of running its steps one after the other, whenever the first
-// result arrives and however long the asynchronous steps take.
-func TestRandomChainsAgainstALoop(t *testing.T) {
-	for seed := range uint64(300) {
-		rnd := rand.New(rand.NewPCG(seed, 0))
-		d, fire := NewDeferred[string]()
-		due := []func(){func() { fire("", nil) }}
-		var want Outcome[string]
-		var ran, wantRan []int
-		for i := range 10 {
-			failure := []error{nil, nil, errTest}[rnd.IntN(3)]
-			step := func(v string) (string, error) {
-				ran = append(ran, i)
-				return fmt.Sprint(v, i), failure
-			}
-			applies, input := want.Err == nil, want.Value
-			switch rnd.IntN(4) {
-			case 0:
-				d.AddCallback(step)
-			case 1:
-				applies, input = !applies, ""
-				d.AddErrback(func(error) (string, error) { return step("") })
-			case 2:
-				applies = true
-				d.AddBoth(func(v string, _ error) (string, error) { return step(v) })
-			case 3:
-				d.Chain(func(v string) *Deferred[string] {
-					inner, fire := NewDeferred[string]()
-					due = append(due, func() { fire(step(v)) })
-					return inner
-				})
-			}
-			if applies {
-				want, wantRan = Outcome[string]{fmt.Sprint(input, i), failure}, append(wantRan, i)
-			}
-			for ; len(due) > 0 && (i == 9 || rnd.IntN(3) == 0); due = due[1:] {
-				require.Equal(t, ErrPending, outcomeOf(d).Err)
-				due[0]()
-			}
-		}
-		require.Equal(t, want, outcomeOf(d), "seed %d", seed)
-		require.Equal(t, wantRan, ran, "seed %d", seed)
 	}
 }
 

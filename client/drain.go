@@ -10,8 +10,7 @@ import (
 
 // Drain waits for the calls in flight, their callbacks, and the calls that those callbacks make. Then it closes the
 // client. Until that moment it accepts new calls, so stop taking new work first. A callback must not call Drain, which
-// would wait for that callback. A function of Async belongs to no client before its first call, so wait for it first,
-// or return its Deferred from a step of a chain.
+// would wait for that callback. It waits for a function of AsyncOn, but for one of Async only after its first call.
 //
 // Change feeds end with ErrClosed at their next page. Consume finishes the change at hand, commits its progress, and
 // returns ErrClosed. Drain waits for the pages that scanners have requested, but not for the rest of their scans.

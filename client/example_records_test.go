@@ -92,10 +92,10 @@ func ExampleTable_Scan_newestFirst() {
 	// 2026-01-02
 }
 
-func ExampleAsync() {
+func ExampleAsyncOn() {
 	t, done := table()
 	defer done()
-	d := client.Async(context.Background(), func(ctx context.Context) ([]byte, error) {
+	d := client.AsyncOn(context.Background(), t.Client(), func(ctx context.Context) ([]byte, error) {
 		if err := t.Set(ctx, []byte("h"), []byte("s"), []byte("v")); err != nil {
 			return nil, err
 		}

@@ -55,39 +55,32 @@ type Outcome[T any] struct {
 // and never with an error of its own. Cancelling it cancels them all.
 func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 	all, out := new(Deferred[[]Outcome[T]]), make([]Outcome[T], len(ds))
-	watch(&all.chain, ds, func(i int, v T, err error) *chain {
+	watch(&gathering{chain: &all.chain}, ds, func(i int, v T, err error) *chain {
 		out[i] = Outcome[T]{v, err}
 		return nil
 	}, func() *chain { return all.resolve(out, nil) })
 	return all
 }
 
-// GatherValues fires with all values in the order given, or with the first error
-// as soon as one fails. The others are left running; cancel them
-// if they are not wanted. As in a chain, the error takes account of their writes, and
-// of their steps that are still to run.
+// GatherValues fires with all values in the order given, or with the first error. The others are left running; cancel
+// them if they are not wanted. As in a chain, the error takes account of their writes.
+//
+// The error comes at once, unless it is temporary, nothing has been written, and other members have steps to come.
+// GatherValues then waits up to ten seconds for the members, so that mere reads stay retryable. After a cancellation
+// it waits 50 ms, and it ends the wait for a Wait whose context has ended.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	all, out := new(Deferred[[]T]), make([]T, len(ds))
-	watch(&all.chain, ds, func(i int, v T, err error) *chain {
+	g := &gathering{chain: &all.chain, reject: func(err error) *chain { return all.resolve(nil, err) }}
+	watch(g, ds, func(i int, v T, err error) *chain {
 		out[i] = v
-		if err == nil {
-			return nil
+		return g.failOrHold(err)
+	}, func() *chain {
+		if g.hasFailed() {
+			return g.fail()
 		}
-		all.chain.leaveMembersRunning()
-		return all.resolve(nil, all.chain.errorOfWhole(err))
-	}, func() *chain { return all.resolve(out, nil) })
+		return all.resolve(out, nil)
+	})
 	return all
-}
-
-// leaveMembersRunning lets a gathering chain that fires early answer for what its other members may write.
-func (ch *chain) leaveMembersRunning() {
-	ch.mu.Lock()
-	source := ch.source
-	ch.mu.Unlock()
-	s := surveyOf(source, nil)
-	if s.wrote || (s.live && s.mayStart) {
-		ch.writes.Add(1)
-	}
 }
 
 // GatherFirst fires with the first value, or, when every one has failed, with
@@ -98,9 +91,10 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 	}
 	var zero T
 	first, errs := new(Deferred[T]), make([]error, len(ds))
-	watch(&first.chain, ds, func(i int, v T, err error) *chain {
+	g := &gathering{chain: &first.chain}
+	watch(g, ds, func(i int, v T, err error) *chain {
 		if err == nil {
-			first.chain.leaveMembersRunning()
+			g.leaveMembersRunning()
 			return first.resolve(v, nil)
 		}
 		errs[i] = err
@@ -111,20 +105,22 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 
 // watch makes a new chain wait for ds. It calls each with the result of every Deferred, perhaps concurrently, and last
 // when all these calls have returned. Both may resolve the chain, and the first result counts.
-func watch[T any](all *chain, ds []*Deferred[T], each func(i int, v T, err error) *chain, last func() *chain) {
+func watch[T any](g *gathering, ds []*Deferred[T], each func(i int, v T, err error) *chain, last func() *chain) {
 	if len(ds) == 0 {
 		last()
 		return
 	}
-	chains := make(members, len(ds)) // the caller may reuse its slice
+	chains := make([]*chain, len(ds)) // the caller may reuse its slice
 	for i, d := range ds {
 		chains[i] = &d.chain
 	}
-	all.exec, all.source = chains[0].exec, chains
+	g.members, g.work = chains, new(gatheredWork)
+	g.work.running.Store(int64(len(chains)))
+	g.chain.exec, g.chain.source = chains[0].exec, g
 	var fired atomic.Int64
 	for i, d := range ds {
 		d.observe(func(v T, err error) *chain {
-			all.inherit(&d.chain)
+			g.collect(&d.chain)
 			ready := each(i, v, err)
 			if fired.Add(1) == int64(len(chains)) && ready == nil {
 				return last()

@@ -37,6 +37,8 @@ type amendedError struct{ original, inner error }
 
 func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
 
+func (e *amendedError) Timeout() bool { return isTimeout(e.inner) }
+
 func (e *amendedError) Error() string {
 	if IsUnknownOutcome(e.inner) && !IsUnknownOutcome(e.original) {
 		return e.original.Error() + " (outcome unknown)"
@@ -68,9 +70,30 @@ func unrepeatable(err error) error {
 
 func isPartial(err error) bool { return anyError(err, func(e *Error) bool { return e.partial }) }
 
+func (ch *chain) mayHaveWritten() bool {
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	return ch.mayHaveWrittenLocked()
+}
+
+func (ch *chain) mayHaveWrittenLocked() bool {
+	return ch.writes.Load() > 0 || slices.ContainsFunc(ch.leftRunning, (*gatheredWork).mayWrite)
+}
+
+// answerForLocked makes the chain's errors take account of members that a gathering has left running.
+func (ch *chain) answerForLocked(work *gatheredWork) {
+	switch {
+	case !work.mayWrite():
+	case len(ch.leftRunning) < maxLeftRunning:
+		ch.leftRunning = append(ch.leftRunning, work)
+	default:
+		ch.writes.Add(1)
+	}
+}
+
 // errorOfWhole returns what the failure of one call means for this chain.
 func (ch *chain) errorOfWhole(err error) error {
-	if ch.writes.Load() > 0 {
+	if err != nil && ch.mayHaveWritten() {
 		return afterWrites(err)
 	}
 	return err
@@ -133,17 +156,20 @@ func (t *task) countWrites(n int64) {
 type survey struct {
 	wrote    bool      // a write is in flight, or has or may have taken effect
 	mayStart bool      // a step that is still to run may make further calls
+	starting bool      // such a step is running
 	live     bool      // the context of a current step has not ended
 	shared   bool      // a call was made with the waiter's context
 	since    time.Time // when the latest result has arrived, or was due
 	err      error     // of a call whose callbacks are unfinished
+	// awaitsProgram says that a Deferred of NewDeferred has not fired.
+	awaitsProgram bool
 }
 
-// surveyOf examines a chain or members. waiter is the Done channel of a waiter's context, or nil.
+// surveyOf examines a chain or a gathering. waiter is the Done channel of a waiter's context, or nil.
 func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 	now := time.Now()
 	walk(root, func(ch *chain) {
-		s.wrote = s.wrote || ch.writes.Load() > 0
+		s.wrote = s.wrote || ch.mayHaveWrittenLocked()
 		s.shared = s.shared || (waiter != nil && ch.ctx != nil && ch.ctx.Done() == waiter)
 		if !ch.settledLocked() {
 			s.addLocked(ch, now)
@@ -153,16 +179,19 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 }
 
 func (s *survey) addLocked(ch *chain, now time.Time) {
-	s.wrote = s.wrote || ch.starting
-	s.mayStart = s.mayStart || (ch.foreign && !ch.fired) || ch.first.isAsync() ||
+	since, ended := endOf(ch.ctx, now)
+	inFunction := ch.foreign && !ch.fired && !ended && !ch.interrupted
+	s.starting = s.starting || ch.starting
+	s.mayStart = s.mayStart || inFunction || ch.starting || ch.first.isAsync() ||
 		slices.ContainsFunc(ch.more, callback.isAsync)
 	switch ch.source.(type) {
-	case *chain, members:
+	case *chain, *gathering:
 		return
+	case interface{ firedByProgram() }:
+		s.awaitsProgram = true
 	}
-	since, ended := endOf(ch.ctx, now)
 	s.live = s.live || !ended
-	if ch.fired || ch.arrived.After(since) {
+	if ch.fired || ch.interrupted || ch.arrived.After(since) {
 		since = ch.arrived
 	}
 	if ended && ch.owner != nil && since.After(s.since) {
@@ -185,7 +214,8 @@ func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 }
 
 // callbackGrace is how long Wait gives a result to pass through the callbacks once the call's context has ended. It
-// counts from the arrival of the result, so waiting for many Deferreds behind a blocked callback does not add up.
+// counts from the arrival of the result, or for a function that lingers, from the end of its context. So the waits
+// for many Deferreds do not add up.
 const callbackGrace = 50 * time.Millisecond
 
 // lockOrExplain continues a Wait whose context has ended. If it returns nil, the chain has settled after all, and
@@ -193,21 +223,30 @@ const callbackGrace = 50 * time.Millisecond
 func (ch *chain) lockOrExplain(ctx context.Context) error {
 	_ = context.Cause(ctx) // returns only when the cancellation has reached the contexts that derive from ctx
 	s := surveyOf(ch, ctx.Done())
-	if s.live && !s.shared {
-		return ctx.Err()
-	}
-	grace, cancel := context.WithDeadline(context.Background(), s.since.Add(callbackGrace))
-	defer cancel()
-	settled := ch.lockWhenSettled(grace)
+	leavesAlone := s.live && !s.shared
+	settled := !leavesAlone && ch.lockWithinGrace(s.since)
 	if settled {
 		return nil
+	}
+	settled = ch.releaseErrors() && ch.lockWithinGrace(time.Now())
+	if settled {
+		return nil
+	}
+	if leavesAlone {
+		return ctx.Err()
 	}
 	s = surveyOf(ch, nil)
 	if !errors.Is(s.err, ctx.Err()) { // the callbacks may already have made something else of an earlier result
 		s.err = ctx.Err()
 	}
-	if s.wrote {
+	if s.wrote || s.starting {
 		return afterWrites(s.err)
 	}
 	return unrepeatable(s.err) // an errback may be repeating the call
+}
+
+func (ch *chain) lockWithinGrace(since time.Time) (settled bool) {
+	grace, cancel := context.WithDeadline(context.Background(), since.Add(callbackGrace))
+	defer cancel()
+	return ch.lockWhenSettled(grace)
 }

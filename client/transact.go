@@ -49,9 +49,9 @@ func (t *Table) wasReplaced(err error) bool {
 
 // TransactAsync is Transact without waiting. f runs on a goroutine of its own.
 func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferred[struct{}] {
-	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+	return writeInBackground(ctx, t, mayLinger(func(ctx context.Context) (nothing, error) {
 		return nothing{}, t.Transact(ctx, f)
-	})
+	}))
 }
 
 // Tx is one run of the function of [Table.Transact], and is valid until that returns. It reads from the servers at

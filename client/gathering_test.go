@@ -1,0 +1,97 @@
+package client_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+var noRetries = client.WithRetry(client.RetryPolicy{MaxAttempts: 1})
+
+func (s *sim) read(ctx context.Context, table string) *number {
+	return s.tab.Client().Table(table).SortKeyCountAsync(ctx, b("h"))
+}
+
+// This runs in real time, so that the error meets steps that are just starting on other workers.
+func TestAThrottledPageOfReadsStaysRetryable(t *testing.T) {
+	cluster, tab := setup(t, noRetries, client.WithTimeouts(client.Timeouts{Read: time.Minute}))
+	ctx := t.Context()
+	count := func(int64) *number { return tab.SortKeyCountAsync(ctx, b("h")) }
+	for range 10 {
+		cluster.Script(fakekv.Match{RPC: "SORTKEY_COUNT"}, 10, fakekv.Action{Error: code.Busy.String()})
+		cluster.Script(fakekv.Match{RPC: "SORTKEY_COUNT"}, 40, fakekv.Action{})
+		var page []*number
+		for range 50 {
+			page = append(page, count(0).Chain(count), client.ThenAsync(count(0), count))
+		}
+		err := errOf(client.GatherValues(page...).Wait(ctx))
+		require.True(t, client.IsRetryable(err), "%v", err)
+		must(client.Gather(page...).Wait(ctx))
+	}
+}
+
+func TestHowLongGatherValuesHoldsAnErrorBack(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		const ms = time.Millisecond
+		ctx := t.Context()
+		read := func(int64) *number { return s.read(ctx, "ok3") }
+		write := func(int64) *number { return s.incr(ctx) }
+		endless := func() *number {
+			return client.Async(ctx, func(context.Context) (int64, error) {
+				<-ctx.Done()
+				return 0, nil
+			})
+		}
+		beside := func(others ...*number) *number {
+			return lengthOf(client.GatherValues(append(others, s.read(ctx, "busy1"))...))
+		}
+		check := func(ctx context.Context, d *number, after time.Duration, retryable bool) {
+			t.Helper()
+			began := time.Now()
+			err := errOf(d.Wait(ctx))
+			require.ErrorIs(t, err, client.ErrBusy)
+			require.Equal(t, after, time.Since(began))
+			require.Equal(t, retryable, client.IsRetryable(err))
+			require.Equal(t, !retryable, client.IsUnknownOutcome(err))
+		}
+		check(ctx, beside(read(0)), ms, true)
+		check(ctx, beside(read(0).Chain(read)), 6*ms, true)
+		check(ctx, beside(read(0).Chain(read)).AddTimeout(2*ms), 2*ms, true)
+		check(ctx, beside(write(0), endless()), ms, false)
+		check(ctx, beside(read(0).Chain(write), endless()), 3*ms, false)
+		check(ctx, beside(endless()), 10*time.Second+ms, false)
+		check(ctx, beside(endless()).AddTimeout(2*ms), 52*ms, true)
+		check(within(t, time.Second), beside(endless()), time.Second, false)
+		own, _ := client.NewDeferred[int64]()
+		check(ctx, beside(own.Chain(read)), ms, false)
+
+		answered := client.GatherValues(client.Fail[int64](client.ErrNotFound), endless())
+		require.Equal(t, client.ErrNotFound, errOf(answered.Result()))
+
+		short := within(t, ms)
+		fallback := s.read(short, "ok3").ChainErrback(func(error) *number { return read(0) }).Chain(write)
+		require.True(t, client.IsUnknownOutcome(errOf(client.GatherValues(s.read(short, "ok3"), fallback).Wait(ctx))))
+	}, noRetries)
+}
+
+func TestMembersLeftRunningCountUntilTheyHaveOnlyRead(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		ctx := t.Context()
+		read := func(table string) func(int64) *number { return func(int64) *number { return s.read(ctx, table) } }
+		errorAfter := func(step func(int64) *number) error {
+			first := client.GatherFirst(s.read(ctx, "ok1"), s.read(ctx, "ok2").Chain(step))
+			return errOf(client.ThenAsync(first, read("busy3")).Wait(ctx))
+		}
+		require.True(t, client.IsRetryable(errorAfter(read("ok1"))))
+		require.True(t, client.IsUnknownOutcome(errorAfter(read("ok3"))), "the member is still running")
+		require.True(t, client.IsUnknownOutcome(errorAfter(func(int64) *number { return s.incr(ctx) })))
+	}, noRetries)
+}
