@@ -18,7 +18,8 @@ type BulkOptions struct {
 	// DryRun changes nothing, and only counts the records that match.
 	DryRun bool
 	// Progress, unless nil, gets the totals after every few hundred records. It may wait in order to limit the rate.
-	// Its error ends the run, and is returned as it is.
+	// Its error ends the run, and is returned as it is. Only a retryable error is wrapped, to make IsRetryable false,
+	// if a second run would change more.
 	Progress func(BulkResult) error
 	// Batch, if positive, is the most records between two calls of Progress.
 	Batch int
@@ -59,7 +60,7 @@ func (t *Table) DeleteWhere(ctx context.Context, q Query, o BulkOptions) (BulkRe
 
 // DeleteWhereAsync is DeleteWhere without waiting.
 func (t *Table) DeleteWhereAsync(ctx context.Context, q Query, o BulkOptions) *Deferred[BulkResult] {
-	return writeInBackground(ctx, t, t.changeWhere(&opDeleteWhere, q, nil, o))
+	return writeInBackground(ctx, t, mayLinger(t.changeWhere(&opDeleteWhere, q, nil, o)))
 }
 
 // UpdateWhere applies u.Set to the records of a query, and is otherwise like DeleteWhere. It updates each record at
@@ -73,7 +74,7 @@ func (t *Table) UpdateWhere(ctx context.Context, q Query, u Update, o BulkOption
 
 // UpdateWhereAsync is UpdateWhere without waiting.
 func (t *Table) UpdateWhereAsync(ctx context.Context, q Query, u Update, o BulkOptions) *Deferred[BulkResult] {
-	return writeInBackground(ctx, t, t.changeWhere(&opUpdateWhere, q, &u, o))
+	return writeInBackground(ctx, t, mayLinger(t.changeWhere(&opUpdateWhere, q, &u, o)))
 }
 
 // bulkCall runs a change whose arguments have been copied.
@@ -105,12 +106,15 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		table := w.t.queryTable()
 		table.Ask = w.read
 		tally, err := change.Run(ctx, table, q)
-		if stopped != nil {
-			return bulkResultOf(&tally), stopped
-		}
 		result, err := w.result(&tally, err)
-		if (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0 { // a second run would change more
-			err = unrepeatable(err)
+		halfDone := (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0 // a second run would change more
+		switch {
+		case halfDone && IsRetryable(stopped): // errors.Is must still find the application's error
+			return result, &amendedError{original: stopped, inner: unrepeatable(stopped)}
+		case stopped != nil:
+			return result, stopped
+		case halfDone:
+			return result, unrepeatable(err)
 		}
 		return result, err
 	}

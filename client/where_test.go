@@ -151,6 +151,40 @@ func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 	})
 }
 
+func TestProgressCannotMakeAHalfDoneChangeRetryable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(20, `{"n":0,"text":"a"}`)
+		ctx, timeout := t.Context(), errOf(s.tab.Get(within(t, 0), b("h"), nil))
+		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
+		limited := client.Query{Where: "exists(n)", Scan: true, Limit: 4}
+		for _, stop := range []error{timeout, fmt.Errorf("read the rate: %w", timeout)} {
+			require.True(t, client.IsRetryable(stop))
+			o := client.BulkOptions{Batch: 2, Progress: func(client.BulkResult) error { return stop }}
+			panics := client.BulkOptions{Batch: 2, Progress: func(client.BulkResult) error { panic(stop) }}
+			for _, err := range []error{
+				errOf(s.tab.UpdateWhere(ctx, q, u, o)),
+				errOf(s.tab.UpdateWhereAsync(ctx, q, u, o).Wait(ctx)),
+				errOf(s.tab.UpdateWhereAsync(ctx, q, u, panics).Wait(ctx)),
+				errOf(s.tab.DeleteWhere(ctx, limited, o)),
+			} {
+				require.ErrorIs(t, err, stop)
+				require.False(t, client.IsRetryable(err), "%v", err)
+			}
+			require.Same(t, stop, errOf(s.tab.DeleteWhere(ctx, q, o)), "a second run deletes only the rest")
+			invalid := client.Update{Set: "text += 1"}
+			require.Same(t, stop, errOf(s.tab.UpdateWhere(ctx, q, invalid, o)), "no record has changed")
+		}
+
+		cancelled := client.BulkOptions{Batch: 2, Progress: func(client.BulkResult) error {
+			time.Sleep(2 * time.Second)
+			return fmt.Errorf("read the rate: %w", &client.Error{Kind: client.ErrCanceled})
+		}}
+		err := errOf(s.tab.UpdateWhereAsync(ctx, q, u, cancelled).AddTimeout(time.Second).Wait(ctx))
+		require.ErrorIs(t, err, client.ErrTimeout)
+		require.False(t, client.IsRetryable(err))
+	})
+}
+
 func TestChangesByFilterRefuseWhatTheyWouldIgnore(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.putCarts(1, `{"n":0}`)
