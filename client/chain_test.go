@@ -3,6 +3,8 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"runtime"
 	"slices"
 	"sync"
@@ -68,6 +70,11 @@ func TestATimeoutCoversTheStepsBeforeIt(t *testing.T) {
 
 		fallBack := func(error) *number { return count(0) }
 		require.EqualValues(t, 1, must(count(0).AddTimeout(time.Millisecond).ChainErrback(fallBack).Wait(ctx)))
+
+		short, began := within(t, 50*time.Millisecond), time.Now()
+		bounded := func(error) *number { return s.tab.SortKeyCountAsync(short, b("h")) }
+		require.ErrorIs(t, errOf(bounded(nil).ChainErrback(bounded).Wait(ctx)), client.ErrTimeout)
+		require.Equal(t, 50*time.Millisecond, time.Since(began), "one context bounds a call and its fallback")
 
 		cancelled := count(0).AddTimeout(limit)
 		cancelled.Cancel()
@@ -165,4 +172,33 @@ func TestFailuresThatNobodyReadsAreReported(t *testing.T) {
 	}, log.errs)
 	require.ElementsMatch(t, append(slices.Repeat([]string{"unhandled failure of a Deferred"}, 5), "panic in callback"),
 		log.warnings)
+}
+
+func TestMereAnswersAreNotReported(t *testing.T) {
+	log := new(failureLog)
+	simulate(t, func(t *testing.T, s *sim) {
+		s.OrderedSteps("ordered")
+		ctx, ordered := t.Context(), s.tab.Client().Table("ordered").Ordered()
+		miss := func(change func(error) error) *client.Deferred[[]byte] {
+			return s.tab.GetAsync(ctx, b("h"), nil).AddErrback(func(err error) ([]byte, error) { return nil, change(err) })
+		}
+		wrap := func(err error) error { return fmt.Errorf("cache: %w", err) }
+		s.tab.GetAsync(ctx, b("h"), nil)
+		client.GatherFirst(miss(wrap), miss(wrap))
+		s.tab.GetRecordAsync(ctx, b("h"), nil)
+		s.tab.TTLAsync(ctx, b("h"), nil)
+		ordered.GetAsync(ctx, "k")
+		ordered.LastAsync(ctx, "")
+		s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{}).NextAsync()
+
+		s.tab.ExpireAsync(ctx, b("h"), nil, time.Hour)
+		miss(func(error) error { return wrap(io.EOF) })
+		miss(func(err error) error { return errors.Join(err, errApplication) })
+
+		time.Sleep(time.Second)
+		require.NoError(t, s.tab.Client().Drain(ctx))
+	}, client.WithHooks(log), client.WithLogger(log))
+	require.Len(t, log.errs, 3)
+	require.Subset(t, log.errs, []string{"expire temp: not found", "cache: EOF"})
+	require.Len(t, log.warnings, 3)
 }

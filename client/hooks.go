@@ -104,6 +104,7 @@ type RouteHook interface {
 // UnhandledHook is told about the error of a Deferred that no errback has handled and nobody has read. That is certain
 // only once the Deferred is unreachable, so the report comes after a garbage collection, or from Client.Drain.
 // Then, Chain and the gathering functions take an error over from the Deferreds for which they wait.
+// A read that finds no record, and the end of a scan, are not reported.
 type UnhandledHook interface{ OnUnhandled(err error) }
 
 // hooks sorts the hooks by kind once, so that a call pays for those it has.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"io"
 	"maps"
 	"runtime"
 	"slices"
@@ -39,6 +40,9 @@ func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	if errors.Is(ch.err, ErrCanceled) && !IsUnknownOutcome(ch.err) { // the program has asked for that
 		return nil
 	}
+	if isAnswer(ch.err) {
+		return nil
+	}
 	f := &unreadFailure{err: ch.err, chain: weak.Make(ch)}
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -48,6 +52,27 @@ func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	u.unread[f] = struct{}{}
 	f.cleanup = runtime.AddCleanup(ch, u.report, f)
 	return f
+}
+
+// lookups are the operations for which a missing record is an answer. For the others it means that a write was lost.
+var lookups = []string{opGet.name, opGetRecord.name, opBatchGet.name, opTTL.name, "nearest"}
+
+// isAnswer reports whether err says no more than that a read has found no record, or that a scan has ended. A broken
+// connection or a codec may wrap io.EOF too, so that counts only by itself.
+func isAnswer(err error) bool {
+	return err == io.EOF || isMiss(err) //nolint:errorlint // see above
+}
+
+func isMiss(err error) bool {
+	switch e := err.(type) { //nolint:errorlint // this is the unwrapping
+	case nil:
+		return false
+	case *Error:
+		return errors.Is(e.Kind, ErrNotFound) && slices.Contains(lookups, e.Op)
+	case interface{ Unwrap() []error }:
+		return !slices.ContainsFunc(e.Unwrap(), func(err error) bool { return !isMiss(err) })
+	}
+	return isMiss(errors.Unwrap(err))
 }
 
 // forget reports whether the failure was still watched.
