@@ -205,14 +205,9 @@ type Message = frame.Message
 // unknown. It is the base of client/admin and of tools; most programs want the
 // typed calls there.
 func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, repeatable bool, outcome func() error) error {
-	ctx, cancel := c.metaContext(ctx)
-	defer cancel()
-	defer c.work.begin().end()
-	taskOf(ctx).join(c)
-	if c.isClosed() {
-		return ErrClosed
-	}
-	return c.metas.Call(ctx, rpc, arg, reply, repeatable, outcome)
+	return c.adminCall(ctx, rpc, arg, func(ctx context.Context) error {
+		return c.metas.Call(ctx, rpc, arg, reply, repeatable, outcome)
+	})
 }
 
 // MetaServers asks the cluster where its meta servers are now, and returns the addresses of those
@@ -225,25 +220,20 @@ func (c *Client) KnownMetaServers() []string { return c.metas.Known() }
 
 // QueryRouting asks a meta server for the routing of a table, as it is now.
 func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
-	ctx, cancel := c.metaContext(ctx)
-	defer cancel()
-	defer c.work.begin().end()
-	taskOf(ctx).join(c)
-	if c.isClosed() {
-		return nil, ErrClosed
-	}
-	return c.metas.Query(ctx, table)
+	var routing *admin.QueryCfgResponse
+	err := c.adminCall(ctx, frame.RPCQueryConfig, nil, func(ctx context.Context) (err error) {
+		routing, err = c.metas.Query(ctx, table)
+		return err
+	})
+	return routing, err
 }
 
 // NodeCall runs one call on the server at addr ("host:port"), once.
 func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Message) error {
-	ctx, cancel := c.metaContext(ctx)
-	defer cancel()
-	defer c.work.begin().end()
-	taskOf(ctx).join(c)
-	if c.isClosed() {
-		return ErrClosed
-	}
+	return c.adminCall(ctx, rpc, arg, func(ctx context.Context) error { return c.callNode(ctx, addr, rpc, arg, reply) })
+}
+
+func (c *Client) callNode(ctx context.Context, addr, rpc string, arg, reply Message) error {
 	request := wire.AppendRequest(nil, rpc, arg)
 	if rpc == frame.RPCQueryDiskInfo || rpc == frame.RPCCLICall {
 		// Without the mark of this client, the reply names a doubled table by the id that Pegasus's tools know,

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -40,6 +43,62 @@ func TestWaitDoesNotWaitForBlockedCallbacks(t *testing.T) {
 			require.True(t, client.IsUnknownOutcome(err))
 		}
 		require.Less(t, time.Since(began), 1100*time.Millisecond)
+	})
+}
+
+func TestGracesDoNotAddUpAfterACancellation(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(40, `{"n":0}`)
+		ctx, cancel := context.WithCancel(t.Context())
+		linger := func() error {
+			<-t.Context().Done()
+			return errApplication
+		}
+		function := func(ctx context.Context) (struct{}, error) {
+			must(s.tab.Exist(ctx, b("h"), nil))
+			return struct{}{}, linger()
+		}
+		cart := func(i int) client.Query { return client.Query{Where: "n = 0", HashKey: b(fmt.Sprint(i))} }
+		slowly := client.BulkOptions{Progress: func(client.BulkResult) error { return linger() }}
+		forget := func(client.BulkResult) (struct{}, error) { return struct{}{}, nil }
+		var all []*client.Deferred[struct{}]
+		for i := range 20 {
+			all = append(all, client.Async(ctx, function), client.AsyncOn(ctx, s.tab.Client(), function),
+				s.tab.TransactAsync(ctx, func(*client.Tx) error { return linger() }),
+				client.Then(s.tab.DeleteWhereAsync(ctx, cart(i), slowly), forget),
+				client.Then(s.tab.UpdateWhereAsync(ctx, cart(20+i), client.Update{Set: "n = 1"}, slowly), forget))
+		}
+		time.Sleep(time.Second)
+		cancel()
+		began := time.Now()
+		for _, d := range all {
+			require.ErrorIs(t, errOf(d.Wait(ctx)), context.Canceled)
+		}
+		require.Equal(t, 50*time.Millisecond, time.Since(began))
+	})
+}
+
+func TestPackageOSRecognisesTimeouts(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		written := s.incr(t.Context())
+		must(written.Wait(t.Context()))
+		require.False(t, os.IsTimeout(errOf(s.tab.Get(t.Context(), b("absent"), nil))))
+		s.Script(fakekv.Match{}, 0, fakekv.Action{Silence: true})
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		for ctx, want := range map[context.Context]bool{within(t, time.Second): true, cancelled: false} {
+			wrapped := func(int64) (int64, error) { return 0, fmt.Errorf("wrapped: %w", errOf(s.tab.Get(ctx, b("h"), nil))) }
+			for _, err := range []error{
+				errOf(s.tab.GetAsync(ctx, b("h"), nil).Wait(ctx)),
+				errOf(s.tab.BatchGet(ctx, []client.Key{{HashKey: b("h")}})),
+				errOf(client.Then(written, wrapped).Wait(ctx)),
+				errOf(admin.New(s.tab.Client()).ListNodes(ctx)),
+			} {
+				require.Error(t, err)
+				require.Equal(t, want, os.IsTimeout(err), "%v", err)
+				require.NotImplements(t, (*net.Error)(nil), err, "errors.As must still reach the cause")
+			}
+		}
 	})
 }
 

@@ -88,6 +88,15 @@ func Repeatable(name string) bool { return !declared[name].Once }
 // ArgsOf returns the synopsis of a command's arguments.
 func ArgsOf(name string) string { return declared[name].Args }
 
+// OnlyReads reports whether the command with this name is known to change nothing, whatever its arguments.
+func OnlyReads(name string) bool {
+	switch name {
+	case TableSwapPlan.Name, AccessShow.Name, BackupList.Name, BackupPlace.Name, BackupCheck.Name, BackupScan.Name:
+		return true
+	}
+	return declared[name].Rights == acl.List
+}
+
 func declare[T any](c Command[T]) Command[T] {
 	declared[c.Name] = c.Spec
 	return c

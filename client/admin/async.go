@@ -1,0 +1,21 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/ops/metacmd"
+)
+
+// This file has what a Deferred needs from the calls that a function of client.AsyncOn makes through this package.
+
+// OnlyReads tells package client that the command does not count as a write.
+func (q commandRequest) OnlyReads() bool { return metacmd.OnlyReads(q.Cmd) }
+
+// Timeout reports whether time has run out, for os.IsTimeout. The change may have been made nevertheless.
+func (e *Error) Timeout() bool {
+	var timed interface{ Timeout() bool }
+	expired := errors.Is(e, client.ErrTimeout) || errors.Is(e, context.DeadlineExceeded)
+	return expired || (errors.As(e.Cause, &timed) && timed.Timeout())
+}

@@ -1,0 +1,61 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// adminCall runs a call that concerns no record, within the meta time-out. Drain waits for it, and if it may change
+// something, it counts as a write of the Deferred on whose behalf it is made.
+func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
+	ctx, cancel := c.metaContext(ctx)
+	defer cancel()
+	defer c.work.begin().end()
+	task := taskOf(ctx)
+	task.join(c)
+	if c.isClosed() {
+		return ErrClosed
+	}
+	if onlyReads(rpc, arg) {
+		return call(ctx)
+	}
+	task.countWrites(1)
+	err := call(ctx)
+	if changedNothing(err) {
+		task.countWrites(-1)
+	}
+	return err
+}
+
+// onlyReads reports whether a call is known to change nothing.
+func onlyReads(rpc string, arg Message) bool {
+	switch rpc {
+	case frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo, frame.RPCDDDDiagnose,
+		frame.RPCQueryManualCompactStatus, frame.RPCGetMaxReplicaCount, frame.RPCGetAtomicIdempotent,
+		frame.RPCQueryPartitionSplit, frame.RPCQueryBackupStatus, frame.RPCQueryBackupPolicy, frame.RPCQueryRestoreStatus,
+		frame.RPCQueryBulkLoadStatus, frame.RPCQueryDuplication, frame.RPCListDuplication, frame.RPCQueryDiskInfo,
+		frame.RPCQueryReplicaInfo, frame.RPCQueryAppInfo, frame.RPCArionMetaList, frame.RPCArionStatus:
+		return true
+	}
+	switch arg := arg.(type) {
+	case *admin.ConfigurationMetaControlRequest:
+		return arg.Level == admin.MetaFunctionLevel_fl_invalid // which asks for the present level
+	case interface{ OnlyReads() bool }: // a text command of package admin
+		return arg.OnlyReads()
+	}
+	return false
+}
+
+// changedNothing reports whether err says that a call was refused, or was never sent.
+func changedNothing(err error) bool {
+	if err == nil || errors.Is(err, route.ErrUnanswered) {
+		return false
+	}
+	refused, ok := errors.AsType[*code.Error](err)
+	return !ok || refused.Code.Class() != code.ClassUnknownOutcome
+}
