@@ -28,27 +28,49 @@ var ErrSkipped = errors.New("values were skipped")
 // q.OrderBy and q.Limit apply to the groups. A field without a result stays zero, and a result that does not fit its
 // field is ErrCodec. With ErrSkipped, the groups are returned too.
 func Aggregate[R, V any](ctx context.Context, t *Table[V], q Query) ([]R, error) {
-	fail := func(kind, cause error) error { return fmt.Errorf("aggregate %s: %w: %w", t.raw.Name(), kind, cause) }
-	raw := t.rawQuery(q)
-	fields, err := selectFields(reflect.TypeFor[R](), &raw)
-	if err != nil {
-		return nil, fail(client.ErrInvalidArgument, err)
-	}
-	result, err := t.raw.Aggregate(ctx, raw)
+	a, err := newAggregation[R](t.raw.Name(), t.rawQuery(q))
 	if err != nil {
 		return nil, err
 	}
+	result, err := t.raw.Aggregate(ctx, a.query)
+	if err != nil {
+		return nil, err
+	}
+	return a.decode(result)
+}
+
+// aggregation is a query whose groups are of type R.
+type aggregation[R any] struct {
+	table  string
+	query  client.Query
+	fields []reflect.StructField
+}
+
+func newAggregation[R any](table string, q client.Query) (_ *aggregation[R], err error) {
+	a := &aggregation[R]{table: table, query: q}
+	a.fields, err = selectFields(reflect.TypeFor[R](), &a.query)
+	if err != nil {
+		return nil, a.fail(client.ErrInvalidArgument, err)
+	}
+	return a, nil
+}
+
+func (a *aggregation[R]) fail(kind, cause error) error {
+	return fmt.Errorf("aggregate %s: %w: %w", a.table, kind, cause)
+}
+
+func (a *aggregation[R]) decode(result client.AggregateResult) ([]R, error) {
 	groups := make([]R, len(result.Rows))
 	for i, row := range result.Rows {
 		group := reflect.ValueOf(&groups[i]).Elem()
 		for j, value := range slices.Concat(row.Keys, row.Values) {
-			if err := json.Unmarshal(value, group.FieldByIndex(fields[j].Index).Addr().Interface()); err != nil {
-				return nil, fail(ErrCodec, fmt.Errorf("field %s: %w", fields[j].Name, err))
+			if err := json.Unmarshal(value, group.FieldByIndex(a.fields[j].Index).Addr().Interface()); err != nil {
+				return nil, a.fail(ErrCodec, fmt.Errorf("field %s: %w", a.fields[j].Name, err))
 			}
 		}
 	}
-	if err := describeSkipped(raw.Aggregates, result.Rows); err != nil {
-		return groups, fail(ErrSkipped, err)
+	if err := describeSkipped(a.query.Aggregates, result.Rows); err != nil {
+		return groups, a.fail(ErrSkipped, err)
 	}
 	return groups, nil
 }

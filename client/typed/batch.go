@@ -12,14 +12,22 @@ type Key struct{ HashKey, SortKey string }
 // BatchGet reads records of any hash keys at the same time, though not atomically. The result lacks those that do not
 // exist. If any other cannot be read or decoded, there is only an error.
 func (t *Table[V]) BatchGet(ctx context.Context, keys []Key) (map[Key]V, error) {
+	results, err := t.raw.BatchGet(ctx, rawKeys(keys))
+	if err != nil {
+		return nil, err
+	}
+	return t.decodeFound(keys, results)
+}
+
+func rawKeys(keys []Key) []client.Key {
 	raw := make([]client.Key, len(keys))
 	for i, k := range keys {
 		raw[i] = client.Key{HashKey: []byte(k.HashKey), SortKey: []byte(k.SortKey)}
 	}
-	results, err := t.raw.BatchGet(ctx, raw)
-	if err != nil {
-		return nil, err
-	}
+	return raw
+}
+
+func (t *Table[V]) decodeFound(keys []Key, results []client.GetResult) (_ map[Key]V, err error) {
 	found := make(map[Key]V, len(keys))
 	for i, k := range keys {
 		if results[i].Err != nil { // not found

@@ -22,9 +22,14 @@ func (t *Table[V]) Query(ctx context.Context, q client.Query) (Page[V], error) {
 	if err != nil {
 		return Page[V]{}, err
 	}
+	return t.pageOf(raw, q.NoValue)
+}
+
+func (t *Table[V]) pageOf(raw client.QueryPage, noValue bool) (_ Page[V], err error) {
 	page := Page[V]{Records: make([]Record[V], len(raw.Records)), Cursor: raw.Cursor}
 	for i := range raw.Records {
-		if page.Records[i], err = t.recordOf(&raw.Records[i], q.NoValue); err != nil {
+		page.Records[i], err = t.recordOf(&raw.Records[i], noValue)
+		if err != nil {
 			return Page[V]{}, err
 		}
 	}

@@ -8,7 +8,8 @@
 // [Table.UpdateWhere] change fields at the servers, [Table.Transact] changes several records at once, and
 // [Table.Consume] follows the changes. Store times as [Time], so that they sort.
 //
-// Errors are those of package client, and ErrCodec. client.Async makes any method asynchronous.
+// Errors are those of package client, and ErrCodec. Except for loops and feeds, each call of a Table has a form that
+// ends in Async. It encodes its arguments before it returns, and client.Client.Drain waits for it.
 package typed
 
 import (

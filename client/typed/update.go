@@ -66,11 +66,15 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 // UpdateFields is client.Table.Update for a JSON value, and always returns the new value. Unlike Update it takes one
 // round trip, never conflicts, and keeps the members that V lacks. After ErrCodec, the update has been applied.
 func (t *Table[V]) UpdateFields(ctx context.Context, hashKey, sortKey string, u client.Update) (zero V, _ error) {
-	u.Return = true
-	u.Args, u.IfArgs = argsFor[V](u.Args), argsFor[V](u.IfArgs)
-	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), u)
+	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), t.rawUpdate(u))
 	if err != nil {
 		return zero, err
 	}
 	return t.decode(hashKey, sortKey, r.Value)
+}
+
+func (t *Table[V]) rawUpdate(u client.Update) client.Update {
+	u.Return = true
+	u.Args, u.IfArgs = argsFor[V](u.Args), argsFor[V](u.IfArgs)
+	return u
 }

@@ -134,7 +134,7 @@ func (w boundWrite) gathered(ctx context.Context) (any, error) {
 func erased(d any) *client.Deferred[any] {
 	return cmp.Or(erase[any](d), erase[struct{}](d), erase[bool](d), erase[int64](d), erase[string](d), erase[[]error](d),
 		erase[client.CheckResult](d), erase[client.ExchangeResult](d), erase[client.BulkResult](d),
-		erase[client.Versioned](d), erase[client.TxnResult](d), erase[client.TransactionResult](d))
+		erase[client.Versioned](d), erase[client.TxnResult](d), erase[client.TransactionResult](d), erase[tallied](d))
 }
 
 func erase[T any](d any) *client.Deferred[any] {
@@ -207,9 +207,6 @@ func TestErrorsOfInterruptedWritesAreTrue(t *testing.T) {
 				observer := openHandles(t, c.Connect())
 				defer observer.close()
 				forms := []string{"blocking", "asynchronous", "chained", "gathered"}
-				if strings.HasPrefix(write.name, "admin.") { // chains know only the writes of package client
-					forms = forms[:2]
-				}
 				for _, form := range forms {
 					for _, by := range []string{"deadline", "cancel", "close"} {
 						for after, done := 0, false; !done && after < mostTrips; after++ {
