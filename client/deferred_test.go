@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/memnet"
 )
 
 var errTest = errors.New("test")
@@ -323,5 +325,16 @@ func TestWhichGoroutineRunsACallback(t *testing.T) {
 		require.True(t, blocks(func() { d.AddCallback(slow) }), "added afterwards: whoever adds it")
 		inline := (&Deferred[int]{chain: chain{exec: newExecutor(0)}}).AddCallback(slow)
 		require.True(t, blocks(func() { inline.fire(1, nil) }), "without workers: whoever brings the result")
+	})
+}
+
+func TestWaitGivesGraceToAResultBetweenTwoChains(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) { // which empties the pool of waiters
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		outer := &Deferred[int]{chain: chain{source: &Fail[int](errTest).chain}}
+		time.AfterFunc(time.Millisecond, func() { outer.fire(0, errTest) })
+		_, err := outer.Wait(ctx)
+		require.Equal(t, errTest, err)
 	})
 }

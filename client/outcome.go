@@ -157,6 +157,7 @@ type survey struct {
 	wrote    bool      // a write is in flight, or has or may have taken effect
 	mayStart bool      // a step that is still to run may make further calls
 	starting bool      // such a step is running
+	hasStep  bool      // a current step was found
 	live     bool      // the context of a current step has not ended
 	shared   bool      // a call was made with the waiter's context
 	since    time.Time // when the latest result has arrived, or was due
@@ -175,6 +176,9 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 			s.addLocked(ch, now)
 		}
 	}, func(canceler) {})
+	if !s.hasStep { // a result is just passing from one chain to the next
+		s.since = now
+	}
 	return s
 }
 
@@ -190,6 +194,7 @@ func (s *survey) addLocked(ch *chain, now time.Time) {
 	case interface{ firedByProgram() }:
 		s.awaitsProgram = true
 	}
+	s.hasStep = true
 	s.live = s.live || !ended
 	if ch.fired || ch.interrupted || ch.arrived.After(since) {
 		since = ch.arrived
