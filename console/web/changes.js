@@ -2,7 +2,7 @@
 import {html, useRef, useState} from './lib/preact.js';
 import {get, usePoll} from './api.js';
 import {change, Grid, Loading, Problem, TableChoice} from './parts.js';
-import {clock, hex, rawOf, readable} from './format.js';
+import {clock, hex, preview, rawOf, readable} from './format.js';
 import {Groups} from './groups.js';
 
 const kept = 200;
@@ -47,6 +47,6 @@ async function advance(feed, table) {
 
 function rowOf({change: c, key, bins}, model) {
   const parts = model === 'bins' ? [c.set, JSON.stringify(key) ?? hex(rawOf(c.hash_key), '')] : [c.hash_key, c.sort_key].map(readable);
-  const value = c.value ? readable(c.value) : JSON.stringify(bins ?? c.wipe) ?? '';
+  const value = c.value ? preview(c.value) : JSON.stringify(bins ?? c.wipe) ?? '';
   return {written: c.written, change: c.change, version: c.version, name: parts.filter(Boolean).join(' : '), value: value.slice(0, 200)};
 }

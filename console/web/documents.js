@@ -1,6 +1,6 @@
 // Records whose values are JSON objects, as a table with a column for each field.
 import {html} from './lib/preact.js';
-import {parseExactly, readable} from './format.js';
+import {parseExactly, preview, readable} from './format.js';
 import {lifeOf, sameKey} from './listing.js';
 
 const mostColumns = 40, longestCell = 200;
@@ -44,7 +44,7 @@ export function Documents({rows, chosen, choose}) {
       <th scope="row"><button aria-pressed=${sameKey(r.key, chosen?.key)} onClick=${() => choose(r)}>
         <b>${r.name[1] ? r.name.join(' : ') : r.name[0] || '(empty)'}</b></button></th>
       ${documents[i] ? names.map(name => html`<${Cell} value=${documents[i].get(name)} />`) :
-        html`<td colspan=${names.length} class="quiet">${r.value && readable(r.value).slice(0, longestCell)}</td>`}
+        html`<td colspan=${names.length} class="quiet">${r.value && preview(r.value)}</td>`}
       ${expires && html`<td>${lifeOf(r)}</td>`}</tr>`)}</tbody></table></div>
     ${all.length > names.length && html`<p class="quiet">${names.length} of ${all.length} fields are shown. Open a record to see all.</p>`}`;
 }

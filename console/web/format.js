@@ -71,3 +71,22 @@ export function readable(b) {
   if (b.b64 === undefined) return b.utf8.replace(/[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2066-\u2069]/g, c => '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0'));
   return Array.from(rawOf(b), c => (c >= 0x20 && c < 0x7f ? String.fromCharCode(c) : '\\x' + c.toString(16).padStart(2, '0').toUpperCase())).join('');
 }
+
+const longestPreview = 200;
+
+// preview shows the start of a value on one line. JSON loses its indentation, and is otherwise left as it was written.
+export function preview(b) {
+  const indented = b.b64 === undefined && /[\t\n\r]/.test(b.utf8) && isDocument(b.utf8);
+  // JSON has these characters only between its tokens.
+  const line = indented ? {utf8: b.utf8.trim().replace(/[\t\n\r][\t\n\r ]*/g, ' ')} : b;
+  return readable(line).slice(0, longestPreview);
+}
+
+// isDocument tells whether a text is a JSON object or array.
+function isDocument(text) {
+  try {
+    return JSON.parse(text) instanceof Object;
+  } catch {
+    return false;
+  }
+}

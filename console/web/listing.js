@@ -1,14 +1,14 @@
 // The list of the records that a search has found: grouped by hash key or set, in the order of an index, or as a tree of keys.
 // narrow starts a search with other filters.
 import {html} from './lib/preact.js';
-import {duration, hex, plural, readable} from './format.js';
+import {duration, hex, plural, preview, readable} from './format.js';
 
 export const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
 
 export const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b[i]));
 
 const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${sameKey(record.key, chosen?.key)} onClick=${() => choose(record)}>
-  ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? readable(record.value).slice(0, 200) : ''}</small></button></li>`;
+  ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? preview(record.value) : ''}</small></button></li>`;
 
 // Folder is a heading that can be folded away. With only, it offers a search for its contents.
 const Folder = ({name, count, only, label, children}) => html`<li><details open>

@@ -50,7 +50,8 @@ export function Shell({cluster, place: [command = '']}) {
     const {last, fitting} = await complete(line, table).catch(() => ({last: '', fitting: []}));
     const common = fitting.reduce((a, b) => { while (!b.startsWith(a)) a = a.slice(0, -1); return a; }, fitting[0] || last);
     setLine(line + common.slice(last.length) + (fitting.length === 1 ? ' ' : ''));
-    setFitting(fitting.length > 1 ? fitting : []);
+    const lastWord = last.search(/[^ ,(]*$/); // a statement's candidates repeat all of it
+    setFitting(fitting.length > 1 ? fitting.map(text => text.slice(lastWord)) : []);
   };
 
   return html`<h1>Shell</h1>

@@ -15,7 +15,9 @@ export function Table({cluster, place: [name]}) {
   const {data, error, refresh} = usePoll(async () => {
     const [known, set, shards] = await Promise.all([get('settings'), run(['envs', 'get', name]), run(['shard', 'list', name])]);
     return {known, set: Object.fromEntries(set.rows.map(r => [r.key, r.value])), shards: shards.rows};
-  }, 10);
+  }, 10, [!table]);
+  // The cluster's list is a few seconds old, and lacks a table that was just created or recalled.
+  if (!table && !error) return html`<h1>${name}</h1><${Loading} />`;
   if (!table) return html`<h1>${name}</h1><p>There is no such table. <a href="#/tables">All tables</a></p>`;
   const path = encodeURIComponent(name), refusal = cluster.may_change;
   const findings = cluster.findings.filter(f => f.subject === 'table ' + name || f.subject.replace(/\.\d+$/, '') === 'shard ' + name ||
