@@ -49,3 +49,17 @@ func TestDeletingWhatIsMissingClaimsNoEffect(t *testing.T) {
 		require.NotContains(t, s.ok("multi_del u1 a"), "pattern")
 	})
 }
+
+func TestUseDoesNotTrustRememberedNames(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Interactive = true
+		s.ok("drop other --yes")
+		require.Contains(t, s.ok("use other"), "no table")
+		s.ok("recall other --yes")
+		require.Equal(t, "OK", s.ok("use other"))
+		require.NotContains(t, s.Known().Tables, "orders")
+		s.kv.CreateTable("orders", 2)
+		require.Equal(t, "OK", s.ok("use orders"))
+		require.Contains(t, s.ok("use order"), "did you mean: orders")
+	})
+}
