@@ -27,6 +27,7 @@ var habits = []struct{ pattern, try string }{
 	{`^drop index `, "index drop <table> <index>"},
 	{`^table create [^-]*\(`, "a table has no declared columns: table create <table>"},
 	{`^update (\S+ )*set( [^-]|$)`, `update <table> set status = "paid" where id = 7, with any flags at the end`},
+	{`^update [^-]\S*$`, `write update <table> set … on one line, or update <hash_key> <sort_key> --set …`},
 	{`^del(ete)? (\S+ )*(from|where)( [^-]|$)`, `delete from <table> where status = "spam", with any flags at the end`},
 	{`^del .*--where`, `delete <table> --where 'status = "spam"'`},
 	{`^delete( [^-]\S*)*$`, "del deletes one record, delete --where those that pass a filter, and clear_data all"},

@@ -52,6 +52,22 @@ func (c *Run) Statement() (string, error) {
 	return strings.Join(c.Texts(0), " "), nil
 }
 
+// RefuseStrayWords stops a statement if the words that were entered after it are no command. They may be a misspelt
+// clause on a line of its own, or flags behind the semicolon, without which it would change more than was meant.
+func (c *Run) RefuseStrayWords() error {
+	if len(c.Session.Queued) == 0 {
+		return nil
+	}
+	next := parse.Texts(c.Session.Queued[0])
+	if Name(next) != "" {
+		return nil
+	}
+	return &UsageError{
+		Text: "the statement is followed by " + Quoted(next[0]) + ", which begins no command, so nothing was changed",
+		Try:  "check its spelling, and put flags and comments before the semicolon",
+	}
+}
+
 // SQLUpdate is Update for a statement, where a name in double quotes is a field.
 func (p *Parameters) SQLUpdate(place, text string) (*expr.Update, error) {
 	return parseExpression(p, place, text, expr.ParseSQLUpdate)

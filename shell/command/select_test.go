@@ -91,6 +91,7 @@ func TestHabitsFromSQLGetAdvice(t *testing.T) {
 			"find x":                                        "select",
 			"create index i on t (a)":                       "index create",
 			"update set a = 1":                              "update <table> set",
+			"update t":                                      "on one line",
 			"delete * from t":                               "delete from <table>",
 			"delete k s":                                    "del deletes",
 		})

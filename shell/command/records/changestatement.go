@@ -45,7 +45,7 @@ func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp,
 		return cli.Usagef("a part of the statement is empty, as from a variable that is not set; " + form)
 	}
 	text, err := c.Statement()
-	err = cmp.Or(err, c.RefuseFlags("cannot be combined with a statement; "+form,
+	err = cmp.Or(err, c.RefuseStrayWords(), c.RefuseFlags("cannot be combined with a statement; "+form,
 		"where", "set", "remove", "append", "add", "if", "create", "show"))
 	if err != nil {
 		return err
