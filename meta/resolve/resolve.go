@@ -18,7 +18,8 @@ const (
 	// CachedFor is how long an answer is used.
 	CachedFor = 30 * time.Second
 	// A server that has just started may have a new address, and the name service may keep telling the former one for
-	// a while. For movingTime, the answers for its name are therefore used only for cachedWhileMoving.
+	// a while. For movingTime, the answers for its name are therefore refreshed after cachedWhileMoving.
+	// That happens in the background, or a slow name service would hold up every reply.
 	movingTime        = time.Minute
 	cachedWhileMoving = 500 * time.Millisecond
 	// maxNames bounds the cache, since names also come from requests.
@@ -83,11 +84,21 @@ func (r *Resolver) IPv4(address string) netip.AddrPort {
 // lookup resolves host through the cache. On failure it returns the last known address, or the zero Addr.
 func (r *Resolver) lookup(host string) netip.Addr {
 	r.mu.Lock()
-	known := r.names[host]
+	now, known := time.Now(), r.names[host]
+	if !known.expires.IsZero() && now.After(known.expires) && now.Before(known.movingUntil) {
+		known.expires = now.Add(lookupTimeout) // so that one refresh runs at a time
+		r.names[host] = known
+		go r.ask(host, known)
+	}
 	r.mu.Unlock()
-	if time.Now().Before(known.expires) {
+	if now.Before(known.expires) {
 		return known.ip
 	}
+	return r.ask(host, known)
+}
+
+// ask calls the name service, and caches its answer.
+func (r *Resolver) ask(host string, known name) netip.Addr {
 	dns := r.DNS
 	if dns == nil {
 		dns = net.DefaultResolver.LookupNetIP
@@ -106,7 +117,7 @@ func (r *Resolver) lookup(host string) netip.Addr {
 	if found {
 		known.ip = ips[0]
 	}
-	if found && now.Before(known.movingUntil) {
+	if now.Before(known.movingUntil) {
 		known.expires = now.Add(cachedWhileMoving)
 	}
 	r.storeLocked(host, known)

@@ -117,6 +117,8 @@ func TestRestartedNodeIsResolvedAgain(t *testing.T) {
 
 		l.resolveAllTo(3)
 		time.Sleep(time.Second)
+		require.Equal(t, at(2), l.packed("node1:9001"), "no reply waits for a refresh")
+		synctest.Wait()
 		require.Equal(t, at(3), l.packed("node1:9001"), "the name service may be late")
 	})
 }
