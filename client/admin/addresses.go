@@ -31,11 +31,24 @@ func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
 	return n
 }
 
-// findNode is NodeAt within a list. A dead node is still listed at its last IP address, which another node may have
-// by now. That address then stands for the living node, and for none if both are dead.
+// dropTakenAddresses lists a dead node by its name if another node has its last IP address too. Whatever is meant for
+// the dead node would otherwise reach the other one.
+func dropTakenAddresses(nodes []NamedNode) {
+	holders := map[string]int{}
+	for _, n := range nodes {
+		holders[n.Addr]++
+	}
+	for i, n := range nodes {
+		if !n.Alive && holders[n.Addr] > 1 {
+			nodes[i].Addr = n.Name
+		}
+	}
+}
+
+// findNode is NodeAt within a list. An address that several nodes have stands for none.
 func findNode(nodes []NamedNode, addr string) (n NamedNode, found bool) {
 	matches := slices.DeleteFunc(slices.Clone(nodes), func(n NamedNode) bool { return !n.Has(addr) })
-	if len(matches) == 1 || (len(matches) > 1 && matches[0].Alive && !matches[1].Alive) {
+	if len(matches) == 1 {
 		return matches[0], true
 	}
 	return NamedNode{Node{Addr: addr}, addr}, false

@@ -291,6 +291,7 @@ func (a *Admin) NamedNodes(ctx context.Context) ([]NamedNode, error) {
 		}
 		nodes = append(nodes, NamedNode{node, name})
 	}
+	dropTakenAddresses(nodes)
 	return nodes, nil
 }
 

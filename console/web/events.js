@@ -7,13 +7,14 @@ import {clock, day} from './format.js';
 
 const kinds = {All: '', Nodes: 'node', Disks: 'disk', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
 
-export function Events({place: [subject = ''], query}) {
+export function Events({cluster, place: [subject = ''], query}) {
   const [kind, setKind] = useState(Object.keys(kinds).find(k => kinds[k] === query.get('kind')) ?? 'All');
   const [wanted, setWanted] = useState(subject);
   // Typing is no step for the browser's Back button, so it replaces the address.
   useEffect(() => history.replaceState(null, '', addressOf(['events', wanted], kinds[kind] ? [['kind', kinds[kind]]] : [])), [wanted, kind]);
   const {data, error} = usePoll(() => run(['cluster', 'events', '-n', 0]), 3);
-  const fits = e => e.kind.startsWith(kinds[kind]) && `${e.subject} ${e.event} ${e.by}`.toLowerCase().includes(wanted.toLowerCase());
+  const text = cluster.nodes.find(n => n.address === wanted)?.name ?? wanted; // events have the names of nodes
+  const fits = e => e.kind.startsWith(kinds[kind]) && `${e.subject} ${e.event} ${e.by}`.toLowerCase().includes(text.toLowerCase());
   return html`<h1>Events</h1>
     <div class="choices">
       <input type="search" aria-label="Search events" placeholder="Node, table, user …" value=${wanted} onInput=${e => setWanted(e.target.value)} />

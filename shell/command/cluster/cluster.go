@@ -169,7 +169,7 @@ func runRollingRestart(ctx context.Context, c *cli.Run) error {
 		}
 		for _, n := range all {
 			if n.Alive && (!c.Flags.Changed("node") || n.Has(c.FlagText("node"))) {
-				nodes = append(nodes, n.Name) // its IP address may change with the restart
+				nodes = append(nodes, n.Name)
 			}
 		}
 		if len(nodes) == 0 {

@@ -95,9 +95,9 @@ type location struct {
 }
 
 // spell returns the form of a node's address that the location has: shards are listed by name, and partitions by IP
-// address. A dead node keeps its name, since its last IP address may have passed to another node.
+// address.
 func (l location) spell(n admin.NamedNode) string {
-	if !n.Alive || l.Leader == n.Name || slices.Contains(l.Followers, n.Name) {
+	if l.Leader == n.Name || slices.Contains(l.Followers, n.Name) {
 		return n.Name
 	}
 	return n.Addr
