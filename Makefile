@@ -107,8 +107,8 @@ gen: ## generate the Go code of the Thrift files and of Oxia's protocol (needs t
 
 TEST_FLAGS = -p $(TEST_JOBS) -timeout $(TEST_TIMEOUT)
 
-TEST_PACKAGES = curl iproute2 nodejs procps python3 python3-httptools python3-pip python3-pytest python3-redis \
-  python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler
+TEST_PACKAGES = curl expect iproute2 nodejs procps python3 python3-httptools python3-pip python3-pytest python3-redis \
+  python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler tmux
 
 .PHONY: setup-test
 setup-test: setup

@@ -78,6 +78,7 @@ var deepTests = map[string]selection{
 	"replica/engine/rowcache": only("TestCachedRangesEqualUncached", "TestMetamorphic"),
 	"test/read":               only("TestGetManyIsManyGets"),
 	"replica/bulkload":        only("TestDamagedFiles"),
+	"shell":                   only("TestEditingAsInBashAtLength"),
 	"shell/transfer/parquet":  only("TestEveryChangedByteGivesRowsOrAnError"),
 }
 

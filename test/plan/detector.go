@@ -101,6 +101,7 @@ var spared = map[string]selection{
 	),
 	"shell": only(
 		"TestChangesReadOrRefuseEachOfTheirFlags", "TestExamplesRun", "TestFlagsOfRowsAreHeededRefusedOrWarnedOf",
+		"TestEditingAsInBashAtLength",
 	),
 
 	// Apply works through its log in order. Only index builds are concurrent, and shorter tests have those.
