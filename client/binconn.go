@@ -124,7 +124,7 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 			continue
 		}
 		tried[addr] = true
-		if err = b.dial(ctx, addr, c.dialMember); err == nil {
+		if err = b.dial(ctx, addr, c.checked(c.pool.Dial, true)); err == nil {
 			break
 		}
 	}

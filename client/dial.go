@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 )
 
@@ -9,25 +11,27 @@ import (
 // that speaks another of the protocols on that port. The connection is not logged in, and the
 // caller must close it. A server that names another cluster is refused.
 func (c *Client) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return c.dialChecked(ctx, addr, false)
+	return c.checked(c.pool.Dial, false)(ctx, addr)
 }
 
-// dialMember is Dial for an address that the cluster has named. The server must answer, so that its cluster is known.
-func (c *Client) dialMember(ctx context.Context, addr string) (net.Conn, error) {
-	return c.dialChecked(ctx, addr, true)
-}
+type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
-// dialChecked checks the server's cluster on one of the client's own connections, since other protocols cannot ask
-// for it. The check follows the dial, so it also notices an address that changes hands in between.
-func (c *Client) dialChecked(ctx context.Context, addr string, mustAnswer bool) (net.Conn, error) {
-	nc, err := c.pool.Dial(ctx, addr)
-	if err != nil || c.ClusterID() == 0 {
-		return nc, err
+// checked adds a check of the server's cluster to dial. That takes one of the client's own connections, since other
+// protocols cannot ask for the cluster. The check follows the dial, so it also notices an address that changes hands in
+// between. Unless mustAnswer is set, a server that does not answer it passes.
+func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		nc, err := dial(ctx, addr)
+		if err != nil || c.ClusterID() == 0 {
+			return nc, err
+		}
+		ctx, cancel := c.metaContext(ctx)
+		defer cancel()
+		_, err = c.pool.Connect(ctx, addr)
+		if err != nil && (mustAnswer || errors.Is(err, ErrOtherCluster)) {
+			nc.Close()
+			return nil, fmt.Errorf("%s: %w", addr, err)
+		}
+		return nc, nil
 	}
-	err = c.checkServer(ctx, addr)
-	if err != nil && (mustAnswer || c.metas.IsForeign(addr)) {
-		nc.Close()
-		return nil, err
-	}
-	return nc, nil
 }

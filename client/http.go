@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net"
 	"net/http"
 )
 
@@ -9,12 +10,7 @@ import (
 // client's TLS configuration and credentials and ignores proxy settings. The caller must check the
 // status and close the body.
 func (c *Client) HTTPGet(ctx context.Context, addr, path string) (*http.Response, error) {
-	if c.metas.IsForeign(addr) {
-		if err := c.checkServer(ctx, addr); err != nil {
-			return nil, err
-		}
-	}
-	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true, DialContext: c.cfg.dial}
+	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true, DialContext: c.dialHTTP}
 	if c.cfg.tls != nil {
 		scheme, transport.TLSClientConfig = "https://", c.cfg.tls.Clone()
 	}
@@ -30,4 +26,14 @@ func (c *Client) HTTPGet(ctx context.Context, addr, path string) (*http.Response
 		req.Header.Set("Authorization", header)
 	}
 	return (&http.Client{Transport: transport}).Do(req)
+}
+
+// dialHTTP leaves TLS to the HTTP transport.
+func (c *Client) dialHTTP(ctx context.Context, network, addr string) (net.Conn, error) {
+	dial := c.cfg.dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	plain := func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, network, addr) }
+	return c.checked(plain, false)(ctx, addr)
 }

@@ -9,9 +9,12 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
+// ErrOtherCluster is the cause of a failure at an address that leads to another cluster than the client's.
+var ErrOtherCluster = mux.ErrOtherCluster
+
 // majorityWait bounds how long Open waits for further meta servers, if the first answers leave open which cluster has
-// most of the given addresses.
-const majorityWait = 300 * time.Millisecond
+// most of the given addresses. It leaves the caller at least half of its time.
+const majorityWait = time.Second
 
 // ClusterID returns the random number that identifies the client's cluster. It is 0 if the servers do not tell it, as
 // the servers of Apache Pegasus do not.
@@ -54,7 +57,7 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 	for left := len(metas) - 1; left >= 0; left-- {
 		err := <-errs
 		if err == nil {
-			c.awaitMajority(errs, left)
+			c.awaitMajority(ctx, errs, left)
 			return nil
 		}
 		if errors.Is(kindOfLocal(err), ErrDenied) {
@@ -66,8 +69,9 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 }
 
 // awaitMajority waits for the attempts to connect that are left, for as long as they can decide the cluster.
-func (c *Client) awaitMajority(attempts <-chan error, left int) {
-	late := time.After(majorityWait)
+func (c *Client) awaitMajority(ctx context.Context, attempts <-chan error, left int) {
+	deadline, _ := ctx.Deadline() // join has set one
+	late := time.After(min(majorityWait, time.Until(deadline)/2))
 	for ; left > 0 && c.metas.Undecided(); left-- {
 		select {
 		case <-attempts:
@@ -75,14 +79,4 @@ func (c *Client) awaitMajority(attempts <-chan error, left int) {
 			return
 		}
 	}
-}
-
-// checkServer fails unless the server at addr answers, and names no other cluster.
-func (c *Client) checkServer(ctx context.Context, addr string) error {
-	ctx, cancel := c.metaContext(ctx)
-	defer cancel()
-	if _, err := c.pool.Connect(ctx, addr); err != nil {
-		return fmt.Errorf("%s: %w", addr, err)
-	}
-	return nil
 }

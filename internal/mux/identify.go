@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -64,6 +65,14 @@ func (i *identifier) OnLost(uint32, bool, error) {}
 
 func (i *identifier) OnReply(_ uint32, r Reply) {
 	c := (*Conn)(i)
+	c.mu.Lock()
+	holds := c.identity == askingFirst
+	c.mu.Unlock()
+	if holds && string(r.Error) == code.Busy.String() {
+		time.Sleep(checkEvery) // the reader has no other replies to hand over
+		c.askIdentity(c.nc)
+		return
+	}
 	answer, state := decodeIdentity(r)
 	c.cluster.Store(answer.ClusterID)
 	if !c.node.pool.opts.Admit(c.node.addr, answer) {
@@ -71,7 +80,7 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 		return
 	}
 	c.mu.Lock()
-	if c.identity == askingFirst {
+	if holds {
 		c.writing = false
 	}
 	c.identity = state

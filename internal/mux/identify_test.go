@@ -17,6 +17,7 @@ import (
 
 // member is a server that names its cluster, and counts the other requests.
 type member struct {
+	busyTimes                  int64 // so many questions get ERR_BUSY
 	refusal                    code.Code
 	cluster, questions, others atomic.Int64
 }
@@ -36,8 +37,12 @@ func (m *member) serve(nc net.Conn) {
 		} else {
 			m.others.Add(1)
 		}
+		refusal := m.refusal
+		if m.questions.Load() <= m.busyTimes {
+			refusal = code.Busy
+		}
 		answer := &arion.MetasResponse{Err: base.ErrorCodeOf(code.OK), ClusterID: m.cluster.Load()}
-		_, _ = nc.Write(frame.AppendReply(nil, &h, m.refusal.String(), answer))
+		_, _ = nc.Write(frame.AppendReply(nil, &h, refusal.String(), answer))
 	}
 }
 
@@ -61,7 +66,7 @@ func TestEachConnectionAsksForTheClusterOnce(t *testing.T) {
 }
 
 func TestAnotherClusterGetsNoRequest(t *testing.T) {
-	m := new(member)
+	m := &member{busyTimes: 2}
 	m.cluster.Store(2)
 	addr, p := server(t, m.serve), testPool(t, admitFirstCluster)
 	large := frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionPing}, base.BlobOf(make([]byte, BulkFrame)))

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -96,19 +95,19 @@ func TestNothingIsSentToANodeOfAnotherCluster(t *testing.T) {
 		n.requireReaches(idle, "prod")
 		n.pass("replica1")
 		for _, c := range []*client.Client{idle, n.open(n.prod.Metas())} {
-			err := c.Table("records").Set(ctx, []byte("owner"), nil, []byte("stray"))
+			_, err := c.HTTPGet(ctx, node, "/metrics") //nolint:bodyclose // there is no response
+			require.ErrorIs(t, err, client.ErrOtherCluster)
+			err = c.Table("records").Set(ctx, []byte("owner"), nil, []byte("stray"))
 			require.ErrorContains(t, err, "another cluster")
 			require.True(t, client.IsRetryable(err) && !client.IsUnknownOutcome(err), err)
 
 			_, err = admin.New(c).RemoteCommand(ctx, node, "server-info")
-			require.ErrorIs(t, err, mux.ErrOtherCluster)
+			require.ErrorIs(t, err, client.ErrOtherCluster)
 			require.False(t, admin.IsUnknownOutcome(err))
 			_, err = c.Table("bins").Bins(ctx)
-			require.ErrorIs(t, err, mux.ErrOtherCluster)
+			require.ErrorIs(t, err, client.ErrOtherCluster)
 			_, err = c.Dial(ctx, node)
-			require.ErrorIs(t, err, mux.ErrOtherCluster)
-			_, err = c.HTTPGet(ctx, node, "/metrics") //nolint:bodyclose // there is no response
-			require.ErrorIs(t, err, mux.ErrOtherCluster)
+			require.ErrorIs(t, err, client.ErrOtherCluster)
 		}
 
 		forwards := rpc.NewPool(rpc.PoolOptions{Dial: n.dial, Cluster: idle.ClusterID})

@@ -9,16 +9,21 @@ import (
 // A client stays with one cluster, whoever gets the addresses of its servers. Only the meta servers' addresses that
 // the caller has given can say which cluster that is, and a single one of them may have changed hands too:
 //
-//   - At first, the cluster with the most of the given addresses is chosen.
+//   - At first, the cluster with the most of the given addresses is chosen. Until that cluster has answered at most of
+//     them, it gives way to one that does.
 //   - Another cluster replaces it at once if it has all known addresses of meta servers, as a recreated one has.
-//   - Otherwise it needs most of the given addresses, and no meta server of the present cluster may answer.
+//   - Otherwise the other cluster needs most of the given addresses, and no meta server of the present one may answer.
+//   - A cluster without nodes replaces none. Its meta servers may only have lost their directories, while the nodes
+//     of the present cluster still serve.
 //
-// A cluster has an address if it has answered there, or if it names that address among its meta servers.
+// A cluster has an address if it has answered there, or if it names that address among its meta servers and no other
+// cluster has answered there.
 
 // claim is what a server has last said of its cluster.
 type claim struct {
-	cluster int64
-	metas   []string
+	cluster  int64
+	metas    []string
+	hasNodes bool
 }
 
 // Cluster returns the id of the client's cluster, or 0 if it is not known.
@@ -30,7 +35,7 @@ func (m *Metas) Cluster() int64 {
 
 // Resume starts from what an earlier client has learnt, unless cluster is 0. It must precede all other calls.
 func (m *Metas) Resume(cluster int64, metas []string) {
-	m.cluster = cluster
+	m.cluster, m.confirmed = cluster, cluster != 0
 	if cluster != 0 && len(metas) > 0 {
 		m.adopt(metas, metas, true)
 	}
@@ -38,7 +43,7 @@ func (m *Metas) Resume(cluster int64, metas []string) {
 
 // Admit implements mux.Options.Admit. It admits a server that does not name its cluster.
 func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
-	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)]}
+	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)], len(server.Servers) > 0}
 	m.mu.Lock()
 	if said.cluster == 0 {
 		delete(m.claims, addr)
@@ -46,11 +51,13 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
 		return true
 	}
 	m.claims[addr] = said
-	if said.cluster != m.cluster && m.decidesLocked(addr, said) {
+	m.confirmed = m.confirmed || m.hasAnsweredMostLocked(m.cluster)
+	decides := said.cluster != m.cluster && m.decidesLocked(addr, said)
+	if decides && (said.hasNodes || m.cluster == 0) {
 		m.joinAndUnlock(said.cluster)
 		return true
 	}
-	foreign := m.isForeignLocked(addr)
+	foreign := m.cluster != 0 && said.cluster != m.cluster && !decides
 	m.mu.Unlock()
 	if foreign {
 		m.troubled()
@@ -66,8 +73,15 @@ func (m *Metas) decidesLocked(addr string, said claim) bool {
 		return false
 	case m.cluster == 0:
 		return 2*m.countLocked(said, given) > len(given)
+	case !m.confirmed && m.hasAnsweredMostLocked(said.cluster):
+		return true
 	}
 	return m.countLocked(said, m.addrs) == len(m.addrs)
+}
+
+// hasAnsweredMostLocked reports whether a cluster has answered at most of the given addresses.
+func (m *Metas) hasAnsweredMostLocked(cluster int64) bool {
+	return 2*m.countLocked(claim{cluster: cluster}, m.addrs[:m.given]) > m.given
 }
 
 // Undecided reports whether servers have named their clusters, but none of those has most of the given addresses yet.
@@ -89,11 +103,15 @@ func (m *Metas) Settle() {
 }
 
 // followSuccessor is called when no meta server of the client's cluster answers. A successor may have fewer meta
-// servers than there are given addresses, and then needs only most of its own among them.
-func (m *Metas) followSuccessor() {
+// servers than there are given addresses. Most of its own are then enough, unless nodes of the client's cluster answer.
+func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.mu.Lock()
 	best, count := m.rivalLocked()
-	if 2*count <= min(m.given, len(best.metas)) {
+	size := m.given
+	if !nodesAnswer {
+		size = min(size, len(best.metas))
+	}
+	if !best.hasNodes || 2*count <= size {
 		m.mu.Unlock()
 		return
 	}
@@ -117,7 +135,8 @@ func (m *Metas) rivalLocked() (best claim, most int) {
 // countLocked counts those of addrs that the cluster of a claim has.
 func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 	for _, addr := range addrs {
-		if m.claims[addr].cluster == said.cluster || slices.Contains(said.metas, addr) {
+		there, answered := m.claims[addr]
+		if (answered && there.cluster == said.cluster) || (!answered && slices.Contains(said.metas, addr)) {
 			count++
 		}
 	}
@@ -126,19 +145,7 @@ func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 
 // joinAndUnlock chooses a cluster, and ends the connections to all others.
 func (m *Metas) joinAndUnlock(cluster int64) {
-	m.cluster = cluster
+	m.cluster, m.confirmed = cluster, m.hasAnsweredMostLocked(cluster)
 	m.mu.Unlock()
 	m.pool.KeepCluster(cluster)
-}
-
-// IsForeign reports whether the server at addr has named another cluster when it was last asked.
-func (m *Metas) IsForeign(addr string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.isForeignLocked(addr)
-}
-
-func (m *Metas) isForeignLocked(addr string) bool {
-	said, known := m.claims[addr]
-	return known && m.cluster != 0 && said.cluster != m.cluster
 }

@@ -72,9 +72,11 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	for _, r := range told {
 		named = append(named, r.Metas...)
 	}
+	nodesAnswer := false
 	if len(told) < len(asked) {
 		rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 		for _, r := range m.ask(ctx, servers[:min(len(servers), serversAsked)]) {
+			nodesAnswer = true
 			named = append(named, r.Metas...)
 		}
 	}
@@ -85,7 +87,7 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	members := slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return told[addr] == nil && found[addr] == nil })
 	if len(members) == 0 {
 		if len(told) == 0 && ctx.Err() == nil {
-			m.followSuccessor()
+			m.followSuccessor(nodesAnswer)
 		}
 		return nil
 	}

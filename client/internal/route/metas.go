@@ -46,8 +46,9 @@ type Metas struct {
 	trouble chan struct{} // signalled when a meta server has failed
 
 	// See identity.go.
-	cluster int64            // 0 = not known yet
-	claims  map[string]claim // by address, of the servers that have named their cluster
+	cluster   int64            // 0 = not known yet
+	confirmed bool             // it has answered at most of the given addresses
+	claims    map[string]claim // by address, of the servers that have named their cluster
 }
 
 // NewMetas makes the set; addrs must not be empty.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -163,7 +163,7 @@ func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command strin
 	}
 	answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
 	for i, s := range servers {
-		if s.role == userSpecified && errors.Is(answers[i].Err, mux.ErrOtherCluster) && !isListed(ctx, a, s.addr) {
+		if s.role == userSpecified && errors.Is(answers[i].Err, client.ErrOtherCluster) && !isListed(ctx, a, s.addr) {
 			answers[i].Text, answers[i].Err = askOtherCluster(ctx, c, s.addr, command, args)
 		}
 	}

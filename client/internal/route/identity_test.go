@@ -1,0 +1,52 @@
+package route
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var threeMetas = []string{"a:1", "b:1", "c:1"}
+
+// inFirstCluster returns a set at all of whose addresses cluster 1 has answered.
+func inFirstCluster(t *testing.T, addrs ...string) *Metas {
+	m := NewMetas(newPool(t), addrs)
+	for _, addr := range addrs {
+		require.True(t, m.Admit(addr, whereabouts(1, addrs, "node:1")))
+	}
+	return m
+}
+
+func TestEmptyCatalogLeavesTheClientWithItsNodes(t *testing.T) {
+	m := inFirstCluster(t, "a:1")
+	require.True(t, m.Admit("a:1", whereabouts(2, []string{"a:1"})), "doctor must reach it")
+	m.followSuccessor(false)
+	require.True(t, m.Admit("node:1", whereabouts(1, nil)))
+
+	require.True(t, m.Admit("a:1", whereabouts(2, []string{"a:1"}, "node:2")))
+	require.False(t, m.Admit("node:1", whereabouts(1, nil)), "with nodes, it is a recreated cluster")
+}
+
+func TestLateMajorityCorrectsTheFirstChoice(t *testing.T) {
+	for _, named := range [][]string{{"a:1"}, threeMetas} {
+		m := NewMetas(newPool(t), threeMetas)
+		stranger := whereabouts(2, named, "node:2")
+		m.Admit("a:1", stranger)
+		m.Settle()
+		m.Admit("b:1", whereabouts(1, nil, "node:1"))
+		require.True(t, m.Admit("c:1", whereabouts(1, nil, "node:1")))
+		require.False(t, m.Admit("a:1", stranger))
+	}
+}
+
+func TestSmallerClusterIsFollowedOnlyWhenNoNodeAnswers(t *testing.T) {
+	m := inFirstCluster(t, threeMetas...)
+	require.False(t, m.Admit("a:1", whereabouts(2, []string{"a:1"}, "node:2")))
+	m.followSuccessor(true)
+	require.EqualValues(t, 1, m.Cluster())
+	m.followSuccessor(false)
+	require.EqualValues(t, 2, m.Cluster())
+
+	m.Admit("b:1", whereabouts(1, threeMetas, "node:1"))
+	require.EqualValues(t, 1, m.Cluster(), "the majority has returned")
+}
