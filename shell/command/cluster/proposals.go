@@ -97,10 +97,10 @@ type location struct {
 // spell returns the form of a node's address that the location has: shards are listed by name, and partitions by IP
 // address.
 func (l location) spell(n admin.NamedNode) string {
-	if l.Leader == n.Name || slices.Contains(l.Followers, n.Name) {
-		return n.Name
+	if l.Leader == n.Addr || slices.Contains(l.Followers, n.Addr) {
+		return n.Addr
 	}
-	return n.Addr
+	return n.Name
 }
 
 func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (location, error) {

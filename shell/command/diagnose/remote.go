@@ -62,7 +62,7 @@ func remoteFlags(f *pflag.FlagSet) {
 func flushFlags(f *pflag.FlagSet) {
 	remoteFlags(f)
 	f.Lookup("node_type").DefValue = "replica-server"
-	_ = f.Set("node_type", "replica-server") // a text takes any value
+	_ = f.Lookup("node_type").Value.Set("replica-server") // a text takes any value
 }
 
 // server is an address with its role.
