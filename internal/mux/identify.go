@@ -2,6 +2,7 @@ package mux
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -114,5 +115,15 @@ func (p *Pool) KeepCluster(id int64) {
 		if named != 0 && named != id {
 			c.fail(ErrOtherCluster, 0)
 		}
+	}
+}
+
+// Recheck lets Options.Admit judge the server to which addr leads now. It takes a connection of its own, since the open
+// ones stay with their server when a name gets another IP address.
+func (p *Pool) Recheck(ctx context.Context, addr string) {
+	c, err := newNode(p, addr).Conn(0)
+	if err == nil {
+		_, _ = c.Call(ctx, p.ping) // only the question that precedes it matters
+		c.fail(errIdle, 0)
 	}
 }

@@ -1,6 +1,7 @@
 package duplicate
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -46,10 +47,14 @@ func newLink(r *Runner, c *client.Client, pegasus bool) *link {
 	l := &link{table: func(name string) remote { return c.Table(name) }, end: cancel}
 	r.done.Go(func() {
 		defer c.Close()
+		var first int64
 		for ; !pegasus && ctx.Err() == nil; wait.Sleep(ctx, metasEvery) {
-			if metas := c.MetaServers(ctx); metas != nil {
+			metas := c.MetaServers(ctx)
+			first = cmp.Or(first, c.ClusterID())
+			// A cluster that the client has followed since may be a stranger, which must not outlast a restart.
+			if metas != nil && c.ClusterID() == first {
 				r.mu.Lock()
-				l.group = metaGroup{c.ClusterID(), metas}
+				l.group = metaGroup{first, metas}
 				r.mu.Unlock()
 			}
 		}

@@ -181,3 +181,18 @@ func TestLearntMetaAddressesDoNotChooseTheCluster(t *testing.T) {
 		}
 	})
 }
+
+func TestClientReturnsFromAStranger(t *testing.T) {
+	runNeighbours(t, 1, func(t *testing.T, n *neighbours) {
+		c := n.open(n.prod.Metas())
+		n.pass("meta1", "replica1")
+		n.requireReaches(c, "staging")
+		time.Sleep(30 * time.Second)
+
+		n.mu.Lock()
+		n.passed = nil // the connections stay open, as when a name service catches up
+		n.mu.Unlock()
+		time.Sleep(5 * time.Second)
+		n.requireReaches(c, "prod")
+	})
+}

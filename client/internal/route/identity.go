@@ -1,9 +1,13 @@
 package route
 
 import (
+	"context"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/hostname"
 )
 
 // A client stays with one cluster, whoever gets the addresses of its servers. Only the meta servers' addresses that
@@ -13,6 +17,8 @@ import (
 //     them, it gives way to one that does.
 //   - Another cluster replaces it at once if it has all known addresses of meta servers, as a recreated one has.
 //   - Otherwise the other cluster needs most of the given addresses, and no meta server of the present one may answer.
+//   - A name can lead to a stranger for as long as its former IP address is cached. So the cluster that the client has
+//     left, or one that advertises the given name itself, needs only to answer at most of the given addresses.
 //   - A cluster without nodes replaces none. Its meta servers may only have lost their directories, while the nodes
 //     of the present cluster still serve.
 //
@@ -24,6 +30,34 @@ type claim struct {
 	cluster  int64
 	metas    []string
 	hasNodes bool
+}
+
+func (c claim) advertisesName(addr string) bool {
+	return !hostname.IsAddress(addr) && slices.Contains(c.metas, addr)
+}
+
+// For recheckFor after a change of the cluster, the given addresses are dialled anew every recheckEvery.
+const (
+	recheckFor   = 10 * time.Minute
+	recheckEvery = 2 * time.Second
+)
+
+// recheck looks for the cluster that the client has left, and reports whether that is still worth doing.
+func (m *Metas) recheck(ctx context.Context) bool {
+	m.mu.Lock()
+	given, recent := slices.Clone(m.addrs[:m.given]), m.left != 0 && time.Since(m.leftAt) < recheckFor
+	m.mu.Unlock()
+	if !recent {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, addr := range given {
+		calls.Go(func() { m.pool.Recheck(ctx, addr) })
+	}
+	calls.Wait()
+	return true
 }
 
 // Cluster returns the id of the client's cluster, or 0 if it is not known.
@@ -73,7 +107,8 @@ func (m *Metas) decidesLocked(addr string, said claim) bool {
 		return false
 	case m.cluster == 0:
 		return 2*m.countLocked(said, given) > len(given)
-	case !m.confirmed && m.hasAnsweredMostLocked(said.cluster):
+	case (!m.confirmed || said.cluster == m.left || said.advertisesName(addr)) &&
+		m.hasAnsweredMostLocked(said.cluster):
 		return true
 	}
 	return m.countLocked(said, m.addrs) == len(m.addrs)
@@ -145,6 +180,12 @@ func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 
 // joinAndUnlock chooses a cluster, and ends the connections to all others.
 func (m *Metas) joinAndUnlock(cluster int64) {
+	if cluster == m.left {
+		m.left = 0
+	} else if m.cluster != 0 {
+		m.left, m.leftAt = m.cluster, time.Now()
+		m.troubled()
+	}
 	m.cluster, m.confirmed = cluster, m.hasAnsweredMostLocked(cluster)
 	m.mu.Unlock()
 	m.pool.KeepCluster(cluster)

@@ -50,3 +50,12 @@ func TestSmallerClusterIsFollowedOnlyWhenNoNodeAnswers(t *testing.T) {
 	m.Admit("b:1", whereabouts(1, threeMetas, "node:1"))
 	require.EqualValues(t, 1, m.Cluster(), "the majority has returned")
 }
+
+func TestOnlyTheOwnerOfAGivenNameOutranksLearntAddresses(t *testing.T) {
+	for given, follows := range map[string]bool{"meta.example:1": true, "10.0.0.1:1": false} {
+		m := NewMetas(newPool(t), []string{given})
+		m.Resume(1, []string{"learnt:1"})
+		require.False(t, m.Admit(given, whereabouts(2, []string{"other:1"}, "node:2")))
+		require.Equal(t, follows, m.Admit(given, whereabouts(3, []string{given}, "node:3")), given)
+	}
+}

@@ -39,10 +39,14 @@ func (m *Metas) Follow(ctx context.Context) {
 		case <-time.After(learnGap):
 		}
 		m.Learn(ctx)
+		pause := learnEvery
+		if m.recheck(ctx) {
+			pause = recheckEvery
+		}
 		select {
 		case <-ctx.Done():
 		case <-m.trouble:
-		case <-time.After(learnEvery):
+		case <-time.After(pause):
 		}
 	}
 }
@@ -128,7 +132,7 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	}
 	calls.Wait()
 	for i, addr := range addrs {
-		if answers[i].ClusterID != 0 { // the server may have joined its cluster just now
+		if answers[i].ClusterID != 0 { // the server may have joined its cluster, or got its first node
 			m.Admit(addr, &answers[i])
 		}
 	}

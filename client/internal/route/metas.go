@@ -46,8 +46,10 @@ type Metas struct {
 	trouble chan struct{} // signalled when a meta server has failed
 
 	// See identity.go.
-	cluster   int64            // 0 = not known yet
-	confirmed bool             // it has answered at most of the given addresses
+	cluster   int64 // 0 = not known yet
+	confirmed bool  // it has answered at most of the given addresses
+	left      int64 // the cluster that it has replaced, or 0
+	leftAt    time.Time
 	claims    map[string]claim // by address, of the servers that have named their cluster
 }
 
