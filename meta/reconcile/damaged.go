@@ -19,6 +19,7 @@ import (
 //	L A B  →  L B  →  L a B  →  L a  →  L a b
 //
 // Every write thus reaches two logs, and the data of a removed replica stays beside its replacement; see StillNeeded.
+// Only if no node can be expected to take a, B is replaced first: L would otherwise remain the only sound copy.
 
 // repairDamaged plans the next step for a shard that cannot simply retire victim.
 func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.Replica, in Input) {
@@ -38,7 +39,7 @@ func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.R
 		case n.room < q.SizeBytes:
 			p.needRoom(n, q.SizeBytes)
 		case n.takes(in.Knobs) && cluster.canSend(q, in.Knobs): // else the shard would lack a voter while it waits
-			if p.sourceVerified(cluster, q, in) {
+			if p.sourceVerified(cluster, q, in, toTheEnd) {
 				p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 				cluster.copying(q, n, catalog.ForRepair)
 				n.room -= q.SizeBytes
@@ -51,7 +52,21 @@ func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.R
 // addsFirst reports whether a shard with too few sound replicas has to get another one before any is removed.
 func (cluster *clusterState) addsFirst(q *shardView) bool {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
-	return voters < want || (voters == want && cluster.hasSpareNode(q))
+	return (voters <= want && cluster.hasSpareNode(q)) || (voters < want && cluster.expectsSpareNode(q))
+}
+
+// expectsSpareNode reports whether a node without a replica of the shard seems to be merely restarting.
+func (cluster *clusterState) expectsSpareNode(q *shardView) bool {
+	for id, n := range cluster.nodes {
+		_, holds := q.p.On(id)
+		if holds || (n.State != catalog.NodeActive && n.State != catalog.NodeRelieved) {
+			continue
+		}
+		if (n.alive && !n.full) || (!n.alive && away(n.Node, cluster.nowUnixSec) < cluster.knobs.RepairDelay) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasSpareNode reports whether a node without a replica of the shard could take one, ignoring running copies.
@@ -65,7 +80,7 @@ func (cluster *clusterState) hasSpareNode(q *shardView) bool {
 }
 
 // canRetire reports whether the sound replicas can do without r. Even a damaged follower holds a second copy of the
-// log, so the last one stays until a missing replica has been added.
+// log, so the last one is left to repairDamaged.
 func (q *shardView) canRetire(r track.Replica) bool {
 	needed := r.Error != "" && q.isLastFollower(r) && q.table.ReplicaCount > 2
 	return !needed && q.Group().CanRemove(r.ID)
@@ -75,12 +90,16 @@ func (q *shardView) isLastFollower(r track.Replica) bool {
 	return q.Member(r.ID) != nil && len(q.Group().Voters) == 2
 }
 
-// canRemoveBesideDamaged reports whether r is out of service, and a leader without errors would go on committing
-// without it, by the votes of damaged followers.
+// canRemoveBesideDamaged reports whether r has failed or is lost, and a leader without errors would go on committing
+// without it, counting the votes of damaged followers.
 func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
 	leader := q.replica(q.Leader.ID)
-	if r.State == arion.ReplicaState_SERVING || !leader.CaughtUp || leader.Error != "" || q.isLastFollower(r) {
+	broken := r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
+	if !broken || !leader.CaughtUp || leader.Error != "" {
 		return false
+	}
+	if q.isLastFollower(r) && q.voters() > 2 {
+		return false // the replica that raft has already removed goes first
 	}
 	g := q.Group()
 	for i, v := range g.Voters {
@@ -103,6 +122,7 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) str
 		n := cluster.nodes[o.NodeID]
 		return q.canRemoveBesideDamaged(o) && n != nil && n.usable() && n.room >= q.SizeBytes
 	}
+	limit := ""
 	switch {
 	case q.allDamaged():
 		return "repair waits for a replica without damage to copy from"
@@ -113,15 +133,17 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) str
 		return "too few other replicas work to remove it, and " + ops.NoSpareNode
 	case !slices.ContainsFunc(q.Replicas, fitsInPlace):
 		return ops.NoSpareNode + ", nor can its own node take a second copy"
+	default:
+		limit = "; if the leader cannot read the shard within five minutes, add a replica server"
 	}
 	if !q.canRetire(r) && !cluster.canSend(q, k) {
 		return waitsForCopies
 	}
 	if r.State != arion.ReplicaState_FAILED {
-		return "it is about to be replaced"
+		return "it is about to be replaced" + limit
 	}
 	return fmt.Sprintf("it is replaced once it has been failing for %s and the leader has read all its own data",
-		k.RepairDelay)
+		k.RepairDelay) + limit
 }
 
 // What a repair may wait for without any need for an operator.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -114,6 +115,7 @@ func TestRepairInPlaceWaitsAndSaysForWhat(t *testing.T) {
 		prepare func(*fleet)
 	}{
 		{"the leader has read all", func(f *fleet) { f.checksum = `[{"error": "Input/output error"}]` }},
+		{"add a replica server", func(f *fleet) { f.checksum = unfinishedRead }},
 		{"a replica without damage", also(func(r *arion.ReplicaReport) { r.Error = "damaged" })},
 		{"too few other replicas", also(func(r *arion.ReplicaReport) { r.Lagging = lagging })},
 		{"no other node", func(f *fleet) { f.setAlive(3, false) }},
@@ -128,18 +130,105 @@ func TestRepairInPlaceWaitsAndSaysForWhat(t *testing.T) {
 	}
 }
 
-func TestLastDamagedFollowerStaysWhileAReplicaIsMissing(t *testing.T) {
+const unfinishedRead = `[{"error": "context deadline exceeded"}]`
+
+func TestUnfinishedReadIsRepeatedSeldomAndSufficesWithASpareNode(t *testing.T) {
+	f, reads := restingFleet(t, 3, 1), 0
+	f.commanded = func(int64, *admin.Command) string {
+		reads++
+		return unfinishedRead
+	}
+	f.damage([]int64{2, 3}, nil)
+	f.run(int(proofAgain.Seconds()) + 300)
+	require.Equal(t, []int64{1, 2, 3}, f.voters())
+	require.Equal(t, 2, reads)
+	f.join()
+	f.settle(f.w.check)
+	require.Equal(t, []int64{1, 4, 5}, f.voters())
+}
+
+// withOneDamagedFollower returns a fleet whose shard lacks its replica on node 2, which is full.
+func withOneDamagedFollower(t *testing.T) *fleet {
 	f := restingFleet(t, 3, 1)
 	f.setFree(2, 5)
 	f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
 	f.run(10)
 	f.damage([]int64{3}, nil)
-	f.run(300)
+	return f
+}
+
+func TestLastDamagedFollowerIsReplacedIfNoOtherNodeCanHelp(t *testing.T) {
+	relieve := &catalog.SetNodeState{NodeID: 2, State: catalog.NodeRelieved}
+	for name, c := range map[string]struct {
+		prepare  func(*fleet)
+		follower int64
+	}{
+		"the third node is full":     {func(*fleet) {}, 4},
+		"it stays down":              {func(f *fleet) { f.setAlive(2, false) }, 4},
+		"it is about to restart":     {func(f *fleet) { f.setFree(2, 50); f.w.must(relieve) }, 3},
+		"the follower lacks room":    {func(f *fleet) { f.setFree(3, 10) }, 3},
+		"the leader is not verified": {func(f *fleet) { f.checksum = unfinishedRead }, 3},
+	} {
+		f := withOneDamagedFollower(t)
+		c.prepare(f)
+		f.run(300)
+		require.Equal(t, []int64{1, c.follower}, f.voters(), name)
+	}
+}
+
+func TestLastDamagedFollowerStaysWhileTheThirdNodeRestarts(t *testing.T) {
+	f := withOneDamagedFollower(t)
+	f.run(50)
+	f.setAlive(2, false)
+	f.run(50)
 	require.Equal(t, []int64{1, 3}, f.voters())
 	require.Contains(t, f.trouble(), "no other node")
 	f.setFree(2, 50)
-	f.settle(f.w.check)
+	f.setAlive(2, true)
+	f.settle(func() { require.GreaterOrEqual(t, len(f.voters()), 2) })
 	require.Equal(t, []int64{1, 4, 5}, f.voters())
+}
+
+func TestSoundReplicaIsNotRemovedByTheVoteOfADamagedOne(t *testing.T) {
+	f := restingFleet(t, 3, 1)
+	f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
+	f.damage([]int64{3}, func(r *arion.ReplicaReport) {
+		if r.ReplicaID == 2 {
+			r.State = arion.ReplicaState_OPENING
+		}
+	})
+	f.run(10)
+	require.Equal(t, []int64{1, 2, 3}, f.voters())
+}
+
+func TestRepairInPlaceOfOtherReplicaCounts(t *testing.T) {
+	for _, c := range []struct{ replicas, sound int }{{2, 1}, {4, 1}, {4, 2}, {5, 1}, {5, 2}, {5, 3}} {
+		f, ids := newFleet(t, c.replicas), []int64{1, 2, 3, 4, 5}[:c.replicas]
+		f.create("t", [][]int64{ids})
+		f.settle(func() {})
+		f.damage(ids[c.sound:], nil)
+		f.run(1)
+		f.settle(func() {
+			require.Subset(t, f.voters(), ids[:c.sound], c)
+			require.GreaterOrEqual(t, len(f.voters()), min(2, c.replicas-1), c)
+		})
+		require.Len(t, f.voters(), c.replicas, c)
+		require.Greater(t, slices.Min(f.voters()[c.sound:]), int64(c.replicas), c)
+	}
+}
+
+func TestSoundReplicaStaysWhenADamagedOneTakesTheLeadInMidRepair(t *testing.T) {
+	f := restingFleet(t, 3, 1)
+	f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
+	f.w.transfer(Move{TableID: 1, To: catalog.Replica{ID: 3, NodeID: 3}})
+	f.damage([]int64{2, 3}, func(r *arion.ReplicaReport) {
+		if r.ReplicaID == 3 {
+			r.State = arion.ReplicaState_SERVING
+		}
+	})
+	f.checksum = `[{"error": "Input/output error"}]`
+	f.run(300)
+	require.Subset(t, f.voters(), []int64{1, 3})
 }
 
 func TestFailedReplicaStaysUntilTheLeaderHasReadAllItsData(t *testing.T) {

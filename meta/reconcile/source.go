@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,14 +27,29 @@ type source struct {
 	shardID
 	term    int64
 	address string
+	extent  extent
 }
 
+// extent is how much of its data a leader must have read.
+type extent int
+
+const (
+	// untilTimeout lets a shard pass that is too large to be read in time, or it could never be repaired.
+	untilTimeout extent = iota
+	// toTheEnd is for a removal after which the shard depends on the leader's data.
+	toTheEnd
+)
+
 // sourceVerified reports whether the shard's leader has read all its data, and otherwise plans that it does.
-func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input) bool {
-	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID)}
+func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input, e extent) bool {
+	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID), e}
 	readable, asked := in.Verified[leader]
 	if !asked {
-		p.Verify = append(p.Verify, leader)
+		at := len(p.Verify)
+		for at > 0 && p.Verify[at-1].extent > e { // reads that may never succeed must not starve the others
+			at--
+		}
+		p.Verify = slices.Insert(p.Verify, at, leader)
 	}
 	return readable
 }
@@ -48,7 +64,7 @@ type sourceChecks struct {
 
 type verdict struct {
 	readable bool
-	at       time.Time
+	expires  time.Time
 }
 
 func newSourceChecks() *sourceChecks {
@@ -61,7 +77,7 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 	defer c.mu.Unlock()
 	readable := map[source]bool{}
 	for leader, v := range c.recent {
-		if now.Sub(v.at) > verdictLife {
+		if now.After(v.expires) {
 			delete(c.recent, leader)
 		} else {
 			readable[leader] = v.readable
@@ -75,14 +91,14 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
 		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
 		answer := l.readAll(ctx, leader.address, leader.shardID)
-		readable := showsNoDamage(answer)
+		readable, life := leader.extent.judge(answer)
 		if !readable {
 			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
 				Warn("a failed replica is not removed, because the leader has not shown that it can read all its data")
 		}
 		l.sources.mu.Lock()
 		defer l.sources.mu.Unlock()
-		l.sources.recent[leader] = verdict{readable, l.o.Now()}
+		l.sources.recent[leader] = verdict{readable, l.o.Now().Add(life)}
 	})
 }
 
@@ -93,11 +109,14 @@ func (l *Loop) readAll(ctx context.Context, address string, id shardID) string {
 	return peer.Command(ctx, l.o.Caller, address, "replica.checksum", fmt.Sprintf("%d.%d", id.table, id.shard))
 }
 
-// showsNoDamage judges an answer of replica.checksum. A shard that is too large to be read in time passes, or it could
-// never be repaired. The data of the removed replica is kept in any case.
-func showsNoDamage(answer string) bool {
+// judge reports whether an answer of replica.checksum passes, and for how long that counts.
+func (e extent) judge(answer string) (readable bool, life time.Duration) {
 	failure, answered := readFailure(answer)
-	return answered && (failure == "" || failure == context.DeadlineExceeded.Error())
+	timedOut := failure == context.DeadlineExceeded.Error()
+	if timedOut && e == toTheEnd {
+		return false, proofAgain
+	}
+	return answered && (failure == "" || timedOut), verdictLife
 }
 
 // readFailure returns the error in an answer of replica.checksum, which is empty if the replica has read everything.
