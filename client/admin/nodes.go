@@ -191,7 +191,7 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 // left as it is by both.
 func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err error) {
 	drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
-	if err != nil || len(drains.Jobs()) > 0 {
+	if err != nil || jobOf(drains.Jobs(), node) != nil {
 		return func() {}, err
 	}
 	_, err = a.DrainNode(ctx, node, true)
