@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// The scripts of the manuals do not notice a guess that changes. So generated files, statements and Python calls must
-// give the results of the last release, except where differencesFile says why those were wrong.
+// The scripts of the manuals do not notice a guess that changes. So generated files, statements, Python calls and Go
+// programs must give the results of the last release, except where differencesFile says why those were wrong.
 const (
 	resultsFile     = "testdata/generated/results.json"
 	differencesFile = "testdata/generated/differences.txt"
@@ -113,14 +113,16 @@ func comparedMembers(verb string, summary map[string]json.RawMessage, members []
 	return text
 }
 
-// runRelease runs the cases with -released.program, and with the Python client of the commit -released.scripts.
+// runRelease runs the cases with -released.program, and with the clients of the commit -released.scripts.
 func runRelease(t *testing.T) (releasedResults, []generatedCase) {
 	checkout := t.TempDir()
-	unpack := exec.Command("sh", "-c", `git archive "$0" clients/python | tar -x -C "$1"`, *scriptsOf, checkout)
+	unpack := exec.Command("sh", "-c", `git archive "$0" | tar -x -C "$1"`, *scriptsOf, checkout)
 	unpack.Dir = Root(t)
 	out, err := unpack.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	cases := newScriptBox(t, *writeWith).runGenerated(checkout, allCases)
+	programs := allCases.generateGo()
+	runGoIn(t, checkout, programs)
+	cases := append(newScriptBox(t, *writeWith).runGenerated(checkout, allCases), programs...)
 	results := releasedResults{Commit: *scriptsOf, Inputs: checksumOfInputs(cases), Members: membersOfCases(cases)}
 	for some := range slices.Chunk(cases, 20) {
 		var sums []string
@@ -176,6 +178,8 @@ func TestGeneratedSampleEndsAsInTheLastRelease(t *testing.T) { compareGenerated(
 
 func compareGenerated(t *testing.T, counts caseCounts) {
 	program := cluster.Binary(t)
+	programs := counts.generateGo()
+	setOutputs(programs, runGoPrograms(t, commandsOf(programs))) // while no other test runs
 	t.Parallel()
 	var want releasedResults
 	var former []generatedCase
@@ -186,10 +190,10 @@ func compareGenerated(t *testing.T, counts caseCounts) {
 		require.NoError(t, err)
 		require.NoError(t, json.Unmarshal(text, &want))
 	}
-	all := slices.Concat(allCases.generate())
+	all := append(slices.Concat(allCases.generate()), allCases.generateGo()...)
 	require.Equal(t, want.Inputs, checksumOfInputs(all), "the generators have changed: run make record-generated")
 	box := newScriptBox(t, program)
-	cases := box.runGenerated(Root(t), counts)
+	cases := append(box.runGenerated(Root(t), counts), programs...)
 
 	accepted, sums := acceptedDifferences(t), strings.Fields(strings.Join(want.Checksums, " "))
 	var differences []string

@@ -15,12 +15,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 )
 
-// This file runs generated cases in a scriptBox.
+// This file runs generated cases.
 
 type generatedCase struct {
 	name     string
@@ -64,12 +65,12 @@ func generate(kind string, count int, draw func(r dice, name string) generatedCa
 }
 
 // caseCounts says how many cases of each kind are generated.
-type caseCounts struct{ files, statements, sequences int }
+type caseCounts struct{ files, statements, sequences, programs int }
 
 var (
-	allCases = caseCounts{files: 2000, statements: 500, sequences: 200}
+	allCases = caseCounts{files: 2000, statements: 500, sequences: 200, programs: 400}
 	// The sample's files fill a table, so that the same cases run alone as among allCases.
-	sampleOfCases = caseCounts{files: casesPerTable, statements: 60, sequences: 25}
+	sampleOfCases = caseCounts{files: casesPerTable, statements: 60, sequences: 25, programs: 50}
 )
 
 func (n caseCounts) generate() (ofShell, ofPython []generatedCase) {
@@ -77,7 +78,9 @@ func (n caseCounts) generate() (ofShell, ofPython []generatedCase) {
 	return ofShell, generate("python", n.sequences, pythonCase)
 }
 
-// runGenerated returns the cases with their outputs. checkout has the Python client.
+func (n caseCounts) generateGo() []generatedCase { return generate("go", n.programs, goCase) }
+
+// runGenerated returns the cases of the shell and of Python with their outputs. checkout has the Python client.
 func (b *scriptBox) runGenerated(checkout string, counts caseCounts) []generatedCase {
 	cases, sequences := counts.generate()
 	for _, c := range cases {
@@ -160,11 +163,7 @@ func (b *scriptBox) runInPython(checkout string, cases []generatedCase) {
 	b.createTable("python")
 	proxy := httptest.NewServer(denyingProxy(b.replica))
 	defer proxy.Close()
-	var calls, results [][]string
-	for _, c := range cases {
-		calls = append(calls, c.commands)
-	}
-	input, err := json.Marshal(calls)
+	input, err := json.Marshal(commandsOf(cases))
 	require.NoError(b.t, err)
 	var errs strings.Builder
 	address := proxy.Listener.Addr().String()
@@ -173,9 +172,38 @@ func (b *scriptBox) runInPython(checkout string, cases []generatedCase) {
 	python.Stdin, python.Stderr = strings.NewReader(string(input)), &errs
 	out, err := python.Output()
 	require.NoError(b.t, err, errs.String())
+	var results [][]string
 	require.NoError(b.t, json.Unmarshal(out, &results))
+	setOutputs(cases, results)
+}
+
+// runGoIn compiles the interpreter of Go programs in another checkout, and runs the cases there.
+func runGoIn(t *testing.T, checkout string, cases []generatedCase) {
+	dir := filepath.Join(checkout, "test", "goprograms")
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	for _, file := range []string{"goprogram_test.go", "goprogramcalls_test.go", "testdata/generated/gomain_test.go"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, filepath.Base(file)), []byte(readFile(t, file)), 0o600))
+	}
+	input, err := json.Marshal(commandsOf(cases))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "programs.json"), input, 0o600))
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "test", "-trimpath", "-vet=off").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	var results [][]string
+	require.NoError(t, json.Unmarshal([]byte(readFile(t, dir, "results.json")), &results))
+	setOutputs(cases, results)
+}
+
+func commandsOf(cases []generatedCase) (commands [][]string) {
+	for _, c := range cases {
+		commands = append(commands, c.commands)
+	}
+	return commands
+}
+
+func setOutputs(cases []generatedCase, outputs [][]string) {
 	for i := range cases {
-		cases[i].outputs = results[i]
+		cases[i].outputs = outputs[i]
 	}
 }
 
