@@ -134,7 +134,7 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) str
 	case !slices.ContainsFunc(q.Replicas, fitsInPlace):
 		return ops.NoSpareNode + ", nor can its own node take a second copy"
 	default:
-		limit = "; if the leader cannot read the shard within five minutes, add a replica server"
+		limit = "; if the leader cannot read the shard within an hour, add a replica server"
 	}
 	if !q.canRetire(r) && !cluster.canSend(q, k) {
 		return waitsForCopies

@@ -16,8 +16,8 @@ import (
 // be copied, reads all its data. If it meets damage, it reports that like any other.
 
 const (
-	// verifyTimeout outlasts the time after which a replica server stops reading.
-	verifyTimeout = 6 * time.Minute
+	// answerTime is how long a call outlasts the time after which a replica server stops reading.
+	answerTime = time.Minute
 	// verdictLife is how long the result counts. A leader that has failed is asked again after it.
 	verdictLife = 15 * time.Second
 )
@@ -39,6 +39,14 @@ const (
 	// toTheEnd is for a removal after which the shard depends on the leader's data.
 	toTheEnd
 )
+
+// limit is how long a server may read. Servers before release 1.1 always stop after five minutes.
+func (e extent) limit() time.Duration {
+	if e == toTheEnd {
+		return time.Hour
+	}
+	return 5 * time.Minute
+}
 
 // sourceVerified reports whether the shard's leader has read all its data, and otherwise plans that it does.
 func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input, e extent) bool {
@@ -90,7 +98,7 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
 		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
-		answer := l.readAll(ctx, leader.address, leader.shardID)
+		answer := l.readAll(ctx, leader.address, leader.shardID, leader.extent)
 		readable, life := leader.extent.judge(answer)
 		if !readable {
 			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
@@ -103,10 +111,11 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 }
 
 // readAll has a server read all the data of its replica of a shard, and returns the answer.
-func (l *Loop) readAll(ctx context.Context, address string, id shardID) string {
-	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+func (l *Loop) readAll(ctx context.Context, address string, id shardID, e extent) string {
+	ctx, cancel := context.WithTimeout(ctx, e.limit()+answerTime)
 	defer cancel()
-	return peer.Command(ctx, l.o.Caller, address, "replica.checksum", fmt.Sprintf("%d.%d", id.table, id.shard))
+	shard := fmt.Sprintf("%d.%d", id.table, id.shard)
+	return peer.Command(ctx, l.o.Caller, address, "replica.checksum", shard, e.limit().String())
 }
 
 // judge reports whether an answer of replica.checksum passes, and for how long that counts.

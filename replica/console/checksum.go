@@ -34,7 +34,7 @@ func (c *Console) checksum(args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), checksumTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), checksumLimit(args))
 	defer cancel()
 	lines := make([]checksumLine, 0, len(replicas))
 	for _, name := range slices.Sorted(maps.Keys(replicas)) {
@@ -47,6 +47,17 @@ func (c *Console) checksum(args []string) (string, error) {
 	}
 	text, err := json.Marshal(lines)
 	return string(text), err
+}
+
+// checksumLimit returns the duration in the second argument. Other words there are ignored, as in earlier releases.
+func checksumLimit(args []string) time.Duration {
+	if len(args) > 1 {
+		limit, err := time.ParseDuration(args[1])
+		if err == nil && limit > 0 {
+			return limit
+		}
+	}
+	return checksumTimeout
 }
 
 // compare starts a comparison of each selected shard that this node leads. It does not wait; the

@@ -32,7 +32,7 @@ func (c *Console) Register(r *remotecmd.Registry) {
 		},
 		{Name: "server-stat", Help: "replicas held and led", Run: c.stat},
 		{
-			Name: "replica.checksum", Args: "[table.shard]", Run: c.checksum,
+			Name: "replica.checksum", Args: "[table.shard [timeout]]", Run: c.checksum,
 			Help: "digest of the live records of one replica, or of all: equal on all replicas of a shard at the same applied index",
 		},
 		{
