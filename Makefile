@@ -267,7 +267,7 @@ LAST_RELEASE ?= d190aee2
 EARLIER_RELEASES ?= 87902cb3
 
 .PHONY: test-compare
-test-compare: setup ## give generated files, statements and Python calls to LAST_RELEASE and to this program, and compare the results
+test-compare: setup ## give generated files, statements, Python calls and Go programs to LAST_RELEASE and to this program, and compare the results
 	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
 	  scripts/test.sh program compare ./test/released -timeout $(TEST_TIMEOUT) -run TestGeneratedCases \
 	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
