@@ -2,6 +2,7 @@ package parse
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,7 +26,25 @@ var (
 	maybeTable = regexp.MustCompile(`^[^-\s]\S*$`)
 	// secondLine matches the end of a line before the word that may complete a lead.
 	secondLine = regexp.MustCompile(`(?i)^([ \t\r]*\n)[ \t]*(set|from)(\s|$)`)
+
+	// fieldLine matches a line that begins with an assignment or a test.
+	fieldLine = regexp.MustCompile(`(?i)^[ \t]*\w+[ \t]+` +
+		`([-+!<>]?=|[<>]+[ \d'"]|is +(not +)?null\b|(not +)?(in *\(|i?like +['"]|between .* and ))`)
+	furtherSet = regexp.MustCompile(`(?i)^[ \t]*set[ \t]+[^\s=]+[ \t]*[-+]?=`)
+	anyWhere   = regexp.MustCompile(`(?i)\bwhere\b`)
+	lastWhere  = regexp.MustCompile(`(?i)\swhere\s*$`)
 )
+
+// changeGoesOn reports whether the next line belongs to an update or delete, although it may resemble a command.
+// Fields have names such as count and version, and a forgotten comma before one must not cut off the filter.
+func (r *statementReader) changeGoesOn(next string) bool {
+	follows := func(word string) bool { return strings.EqualFold(r.lead[max(len(r.lead)-len(word), 0):], word) }
+	if r.last == "" || (!follows("set") && !follows("from")) {
+		return false
+	}
+	assigning := follows("set") && !slices.ContainsFunc(Texts(r.words), anyWhere.MatchString)
+	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
+}
 
 // joinLead passes over the line end between "update TABLE" and "set", or between "delete" and "from".
 func (s *scanner) joinLead(words []Word) {

@@ -89,6 +89,7 @@ func Continues(text, line string) bool {
 // statementReader reads the words of a command from its statement on.
 type statementReader struct {
 	*scanner
+	lead     string // the text before the statement
 	words    []Word
 	last     string // the latest part of the statement
 	verbatim bool   // that part was not wrapped in quotes
@@ -96,6 +97,7 @@ type statementReader struct {
 }
 
 func (r *statementReader) readAll() ([]Word, error) {
+	r.lead = r.text[:r.at]
 	for r.skipToWord() {
 		word, err := r.read()
 		if err != nil {
@@ -118,7 +120,7 @@ func (r *statementReader) skipToWord() bool {
 			return rest != "" && rest[0] != ';'
 		}
 		goesOn := openLine.MatchString(r.last) || clauseStart.MatchString(rest) || emptyLine.MatchString(rest)
-		if len(r.words) > 0 && !goesOn {
+		if len(r.words) > 0 && !goesOn && !r.changeGoesOn(rest) {
 			return false
 		}
 		r.at++
