@@ -86,6 +86,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	check.missingDollars(ctx, slices.DeleteFunc(check.terms(), func(t expr.Term) bool {
 		return t.IfMissing || sets(updated, t.Path) // negatedFields has judged the former
 	}))
+	check.qualifiedTargets(ctx, updated)
 	check.negatedTypes(ctx, updated)
 	check.times(ctx)
 	check.timelessBounds(ctx)
@@ -97,6 +98,9 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 			}
 		}
 	}
+	if check.err != nil && c.IsStrict() && isTransient(check.err) {
+		return check.err // with the status by which a script knows that it may try again
+	}
 	warnings := check.warnings()
 	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
 		warnings = append(warnings, "the filter could not be checked against the records: "+check.err.Error())
@@ -107,6 +111,10 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	c.doubts = check.doubts
 	c.PrintWarnings(warnings)
 	return nil
+}
+
+func isTransient(err error) bool {
+	return slices.Contains([]int{ExitUnreachable, ExitBusy, ExitInterrupted}, failureOf(err, "").Exit)
 }
 
 func (f *filterCheck) terms() []expr.Term {
@@ -199,6 +207,20 @@ func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
 				cause: "no sampled record has the field " + term.Path,
 				fix:   fmt.Sprintf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
 			})
+		}
+	}
+}
+
+// qualifiedTargets looks for SQL's "set orders.total = 5", which would add an object and leave the field as it is.
+func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
+	table := f.c.Session.Table
+	for _, path := range updated {
+		field, qualified := strings.CutPrefix(path, table+".")
+		if !qualified || len(f.search(ctx, "exists("+table+")", 1)) > 0 {
+			continue
+		}
+		if len(f.search(ctx, "exists($value."+field+")", 1)) > 0 {
+			f.note(doubt{cause: "no sampled record has the field " + path, fix: "write " + field + " without the table"})
 		}
 	}
 }

@@ -60,6 +60,25 @@ func TestStrictChangeStopsAtAnyWarning(t *testing.T) {
 	})
 }
 
+func TestTableBeforeAnUpdatedFieldIsDoubted(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set u1 s {"n":1}`)
+		const line = "update temp set temp.n = 2 where n = 1 --strict"
+		s.stopsStrictly(line, "write n without the table")
+		s.ok("update temp set temp.other = 2 where n = 1 --strict")
+		s.ok(line) // now that the record has such an object
+	})
+}
+
+func TestStrictChangeReportsAnOutageAsSuch(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Meta(0).Stop()
+		for _, verb := range []string{"delete", "clear_data", "update --set n=2"} {
+			require.NotContains(t, s.ends(ExitUnreachable, verb+" --where 'n != 1' --strict --yes"), "--accept")
+		}
+	})
+}
+
 func TestSourcesOfStrictMode(t *testing.T) {
 	t.Setenv("ARION_AS_WRITTEN", "1") // which must not disable it
 	simulate(t, func(t *testing.T, s *testShell) {
