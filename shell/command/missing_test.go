@@ -47,6 +47,7 @@ func TestDeletingWhatIsMissingClaimsNoEffect(t *testing.T) {
 		s.Printer.Quiet = false
 		require.Contains(t, s.ok("multi_del u1 *"), "not as a pattern")
 		require.NotContains(t, s.ok("multi_del u1 a"), "pattern")
+		require.NotContains(t, s.ok("multi_del u1 * -o jsonl"), "pattern")
 	})
 }
 

@@ -176,7 +176,8 @@ func runMultiDel(ctx context.Context, c *cli.Run) error {
 		if err := t.MultiDel(ctx, hashKey, sortKeys); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(sortKeys, func(key []byte) bool { return bytes.HasSuffix(key, []byte("*")) }) {
+		starred := slices.ContainsFunc(sortKeys, func(key []byte) bool { return bytes.HasSuffix(key, []byte("*")) })
+		if starred && c.Session.Printer.People() {
 			c.Say("* was taken as part of a sort key, not as a pattern; multi_del_range deletes a range or a --prefix")
 		}
 		n := len(sortKeys)
