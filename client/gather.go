@@ -66,8 +66,9 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 // them if they are not wanted. As in a chain, the error takes account of their writes.
 //
 // The error comes at once, unless it is temporary, nothing has been written, and other members have steps to come.
-// GatherValues then waits up to ten seconds for the members, so that mere reads stay retryable. After a cancellation
-// it waits 50 ms, and it ends the wait for a Wait whose context has ended.
+// GatherValues then waits up to ten seconds for the members, so that mere reads stay retryable. After a cancellation,
+// or with an error that is not retryable anyway, it waits 50 ms. The wait also ends when a member writes, and for a
+// Wait whose context has ended.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	all, out := new(Deferred[[]T]), make([]T, len(ds))
 	g := &gathering{chain: &all.chain, reject: func(err error) *chain { return all.resolve(nil, err) }}

@@ -10,22 +10,27 @@ import (
 //
 // When one member of GatherValues is interrupted, the error must say whether the whole may be repeated. That depends on
 // steps of the other members that have not run yet, and may or may not write. So the gathering holds the error back
-// until a member has finished with a write, or all have finished. If it stops waiting sooner, it assumes a write.
+// until a member writes, or no step is left to come. If it stops waiting sooner, it assumes a write.
 type gathering struct {
 	chain   *chain
 	members []*chain
 	work    *gatheredWork
 	reject  func(error) (ready *chain) // fires the chain; set only by GatherValues
+	wasLive atomic.Bool                // a survey has found a member whose context had not ended
 
 	mu        sync.Mutex
 	err       error       // the first failure of a member
 	hold      *time.Timer // set while err is held back
+	holdEnds  time.Time
 	cancelled bool
 }
 
 // longestHold bounds the wait for the other members, which may in turn wait for the program to see the error. It lets
 // them finish two calls that use up the default timeout.
 const longestHold = 10 * time.Second
+
+// holdInterval is how often a gathering checks whether its hold is still of use.
+const holdInterval = 100 * time.Millisecond
 
 // gatheredWork tells later steps what has become of the members that a gathering has left running.
 type gatheredWork struct {
@@ -55,7 +60,13 @@ func (g *gathering) survey() survey {
 	if fired {
 		return survey{}
 	}
-	return surveyOf(g, nil)
+	s := surveyOf(g, nil)
+	if s.live {
+		g.wasLive.Store(true)
+	}
+	// A function may ignore a cancellation. It is taken to stop only if the contexts of all members had ended.
+	s.mayStart = s.mayStart || (s.inFunction && g.wasLive.Load())
+	return s
 }
 
 // leaveMembersRunning lets a chain that fires early answer for what its other members may write.
@@ -85,18 +96,35 @@ func (g *gathering) failOrHold(err error) (ready *chain) {
 
 // holdLocked holds the error back if waiting can show that nothing is written.
 func (g *gathering) holdLocked() {
-	if !isInterruption(g.err) || IsUnknownOutcome(g.err) {
-		return
-	}
-	s := g.survey()
-	if s.wrote || !s.mayStart || s.awaitsProgram {
+	if !isInterruption(g.err) || IsUnknownOutcome(g.err) || !g.isWorthWaiting() {
 		return
 	}
 	limit := longestHold
-	if g.cancelled || isCancellation(g.err) {
+	if g.cancelled || isCancellation(g.err) || !IsRetryable(g.err) {
 		limit = callbackGrace
 	}
-	g.hold = time.AfterFunc(limit, func() { g.fail().run() })
+	g.holdEnds = time.Now().Add(limit)
+	g.hold = time.AfterFunc(min(limit, holdInterval), g.reviewHold)
+}
+
+func (g *gathering) isWorthWaiting() bool {
+	s := g.survey()
+	return s.mayStart && !s.wrote && !s.awaitsProgram
+}
+
+// reviewHold extends the hold, or fails the chain. A member may go on for long after its first write.
+func (g *gathering) reviewHold() {
+	worthWaiting := g.isWorthWaiting()
+	g.mu.Lock()
+	left := time.Until(g.holdEnds)
+	extend := worthWaiting && g.hold != nil && left > 0
+	if extend {
+		g.hold.Reset(min(left, holdInterval))
+	}
+	g.mu.Unlock()
+	if !extend {
+		g.fail().run()
+	}
 }
 
 func (g *gathering) hasFailed() bool {
@@ -122,6 +150,7 @@ func (g *gathering) cancel(error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.hold != nil && !g.cancelled {
+		g.holdEnds = time.Now().Add(callbackGrace)
 		g.hold.Reset(callbackGrace)
 	}
 	g.cancelled = true

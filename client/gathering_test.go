@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
@@ -67,7 +68,7 @@ func TestHowLongGatherValuesHoldsAnErrorBack(t *testing.T) {
 		check(ctx, beside(write(0), endless()), ms, false)
 		check(ctx, beside(read(0).Chain(write), endless()), 3*ms, false)
 		check(ctx, beside(endless()), 10*time.Second+ms, false)
-		check(ctx, beside(endless()).AddTimeout(2*ms), 52*ms, true)
+		check(ctx, beside(endless()).AddTimeout(2*ms), 52*ms, false)
 		check(within(t, time.Second), beside(endless()), time.Second, false)
 		own, _ := client.NewDeferred[int64]()
 		check(ctx, beside(own.Chain(read)), ms, false)
@@ -93,5 +94,58 @@ func TestMembersLeftRunningCountUntilTheyHaveOnlyRead(t *testing.T) {
 		require.True(t, client.IsRetryable(errorAfter(read("ok1"))))
 		require.True(t, client.IsUnknownOutcome(errorAfter(read("ok3"))), "the member is still running")
 		require.True(t, client.IsUnknownOutcome(errorAfter(func(int64) *number { return s.incr(ctx) })))
+	}, noRetries)
+}
+
+func TestGatherValuesDoesNotWaitInVain(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		ctx := t.Context()
+		endlessAfter := func(step func(context.Context) *number) *number {
+			return client.Async(ctx, func(ctx context.Context) (int64, error) {
+				time.Sleep(5 * time.Millisecond)
+				n, err := step(ctx).Wait(ctx)
+				<-ctx.Done()
+				return n, err
+			})
+		}
+		read := func(ctx context.Context) *number { return s.read(ctx, "ok3") }
+		check := func(why string, failing, other *number) {
+			began := time.Now()
+			err := errOf(client.GatherValues(failing, other).Wait(ctx))
+			assert.True(t, client.IsUnknownOutcome(err), "%s: %v", why, err)
+			assert.Less(t, time.Since(began), time.Second, why)
+		}
+		check("a member has written meanwhile", s.read(ctx, "busy1"), endlessAfter(s.incr))
+		check("the client is closed", client.Fail[int64](client.ErrClosed), endlessAfter(read))
+		check("another library has timed out", client.Fail[int64](context.DeadlineExceeded), endlessAfter(read))
+		own, _ := client.NewDeferred[int64]()
+		gated := read(ctx).Chain(func(int64) *number { return own }).Chain(func(int64) *number { return s.incr(ctx) })
+		check("a member has come to wait for the program", s.read(ctx, "busy1"), gated)
+	}, noRetries)
+}
+
+func TestAGatheredFunctionMayWriteAfterItsCancellation(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		ctx := t.Context()
+		for _, own := range []context.Context{ctx, within(t, 0)} {
+			writer := client.Async(own, func(own context.Context) (int64, error) {
+				time.Sleep(time.Second)
+				return s.incr(context.WithoutCancel(own)).Wait(ctx)
+			})
+			err := errOf(client.GatherValues(s.read(ctx, "ok3"), writer).AddTimeout(time.Millisecond).Wait(ctx))
+			must(writer.Wait(ctx))
+			assert.True(t, client.IsUnknownOutcome(err), "%v", err)
+		}
+
+		shared := within(t, time.Millisecond)
+		reader := client.Async(shared, func(ctx context.Context) (int64, error) {
+			time.Sleep(time.Second)
+			return s.read(ctx, "ok1").Wait(ctx)
+		})
+		err := errOf(client.GatherValues(s.read(shared, "ok3"), reader).Wait(ctx))
+		assert.True(t, client.IsRetryable(err), "the deadline of all members has passed: %v", err)
+		<-reader.Done()
 	}, noRetries)
 }

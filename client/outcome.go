@@ -164,6 +164,8 @@ type survey struct {
 	err      error     // of a call whose callbacks are unfinished
 	// awaitsProgram says that a Deferred of NewDeferred has not fired.
 	awaitsProgram bool
+	// inFunction says that a function of Async or AsyncOn has not returned.
+	inFunction bool
 }
 
 // surveyOf examines a chain or a gathering. waiter is the Done channel of a waiter's context, or nil.
@@ -184,10 +186,9 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 
 func (s *survey) addLocked(ch *chain, now time.Time) {
 	since, ended := endOf(ch.ctx, now)
-	inFunction := ch.foreign && !ch.fired && !ended && !ch.interrupted
+	s.inFunction = s.inFunction || (ch.foreign && !ch.fired)
 	s.starting = s.starting || ch.starting
-	s.mayStart = s.mayStart || inFunction || ch.starting || ch.first.isAsync() ||
-		slices.ContainsFunc(ch.more, callback.isAsync)
+	s.mayStart = s.mayStart || ch.starting || ch.first.isAsync() || slices.ContainsFunc(ch.more, callback.isAsync)
 	switch ch.source.(type) {
 	case *chain, *gathering:
 		return
