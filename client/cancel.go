@@ -74,7 +74,32 @@ func deferredError(kind, cause error) *Error {
 type chainTimeout struct {
 	chain            *chain
 	timer            *time.Timer
+	deadline         time.Time
 	reached, expired bool
+}
+
+func startTimeout(ch *chain, timeout time.Duration) *chainTimeout {
+	t := &chainTimeout{chain: ch, deadline: time.Now().Add(timeout)}
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	t.timer = time.AfterFunc(min(timeout, shareOfHold(timeout)), t.tick)
+	return t
+}
+
+// tick first releases the errors that gatherings hold back, and then, at the deadline, cancels the chain.
+func (t *chainTimeout) tick() {
+	t.chain.mu.Lock()
+	left := time.Until(t.deadline)
+	early := left > 0 && !t.reached
+	if early {
+		t.timer.Reset(left)
+	}
+	t.chain.mu.Unlock()
+	if early {
+		t.chain.releaseErrors()
+		return
+	}
+	t.expire()
 }
 
 func (t *chainTimeout) expire() {

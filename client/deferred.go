@@ -133,8 +133,7 @@ func (d *Deferred[T]) ChainErrback(f func(error) *Deferred[T]) *Deferred[T] {
 // It cancels once, so it does not bound a call that a ChainErrback makes in answer to that cancellation. To bound a
 // call together with its fallback, give both one context with a deadline.
 func (d *Deferred[T]) AddTimeout(timeout time.Duration) *Deferred[T] {
-	t := &chainTimeout{chain: &d.chain}
-	t.timer = time.AfterFunc(timeout, t.expire)
+	t := startTimeout(&d.chain, timeout)
 	return d.AddBoth(func(v T, err error) (T, error) { return v, t.reach(err) })
 }
 

@@ -68,7 +68,8 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 // The error comes at once, unless it is temporary, nothing has been written, and other members have steps to come.
 // GatherValues then waits up to ten seconds for the members, so that mere reads stay retryable. After a cancellation,
 // or with an error that is not retryable anyway, it waits 50 ms. The wait also ends when a member writes, and for a
-// Wait whose context has ended.
+// Wait whose context has ended. To leave time for a fallback, it ends halfway to the failed call's deadline, or halfway
+// through an AddTimeout, though not within their first 100 ms.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	all, out := new(Deferred[[]T]), make([]T, len(ds))
 	g := &gathering{chain: &all.chain, reject: func(err error) *chain { return all.resolve(nil, err) }}

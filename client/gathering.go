@@ -99,13 +99,29 @@ func (g *gathering) holdLocked() {
 	if !isInterruption(g.err) || IsUnknownOutcome(g.err) || !g.isWorthWaiting() {
 		return
 	}
-	limit := longestHold
-	if g.cancelled || isCancellation(g.err) || !IsRetryable(g.err) {
-		limit = callbackGrace
-	}
+	limit := g.holdLimitLocked()
 	g.holdEnds = time.Now().Add(limit)
 	g.hold = time.AfterFunc(min(limit, holdInterval), g.reviewHold)
 }
+
+func (g *gathering) holdLimitLocked() time.Duration {
+	if g.cancelled || isCancellation(g.err) || !IsRetryable(g.err) {
+		return callbackGrace
+	}
+	g.chain.mu.Lock()
+	ctx := g.chain.ctx // of the member that was collected last
+	g.chain.mu.Unlock()
+	if ctx == nil {
+		return longestHold
+	}
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) > 0 {
+		return min(longestHold, shareOfHold(time.Until(deadline)))
+	}
+	return longestHold
+}
+
+// shareOfHold returns how much of a time limit a hold may use. The rest is left for the program's fallback.
+func shareOfHold(limit time.Duration) time.Duration { return max(limit/2, holdInterval) }
 
 func (g *gathering) isWorthWaiting() bool {
 	s := g.survey()

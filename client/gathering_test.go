@@ -149,3 +149,25 @@ func TestAGatheredFunctionMayWriteAfterItsCancellation(t *testing.T) {
 		<-reader.Done()
 	}, noRetries)
 }
+
+func TestAHeldErrorLeavesTimeForAFallback(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		withFallback := func(ctx context.Context) *number {
+			slow := client.Async(ctx, func(ctx context.Context) (int64, error) {
+				<-ctx.Done()
+				return 0, ctx.Err()
+			})
+			page := lengthOf(client.GatherValues(s.read(ctx, "busy1"), slow))
+			return page.ChainErrback(func(error) *number { return s.read(ctx, "ok1") })
+		}
+		ctx := t.Context()
+		assert.NoError(t, errOf(withFallback(ctx).AddTimeout(time.Second).Wait(ctx)))
+		assert.NoError(t, errOf(withFallback(within(t, time.Second)).Wait(ctx)))
+
+		began := time.Now()
+		never, _ := client.NewDeferred[int64]()
+		require.ErrorIs(t, errOf(never.AddTimeout(time.Second).Wait(ctx)), client.ErrTimeout)
+		require.Equal(t, time.Second, time.Since(began))
+	}, noRetries)
+}
