@@ -1,13 +1,17 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/mux"
 )
 
 // adminCall runs a call that concerns no record, within the meta time-out. Drain waits for it, and if it may change
@@ -23,6 +27,9 @@ func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call fu
 	}
 	if onlyReads(rpc, arg) {
 		return call(ctx)
+	}
+	if _, ended := endOf(ctx, time.Now()); ended { // an open connection would send the change all the same
+		return fmt.Errorf("%s: %w: %w", rpc, mux.ErrNotSent, cmp.Or(ctx.Err(), context.DeadlineExceeded))
 	}
 	task.countWrites(1)
 	err := call(ctx)

@@ -47,3 +47,21 @@ func TestAnInterruptedFunctionAdmitsItsAdministrativeChanges(t *testing.T) {
 		check(false, nil, func(ctx context.Context) error { return errOf(a.MetaCommand(ctx, "node.list")) })
 	})
 }
+
+func TestNoAdministrativeChangeIsSentAfterItsContextHasEnded(t *testing.T) {
+	_, tab := setup(t)
+	a := admin.New(tab.Client())
+	setTTL := func(ctx context.Context, ttl string) error {
+		return a.SetEnvs(ctx, tab.Name(), map[string]string{"default_ttl": ttl})
+	}
+	require.NoError(t, setTTL(within(t, time.Minute), "60"))
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for want, ctx := range map[error]context.Context{client.ErrCanceled: cancelled, client.ErrTimeout: within(t, 0)} {
+		err := setTTL(ctx, "1")
+		require.ErrorIs(t, err, want)
+		require.ErrorIs(t, err, ctx.Err())
+		require.False(t, admin.IsUnknownOutcome(err), "%v", err)
+	}
+	require.Equal(t, "60", must(a.GetTable(within(t, time.Minute), tab.Name())).Envs["default_ttl"])
+}
