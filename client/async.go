@@ -8,7 +8,8 @@ import (
 
 // AsyncOn runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
 // any function that takes a context, such as one that makes several calls. Cancel ends the context of f.
-// Like a call, it first waits until c has room, and from then on c.Drain waits for it.
+// Like a call, it first waits until c has room, and from then on c.Drain waits for it. If c is closed, f still
+// runs, and its calls fail with ErrClosed.
 //
 // The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
 // and of the changes that they make through package admin.

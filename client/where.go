@@ -15,7 +15,7 @@ import (
 
 // BulkOptions adjust DeleteWhere and UpdateWhere.
 type BulkOptions struct {
-	// DryRun changes nothing, and only counts the records that match.
+	// DryRun changes nothing, and only counts the records that match. It does not call Progress.
 	DryRun bool
 	// Progress, unless nil, gets the totals after every few hundred records. It may wait in order to limit the rate.
 	// Its error ends the run, and is returned as it is. Only a retryable error is wrapped, to make IsRetryable false,
