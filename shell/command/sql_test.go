@@ -120,6 +120,18 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 	})
 }
 
+func TestSpellingsOfOtherShellsGetAdvice(t *testing.T) {
+	simulate(t, func(_ *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			`set k s {status: "open", n: 4}`:    "names in double quotes",
+			"update temp n = 1 where id = 2":    "update <table> set",
+			"get k s | less":                    "pager on",
+			`select n from temp where n = 1\G`:  "-o vertical",
+			"create user bob with password 'x'": "user passwd",
+		})
+	})
+}
+
 func TestSetAndFromAreStillNames(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		for _, keys := range []string{"temp set", "-q set set", "'temp set n = 2' k", "temp 'set n = 2'"} {
