@@ -80,7 +80,8 @@ arion_replica_request_duration_seconds_count{kind="read",table="temp"} %[1]d
 	require.EqualValues(t, 700, table.Bytes, "of one replica")
 	require.Equal(t, loadView{Reads: new(50.0), Writes: new(5.0), Scans: new(0.0)}, serving.loadView)
 	require.Equal(t, serving.loadView, table.loadView)
-	require.Equal(t, nodeView{Address: "b", State: "silent", Error: "no metrics", Replicas: 1}, silent, "its figures are unknown, not 0")
+	require.Equal(t, nodeView{Address: "b", Name: "b", State: "silent", Error: "no metrics", Replicas: 1}, silent,
+		"its figures are unknown, not 0")
 
 	first := viewOf(&ops.Cluster{}, lookAt(1))
 	require.Nil(t, first.Nodes[0].Reads, "a rate needs two looks")

@@ -279,6 +279,7 @@ components:
       type: object
       properties:
         address: {type: string}
+        name: {type: string, description: "the address that it advertises, which may have a host name"}
         state: {type: string, description: "alive, silent or dead"}
         error: {type: string}
         version: {type: string}
