@@ -42,11 +42,9 @@ func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call fu
 // onlyReads reports whether a call is known to change nothing.
 func onlyReads(rpc string, arg Message) bool {
 	switch rpc {
-	case frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo, frame.RPCDDDDiagnose,
-		frame.RPCQueryManualCompactStatus, frame.RPCGetMaxReplicaCount, frame.RPCGetAtomicIdempotent,
-		frame.RPCQueryPartitionSplit, frame.RPCQueryBackupStatus, frame.RPCQueryBackupPolicy, frame.RPCQueryRestoreStatus,
-		frame.RPCQueryBulkLoadStatus, frame.RPCQueryDuplication, frame.RPCListDuplication, frame.RPCQueryDiskInfo,
-		frame.RPCQueryReplicaInfo, frame.RPCQueryAppInfo, frame.RPCArionMetaList, frame.RPCArionStatus:
+	case frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo,
+		frame.RPCDDDDiagnose, frame.RPCQueryManualCompactStatus, frame.RPCGetMaxReplicaCount,
+		frame.RPCGetAtomicIdempotent, frame.RPCQueryPartitionSplit, frame.RPCQueryDiskInfo, frame.RPCArionStatus:
 		return true
 	}
 	switch arg := arg.(type) {

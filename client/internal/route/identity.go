@@ -2,12 +2,12 @@ package route
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/internal/hostname"
 )
 
 // A client stays with one cluster, whoever gets the addresses of its servers. Only the meta servers' addresses that
@@ -33,7 +33,8 @@ type claim struct {
 }
 
 func (c claim) advertisesName(addr string) bool {
-	return !hostname.IsAddress(addr) && slices.Contains(c.metas, addr)
+	numeric, _ := netip.ParseAddrPort(addr)
+	return !numeric.IsValid() && slices.Contains(c.metas, addr)
 }
 
 // For recheckFor after a change of the cluster, the given addresses are dialled anew every recheckEvery.

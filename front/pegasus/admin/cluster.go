@@ -21,7 +21,8 @@ func (s *front) listNodes(_ context.Context, state *catalog.State, q *admin.Conf
 	for _, want := range []admin.NodeStatus{admin.NodeStatus_NS_ALIVE, admin.NodeStatus_NS_UNALIVE} {
 		for _, n := range servers {
 			if (q.Status == admin.NodeStatus_NS_INVALID || q.Status == want) && n.Alive == (want == admin.NodeStatus_NS_ALIVE) {
-				r.Infos = append(r.Infos, &admin.NodeInfo{Status: want, Node: s.packed(n.RPCAddress), HpNode: base.HostPortOf(n.RPCAddress)})
+				r.Infos = append(r.Infos, &admin.NodeInfo{Status: want, Node: s.packed(n.RPCAddress),
+					HpNode: base.HostPortOf(n.RPCAddress)})
 			}
 		}
 	}

@@ -177,5 +177,6 @@ func TestAddressIsListedOnce(t *testing.T) {
 	l.Silence(1)
 	r, err := handle(l.Context(), l, l.listNodes, &admin.ConfigurationListNodesRequest{})
 	require.NoError(t, err)
-	require.Equal(t, []*admin.NodeInfo{{Status: admin.NodeStatus_NS_ALIVE, Node: at(1), HpNode: base.HostPortOf(metatest.Address(1))}}, r.Infos)
+	require.Equal(t, []*admin.NodeInfo{{Status: admin.NodeStatus_NS_ALIVE, Node: at(1),
+		HpNode: base.HostPortOf(metatest.Address(1))}}, r.Infos)
 }

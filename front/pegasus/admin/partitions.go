@@ -86,7 +86,8 @@ func (s *front) diagnose(_ context.Context, state *catalog.State, q *admin.DddDi
 		info := &admin.DddPartitionInfo{Config: s.shardConfig(state, t, trouble.Shard), Reason: trouble.Text}
 		for _, a := range s.AbsentReplicas(state, t, trouble.Shard) {
 			info.Dropped = append(info.Dropped, &admin.DddNodeInfo{
-				Node: s.packed(a.Node.RPCAddress), HpNode: base.HostPortOf(a.Node.RPCAddress), DropTimeMs: a.Node.AwaySinceUnixSec * 1000,
+				Node: s.packed(a.Node.RPCAddress), HpNode: base.HostPortOf(a.Node.RPCAddress),
+				DropTimeMs:  a.Node.AwaySinceUnixSec * 1000,
 				IsCollected: a.Reported, Ballot: a.Term, LastCommittedDecree: a.Applied, LastPreparedDecree: a.Applied,
 			})
 		}

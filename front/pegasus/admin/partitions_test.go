@@ -149,8 +149,10 @@ func TestDiagnosisSaysWhatIsKnownOfEachMissingReplica(t *testing.T) {
 	l.Silence(1, 2)
 
 	require.Equal(t, []*admin.DddNodeInfo{
-		{Node: at(1), HpNode: base.HostPortOf(metatest.Address(1)), DropTimeMs: 500_000, IsCollected: true, Ballot: 2, LastCommittedDecree: 10, LastPreparedDecree: 10},
-		{Node: at(2), HpNode: base.HostPortOf(metatest.Address(2)), Ballot: -1, LastCommittedDecree: -1, LastPreparedDecree: -1},
+		{Node: at(1), HpNode: base.HostPortOf(metatest.Address(1)), DropTimeMs: 500_000, IsCollected: true,
+			Ballot: 2, LastCommittedDecree: 10, LastPreparedDecree: 10},
+		{Node: at(2), HpNode: base.HostPortOf(metatest.Address(2)), Ballot: -1, LastCommittedDecree: -1,
+			LastPreparedDecree: -1},
 	}, l.leaderless()[0].Dropped)
 }
 

@@ -108,7 +108,10 @@ func TestProposalsThatTheStateOfTheShardForbids(t *testing.T) {
 		l.Must(tc.before)
 		before := l.Catalog.Edited
 		require.Equal(t, tc.want, codeOf(handle(l.Context(), l, l.propose, &admin.ConfigurationBalancerRequest{
-			Gpid: &base.Gpid{AppID: 1}, Force: tc.force, ActionList: []*admin.ConfigurationProposalAction{{HpNode: base.HostPortOf(metatest.Address(tc.node)), Type: tc.kind}},
+			Gpid: &base.Gpid{AppID: 1}, Force: tc.force,
+			ActionList: []*admin.ConfigurationProposalAction{
+				{HpNode: base.HostPortOf(metatest.Address(tc.node)), Type: tc.kind},
+			},
 		})), name)
 		require.Equal(t, before, l.Catalog.Edited, name)
 	}

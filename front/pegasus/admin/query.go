@@ -116,5 +116,6 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 // of a single dummy partition.
 func (s *front) refer(r *admin.QueryCfgResponse) {
 	addr, _ := s.LeaderAddress()
-	r.Partitions = []*admin.PartitionConfiguration{{Pid: &base.Gpid{}, Primary: s.packed(addr), HpPrimary: base.HostPortOf(addr)}}
+	r.Partitions = []*admin.PartitionConfiguration{{Pid: &base.Gpid{}, Primary: s.packed(addr),
+		HpPrimary: base.HostPortOf(addr)}}
 }
