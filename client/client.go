@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -81,7 +82,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 	c := newClient(cfg, metas)
 	if err := c.join(ctx); err != nil {
 		c.Close()
-		return nil, fmt.Errorf("open client: %w", err)
+		return nil, &openError{err}
 	}
 	c.wg.Go(func() { c.metas.Follow(c.ctx) })
 	return c, nil
@@ -139,6 +140,13 @@ func newClient(cfg config, metas []string) *Client {
 	c.metas.Resume(cfg.knownCluster, cfg.knownMetas)
 	return c
 }
+
+// openError is a failure of Open to reach the cluster. os.IsTimeout does not unwrap errors, so it needs a type.
+type openError struct{ cause error }
+
+func (e *openError) Error() string { return "open client: " + e.cause.Error() }
+func (e *openError) Unwrap() error { return e.cause }
+func (e *openError) Timeout() bool { return errors.Is(e.cause, context.DeadlineExceeded) }
 
 // noMetaServerError matches ErrUnavailable, whose own text speaks of a partition.
 type noMetaServerError struct{}
