@@ -162,7 +162,7 @@ func (l *lines) goesOn(text string, commands [][]parse.Word) bool {
 	}
 	line, err := l.peek(0)
 	if err != nil {
-		return false
+		return awaited && !errors.Is(err, io.EOF) // the unread line may hold a clause
 	}
 	next := string(line.Text)
 	if awaited && command.Name(strings.Fields(next)) == "" && !textfile.IsFence(line.Text) {
@@ -248,13 +248,15 @@ func (l *lines) continued(text string, quoted bool) (string, error) {
 }
 
 // continuedJSON adds lines to an open JSON value, up to the first that closes a bracket of text or is no JSON.
+// It leaves a command unread, since a script that keeps going must run it.
 func (l *lines) continuedJSON(text string) (string, error) {
 	all := []byte(text)
 	for depth := 0; ; {
-		more, err := l.next()
-		if errors.Is(err, io.EOF) {
+		line, err := l.peek(0)
+		if errors.Is(err, io.EOF) || beginsCommand(string(line.Text)) {
 			return string(all), &parse.SyntaxError{At: len(all), Text: parse.ErrOpenJSON.Error()}
 		}
+		more, err := l.next()
 		if err != nil {
 			return text, err
 		}
@@ -269,6 +271,15 @@ func (l *lines) continuedJSON(text string) (string, error) {
 			return string(all), nil
 		}
 	}
+}
+
+// beginsCommand reports whether a line begins with the unquoted name of a command, or with a backslash.
+func beginsCommand(line string) bool {
+	first, _, _ := strings.Cut(strings.TrimSpace(line), ";")
+	if _, isJSON := parse.Nesting(first); isJSON {
+		return false
+	}
+	return strings.HasPrefix(first, `\`) || command.Name(strings.Fields(first)) != ""
 }
 
 // warnOfBracket tells whoever has begun JSON with a bracket alone that the command does not wait for the rest.

@@ -221,3 +221,11 @@ func TestSelectGoesOnInTheNextLineOfAFile(t *testing.T) {
 	require.Equal(t, 1, records)
 	require.Contains(t, errs, "f:7")
 }
+
+func TestReadErrorStopsAnOpenChange(t *testing.T) {
+	start := strings.NewReader("set k s v\ndelete from temp --yes\n")
+	exit, records, errs := play(t, Options{}, io.MultiReader(start, iotest.ErrReader(io.ErrClosedPipe)))
+	require.Equal(t, command.ExitUsage, exit)
+	require.Contains(t, errs, io.ErrClosedPipe.Error())
+	require.Equal(t, 1, records)
+}
