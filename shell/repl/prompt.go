@@ -135,17 +135,31 @@ func (p *prompt) run(ctx context.Context, text string) (understood bool) {
 // command reads a line, and continuation lines while a quote or JSON is open or the text ends with a
 // backslash. Other syntax errors are left to run, so that the line gets into the history and can be
 // corrected. With an error it returns what was typed so far.
+//
+// "update TABLE" goes on up to its semicolon. As a command of its own, the next line "set n = 1" would write a record.
 func (p *prompt) command() (string, error) {
 	plain, shown := p.text()
-	text, err := p.read(shown, p.offered)
+	text, err := p.read(shown, "", p.offered)
 	p.offered = ""
-	for err == nil {
-		if _, syntax := parse.Line(text); !errors.Is(syntax, parse.ErrIncomplete) {
-			return text, nil
+	for inUpdate := false; err == nil; {
+		commands, syntax := parse.Line(text)
+		if !errors.Is(syntax, parse.ErrIncomplete) {
+			if len(commands) == 0 {
+				return text, nil
+			}
+			last := commands[len(commands)-1]
+			lacksSet := len(last) == 2 && strings.EqualFold(last[0].Text, "update")
+			if (!inUpdate && !lacksSet) || !parse.AwaitsClause(text, last) {
+				return text, nil
+			}
+			if !inUpdate {
+				fmt.Fprintln(p.s.Printer.Err, "the statement goes on until a semicolon; Ctrl-C discards it")
+			}
+			inUpdate = true
 		}
 		more := strings.Repeat(".", len([]rune(plain))-2) + "> "
 		var next string
-		next, err = p.read(more, "")
+		next, err = p.read(more, text+"\n", "")
 		text += "\n" + next
 	}
 	return text, err
@@ -176,17 +190,21 @@ func (p *prompt) text() (plain, shown string) {
 // ask reads one line for a running command. After Ctrl-C it discards what was typed, which might
 // otherwise count as a confirmation.
 func (p *prompt) ask(prompt string) (string, error) {
-	text, err := p.read(prompt, "")
+	text, err := p.read(prompt, "", "")
 	if errors.Is(err, lineedit.ErrInterrupt) {
 		return "", io.EOF
 	}
 	return text, err
 }
 
-// read reads one line, which begins as text.
-func (p *prompt) read(prompt, text string) (string, error) {
-	r := lineedit.Request{Prompt: prompt, Text: text, History: p.history.lines, Complete: completer{p.s}.Do}
-	if p.s.Printer.Terminal { // without colours, a hint could not be told from what was typed
+// read reads one line, which begins as text. above has the earlier lines of its command.
+func (p *prompt) read(prompt, above, text string) (string, error) {
+	r := lineedit.Request{Prompt: prompt, Text: text, History: p.history.lines}
+	r.Complete = func(line []rune, pos int) ([][]rune, int) {
+		typed := append([]rune(above), line[:pos]...)
+		return completer{p.s}.Do(typed, len(typed))
+	}
+	if p.s.Printer.Terminal && above == "" { // without colours, a hint could not be told from what was typed
 		r.Hint = hint
 	}
 	return p.rl.ReadLine(r)

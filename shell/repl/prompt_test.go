@@ -224,3 +224,31 @@ func TestPromptEndsWithItsContext(t *testing.T) {
 		require.Equal(t, []string{"unread"}, y.lines)
 	})
 }
+
+func TestUpdateWithoutSetGoesOnToItsSemicolon(t *testing.T) {
+	for keys, want := range map[string]string{
+		"update temp|set n = 0|where n > 0||and n < 2;": `{"n":0}{"n":2}`,
+		"UPDATE temp|SET n = 0 WHERE n = 2;":            `{"n":1}{"n":0}`,
+		"update temp|set n = 0 --yes|wher n = 1;":       `{"n":1}{"n":2}`,
+		"update temp|set n = 0 --yes|^C":                `{"n":1}{"n":2}`,
+		"update temp|set n = 0 --yes":                   `{"n":1}{"n":2}`,
+		"update temp set n = 0 where n = 1":             `{"n":0}{"n":2}`,
+		"update temp;|set a s v":                        `v{"n":2}`,
+		"update --help|set a s v":                       `v{"n":2}`,
+	} {
+		atPrompt(t, keys, func(t *testing.T, y *typist) {
+			y.types(`set a s {"n":1}; set b s {"n":2}`)
+			y.types(strings.Split(keys, "|")...)
+			require.Equal(t, want, y.value("a")+y.value("b"), y.shown.String())
+			require.Equal(t, 2, y.kv.Len("temp"))
+		})
+	}
+}
+
+func TestTabKnowsTheLinesAbove(t *testing.T) {
+	atPrompt(t, "after a backslash", func(t *testing.T, y *typist) {
+		y.types(`output \`)
+		missing, _ := y.request.Complete([]rune("vert"), len("vert"))
+		require.Equal(t, [][]rune{[]rune("ical ")}, missing)
+	})
+}
