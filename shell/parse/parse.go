@@ -117,6 +117,7 @@ func (s *scanner) variable(out []byte) ([]byte, error) {
 // command reads words up to a semicolon, a line end or the end of the text.
 func (s *scanner) command() ([]Word, error) {
 	s.skipBlanks()
+	s.at += len(sqlComment.FindString(s.text[s.at:]))
 	words := s.shortcut()
 	for {
 		s.skipBlanks()

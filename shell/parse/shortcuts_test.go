@@ -23,3 +23,15 @@ func TestShortcutsOfPsql(t *testing.T) {
 		require.Error(t, err, "%s must not have a meaning as an escape", name)
 	}
 }
+
+func TestSQLCommentInPlaceOfACommand(t *testing.T) {
+	for text, want := range map[string]string{
+		"-- it's; a note\n--\nls": "ls",
+		"select a; -- note\r\nls": "select|a/ls",
+		"ls; --dry-run":           "ls/--dry-run",
+		"get -- -a b":             "get|--|-a|b",
+		"get \\\n-- -a b":         "get|--|-a|b",
+	} {
+		require.Equal(t, want, split(t, text))
+	}
+}
