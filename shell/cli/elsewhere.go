@@ -28,7 +28,8 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "decr", Here: "incr with a negative number"},
 	{Words: "cas", Here: "check_and_set"},
 	{Words: "find search filter aggregate", Here: "select or query"},
-	{Words: "auth", Reason: "log in when you start the shell: with --cert, --user, ARION_TOKEN, or a profile of ctx add"},
+	{Words: "auth login",
+		Reason: "log in when you start the shell: with --cert, --user, ARION_TOKEN, or a profile of ctx add"},
 	{Words: "scard llen zcard strlen", Here: "sortkey_count, as the values of a hash key are records with sort keys"},
 	{Words: `lpush rpush lpop rpop lrange sadd srem smembers sismember zadd zrem zrange zscore xadd`,
 		Reason: "there are no lists and sets: a hash key holds records in the order of their sort keys; multi_set, multi_get_range and multi_del work on them"},
@@ -61,6 +62,16 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "health check", Here: "doctor"},
 	{Words: "monitor", Here: "top"},
 	{Words: "hotkeys", Here: "hot_keys"},
+	// psql and mongosh.
+	{Words: `\conninfo`, Here: "config show"},
+	{Words: `\copy`, Here: "import or export"},
+	{Words: `\password`, Here: "user passwd"},
+	{Words: `\pset \a`, Here: "output or pager"},
+	{Words: `\watch`, Here: "watch"},
+	{Words: `\!`, Reason: "Ctrl-Z suspends the shell"},
+	{Words: "db", Here: "select, set, update or delete"},
+	{Words: "where", Reason: "a typed statement ends with its line, unless that line ends with a backslash"},
+	{Words: "arion", Reason: "within the shell, leave out the word arion"},
 	// The Pegasus tools.
 	{Words: "add_backup_policy modify_backup_policy enable_backup_policy", Here: "backup create <url> <table> --every 24h"},
 	{Words: "backup", Reason: "backup create makes one, or a plan with --every"},
@@ -85,12 +96,15 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "encoding", Reason: "every argument says its own form: hex:, b64:, i64:, file:; --hex and --b64 choose the output"},
 	{Words: "compression", Reason: "values are stored as they are given; storage compresses by itself"},
 	{Words: "node_stat", Reason: "top -n 1 shows the load of each node, node list -d what it holds"},
-	{Words: "clear", Reason: "Ctrl-L clears the screen"},
+	{Words: "clear cls", Reason: "Ctrl-L clears the screen"},
 	{Words: "convert", Reason: "key encode and key decode turn keys into bytes and back"},
 }
 
 // AdviceFor returns what to use instead of another tool's command, or "" for an unknown word.
 func AdviceFor(word string) string {
+	if strings.HasPrefix(word, "db.") { // as in db.orders.find()
+		word = "db"
+	}
 	word = strings.ReplaceAll(strings.ToLower(word), "-", "_")
 	for _, e := range Elsewhere {
 		switch {

@@ -91,6 +91,9 @@ func (s *scanner) measureJSON(start int) (end int, _ error) {
 	err := decoder.Decode(&value)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		end = min(start+int(syntax.Offset)-1, len(s.text))
+		if strings.HasSuffix(syntax.Error(), "beginning of object key string") {
+			return end, s.invalidJSON(end, "expected the name of a field in double quotes")
+		}
 		return end, s.invalidJSON(end, syntax.Error())
 	}
 	if err != nil {

@@ -252,3 +252,19 @@ func TestTabKnowsTheLinesAbove(t *testing.T) {
 		require.Equal(t, [][]rune{[]rune("ical ")}, missing)
 	})
 }
+
+func TestAdviceForHabitsOfOtherShells(t *testing.T) {
+	atPrompt(t, "also where the line does not parse", func(t *testing.T, y *typist) {
+		for line, want := range map[string]string{
+			`insert into t values ('a');`: "in Arion, use set",
+			`db.t.find({"a": 1})`:         "in Arion, use select",
+			`db.t.find()`:                 "in Arion, use select",
+			`\conninfo`:                   "in Arion, use config show",
+			`set k s {a:"b"}`:             "the name of a field in double quotes",
+			`backup create a"b"`:          "a quote inside a word",
+			`insert; get a"b"`:            "a quote inside a word",
+		} {
+			require.Contains(t, y.sees(line), want, line)
+		}
+	})
+}

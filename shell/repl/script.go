@@ -11,9 +11,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -301,7 +303,24 @@ func syntaxError(s *command.Session, where, text string, err error) int {
 	if !errors.As(err, &syntax) {
 		return s.Complain(where+": "+err.Error(), "")
 	}
+	if advice := adviseOnForeignCommand(text, syntax.At); advice != "" {
+		return s.Complain(where+": "+advice, "")
+	}
 	return s.Complain(where+": "+syntax.Text, caret(text, syntax.At))
+}
+
+// adviseOnForeignCommand explains a mistake at an offset of text, if it lies in the first command and that command
+// belongs to another tool. Correcting its syntax would not help.
+func adviseOnForeignCommand(text string, at int) string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '(' || r == ';' })
+	if len(words) == 0 || strings.ContainsAny(text[:min(at, len(text))], ";\n") || command.Name(words) != "" {
+		return ""
+	}
+	advice := cli.AdviceFor(words[0])
+	if advice == "" || len(cli.Under(words[0])) > 0 {
+		return ""
+	}
+	return "there is no command " + render.SafeText(words[0]) + "; " + advice
 }
 
 // caretWidth is how much of a long line is shown around the mistake.
