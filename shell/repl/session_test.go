@@ -149,3 +149,16 @@ func TestRemoteSessionGetsNoFilesEvenIfItsListAllowsThem(t *testing.T) {
 		require.NoFileExists(t, "f")
 	})
 }
+
+func TestFilesInTheHomeDirectory(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	t.Setenv("VISUAL", "true")
+	inDirectory(t, "begin with ~/", func(t *testing.T, y *typist) {
+		y.writes(filepath.Join(home, "in"), "get k s")
+		y.types("set k s v", `\o ~/out`, `\i ~/in`, `\o ~out`, `\o`, `\e ~/in`)
+		require.Equal(t, "\"v\"\n", y.reads(filepath.Join(home, "out")))
+		require.Equal(t, "get k s", y.request.Text)
+		require.FileExists(t, "~out")
+	})
+}

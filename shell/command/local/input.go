@@ -46,7 +46,7 @@ func runSource(ctx context.Context, c *cli.Run) error {
 	}
 	c.TableInUse() // --table applies to the whole file
 	before := *s.Printer
-	c.Exit, err = s.Source(ctx, c.Text(0), c.FlagText("encoding"))
+	c.Exit, err = s.Source(ctx, expandHome(c.Text(0)), c.FlagText("encoding"))
 	// This printer ends with the command, but what the file has chosen lasts.
 	if s.Printer.Format != before.Format {
 		s.NextFormat = s.Printer.Format
@@ -62,7 +62,7 @@ func runSource(ctx context.Context, c *cli.Run) error {
 
 // runEdit runs nothing, so that leaving the editor does not repeat the last command.
 func runEdit(_ context.Context, c *cli.Run) error {
-	path := c.Optional(0, "")
+	path := expandHome(c.Optional(0, ""))
 	if path == "" {
 		draft, err := os.CreateTemp("", "*.arion")
 		if err != nil {

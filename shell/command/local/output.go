@@ -63,7 +63,7 @@ func runOutput(_ context.Context, c *cli.Run) error {
 
 func runOutputFile(_ context.Context, c *cli.Run) error {
 	out := &c.Session.Output
-	path := c.Optional(0, cli.StdStream)
+	path := expandHome(c.Optional(0, cli.StdStream))
 	info, err := os.Stat(path)
 	replaces := path != cli.StdStream && err == nil && info.Mode().IsRegular()
 	if replaces && !c.FlagOn("overwrite") {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 
 	"github.com/arionkv/arion/shell/cli"
 )
@@ -35,6 +36,15 @@ func atPrompt(run runFunc) runFunc {
 
 func onlyIn(c *cli.Run, place string) error {
 	return &cli.Refusal{Code: "NOT_ALLOWED", What: c.Verb + " works only " + place, Try: "start one with arion shell"}
+}
+
+// expandHome replaces the ~ of a path that begins with ~/ by the user's home directory.
+func expandHome(path string) string {
+	home, err := os.UserHomeDir()
+	if err != nil || !strings.HasPrefix(path, "~/") {
+		return path
+	}
+	return home + path[len("~"):]
 }
 
 // runProgram runs a command line from the user's environment on the terminal. It takes no context, because Ctrl-C is
