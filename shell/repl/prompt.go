@@ -135,34 +135,40 @@ func (p *prompt) run(ctx context.Context, text string) (understood bool) {
 // command reads a line, and continuation lines while a quote or JSON is open or the text ends with a
 // backslash. Other syntax errors are left to run, so that the line gets into the history and can be
 // corrected. With an error it returns what was typed so far.
-//
-// "update TABLE" goes on up to its semicolon. As a command of its own, the next line "set n = 1" would write a record.
 func (p *prompt) command() (string, error) {
 	plain, shown := p.text()
 	text, err := p.read(shown, "", p.offered)
 	p.offered = ""
 	for inUpdate := false; err == nil; {
 		commands, syntax := parse.Line(text)
+		above := text + "\n"
 		if !errors.Is(syntax, parse.ErrIncomplete) {
-			if len(commands) == 0 {
-				return text, nil
-			}
-			last := commands[len(commands)-1]
-			lacksSet := len(last) == 2 && strings.EqualFold(last[0].Text, "update")
-			if (!inUpdate && !lacksSet) || !parse.AwaitsClause(text, last) {
+			if !updateGoesOn(text, commands, inUpdate) {
 				return text, nil
 			}
 			if !inUpdate {
 				fmt.Fprintln(p.s.Printer.Err, "the statement goes on until a semicolon; Ctrl-C discards it")
 			}
 			inUpdate = true
+			above = text + " " // on a line of its own, half of a keyword would be completed as a command
 		}
 		more := strings.Repeat(".", len([]rune(plain))-2) + "> "
 		var next string
-		next, err = p.read(more, text+"\n", "")
+		next, err = p.read(more, above, "")
 		text += "\n" + next
 	}
 	return text, err
+}
+
+// updateGoesOn reports whether text ends with "update TABLE", or was begun so and still lacks its semicolon. As a
+// command of its own, the next line "set n = 1" would write a record.
+func updateGoesOn(text string, commands [][]parse.Word, begun bool) bool {
+	if len(commands) == 0 {
+		return false
+	}
+	last := commands[len(commands)-1]
+	lacksSet := len(last) == 2 && strings.EqualFold(last[0].Text, "update")
+	return (begun || lacksSet) && parse.AwaitsClause(text, last)
 }
 
 // text is the prompt: cluster and table; red with ! when administration is

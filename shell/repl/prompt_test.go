@@ -251,6 +251,11 @@ func TestTabKnowsTheLinesAbove(t *testing.T) {
 		missing, _ := y.request.Complete([]rune("vert"), len("vert"))
 		require.Equal(t, [][]rune{[]rune("ical ")}, missing)
 	})
+	atPrompt(t, "within an update", func(t *testing.T, y *typist) {
+		y.types("update temp", "set n = 1")
+		missing, _ := y.request.Complete([]rune("wh"), len("wh"))
+		require.Equal(t, [][]rune{[]rune("ere ")}, missing)
+	})
 }
 
 func TestAdviceForHabitsOfOtherShells(t *testing.T) {
