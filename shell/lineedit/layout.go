@@ -70,6 +70,14 @@ func columns(cells []cell) (sum int) {
 	return sum
 }
 
+// Width returns the number of columns that a printable text takes on a terminal.
+func Width(text string) (sum int) {
+	for _, r := range text {
+		sum += cell{r: r}.columns()
+	}
+	return sum
+}
+
 // point is a place on the screen, counted from the start of the prompt.
 type point struct{ row, column int }
 

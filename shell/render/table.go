@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/arionkv/arion/shell/lineedit"
 )
 
-// tableResult writes the formats for people. Widths are counted in runes, so double-width
-// characters disturb the alignment.
+// tableResult writes the formats for people.
 type tableResult struct {
 	p     *Printer
 	shape Shape
@@ -65,7 +66,7 @@ func (r *tableResult) flush() error {
 	total := -2
 	for i := range columns {
 		for _, row := range cells {
-			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
+			widths[i] = max(widths[i], r.width(row[i]))
 		}
 		total += widths[i] + 2
 	}
@@ -88,7 +89,7 @@ func (r *tableResult) upright(columns []int, cells [][]string, widths []int) err
 	for n, row := range cells {
 		var line strings.Builder
 		for i, cell := range row {
-			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell))
+			pad := strings.Repeat(" ", widths[i]-r.width(cell))
 			if r.numeric(columns[i]) {
 				line.WriteString(pad + cell)
 			} else {
@@ -111,19 +112,28 @@ func (r *tableResult) upright(columns []int, cells [][]string, widths []int) err
 func (r *tableResult) onSide(cells [][]string) error {
 	width := 0
 	for _, name := range cells[0] {
-		width = max(width, utf8.RuneCountInString(name))
+		width = max(width, r.width(name))
 	}
 	for n, row := range cells[1:] {
 		if _, err := fmt.Fprintf(r.p.rowsOut(), "--- row %d\n", r.count-len(r.rows)+n+1); err != nil {
 			return err
 		}
 		for i, cell := range row {
-			if _, err := fmt.Fprintf(r.p.rowsOut(), "%-*s : %s\n", width, cells[0][i], cell); err != nil {
+			pad := strings.Repeat(" ", width-r.width(cells[0][i]))
+			if _, err := fmt.Fprintf(r.p.rowsOut(), "%s%s : %s\n", cells[0][i], pad, cell); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// width counts the columns of a text on a screen. In a pipe it counts runes, by which a script may cut the lines.
+func (r *tableResult) width(text string) int {
+	if r.p.Width == 0 {
+		return utf8.RuneCountInString(text)
+	}
+	return lineedit.Width(text)
 }
 
 // shown gives the columns that the format has.

@@ -19,6 +19,8 @@ func TestLayoutOfTables(t *testing.T) {
 		{name: "a missing first value leaves numbers on the right", rows: [][]any{{nil, "x"}, {100, "y"}}, want: "  a  b\n  -  x\n100  y\n"},
 		{name: "digits in a string are text", rows: [][]any{{"7", "x"}, {"100", "y"}}, want: "a    b\n7    x\n100  y\n"},
 		{name: "a newline makes no second row", rows: [][]any{{"x\ny", ""}}, want: "a     b\nx\\ny\n"},
+		{name: "wide characters on a screen", width: 80, rows: [][]any{{"日本", "x"}}, want: "a     b\n日本  x\n"},
+		{name: "wide characters in a pipe", rows: [][]any{{"日本", "x"}}, want: "a   b\n日本  x\n"},
 		{name: "one long row turns all of them", width: 5, rows: [][]any{{1, 2}, {3, 400}}, want: "--- row 1\na : 1\nb : 2\n--- row 2\na : 3\nb : 400\n"},
 	} {
 		out, _ := printed(t, Printer{Format: Table, Width: tc.width}, Shape{Columns: Columns("a", "b")}, Summary{}, tc.rows...)
