@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/storage"
@@ -198,8 +199,23 @@ func (h *Host) move(ctx context.Context, m move) error {
 		if !shard.HasData(m.dir()) {
 			return errors.New("the replica has no data yet")
 		}
-		return h.detach(m.slot)
+		return h.detachForMove(m.slot)
 	})
+}
+
+// detachForMove closes the replica of a claimed slot and remembers its corruption, which moves with the files. A failed
+// read is forgotten, because it is a fault of the former disk.
+func (h *Host) detachForMove(s *slot) error {
+	h.mu.Lock()
+	r := s.replica
+	h.mu.Unlock()
+	err := h.detach(s)
+	if r != nil && errors.Is(r.Damage(), engine.ErrCorruption) {
+		h.mu.Lock()
+		s.damage = r.Damage()
+		h.mu.Unlock()
+	}
+	return err
 }
 
 // claim makes a slot busy with a move, once nothing else works on it or needs its files.

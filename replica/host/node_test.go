@@ -16,6 +16,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
@@ -58,6 +60,10 @@ func (n *node) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 // startNode returns one that leads shard 1.0, the whole of table t.
 func startNode(t *testing.T) *node {
 	dir, log := t.TempDir(), obs.Discard()
+	id, err := identity.Open(dir, identity.RoleReplica, "test")
+	require.NoError(t, err)
+	layout, err := disks.Open(dir, id.NodeID, nil)
+	require.NoError(t, err)
 	n := &node{t: t, raft: openRaft(t, dir), desired: arion.SyncResponse{Err: base.ErrorCodeOf(code.OK)}}
 	metrics, err := shard.NewMetrics(nil)
 	require.NoError(t, err)
@@ -73,7 +79,7 @@ func startNode(t *testing.T) *node {
 		},
 		Life:  Life{Log: n.raft.LogPosition, Accepted: func() error { return nil }},
 		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {},
-		Scans: read.NewContextTable(read.DefaultContextOptions()),
+		Scans: read.NewContextTable(read.DefaultContextOptions()), Layout: layout,
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })

@@ -71,6 +71,7 @@ type slot struct {
 	moving  bool                         // it is what the slot is busy with
 	moveTo  atomic.Pointer[storage.Disk] // as an operator has asked
 	moveErr atomic.Pointer[error]        // of that move, until somebody has been told
+	damage  error                        // the corruption that the replica knew of when it was closed to move
 }
 
 func newSlot(a *arion.ReplicaAssignment) *slot {
@@ -273,6 +274,8 @@ func (h *Host) open(s *slot) {
 		}
 		return
 	}
+	p.NoteDamage(s.damage) // before the first report
+	s.damage = nil
 	s.replica = h.newReplicaLocked(s.id, p, h.DirOf(s.assignment))
 	s.replica.disk, s.replica.logDisk = disk, h.o.Disk
 	s.replica.upkeep = &upkeep.Replica{Shard: p, ID: compact.ID{Table: s.id.table, Shard: s.id.shard}, Dir: s.replica.dir, Disk: disk, Table: s.replica.Table}

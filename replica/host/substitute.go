@@ -73,6 +73,9 @@ func (h *Host) substitute(ctx context.Context, target move, kept shard.Inspectio
 	if err != nil {
 		return err
 	}
+	h.mu.Lock()
+	target.slot.damage = nil
+	h.mu.Unlock()
 	h.log.WithField("shard", target.slot.id.String()).WithField("copy", kept.Dir).WithField("index", applied).
 		Warn("a damaged replica continues from a copy, by order of an operator")
 	return h.DatabaseToTrash(target.replica, former)
