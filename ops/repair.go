@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/idl/arion"
 )
 
 // RoomPercent is how much of its disks must be free for a node to receive another replica.
@@ -35,7 +37,7 @@ func lacksNode(trouble string) bool {
 // adviceOnRepair returns the next step for a table whose shards are missing replicas.
 func (d *doctor) adviceOnRepair(t *Table) string {
 	if slices.ContainsFunc(t.Places, func(p Placement) bool { return lacksNode(d.now.TroubleOf(t, p.Index)) }) {
-		return "add a replica server, or see to the nodes that are full, down or drained; cluster status"
+		return "cluster status; add a replica server, or see to the nodes that are full, down or drained"
 	}
 	return "cluster status"
 }
@@ -43,15 +45,24 @@ func (d *doctor) adviceOnRepair(t *Table) string {
 // repairsWithoutRoom reports the nodes on which a repair could go on if they had more free space.
 func (d *doctor) repairsWithoutRoom() {
 	waiting := map[*Node][]string{}
+	needed := map[*Node]int64{}
+	fragile := map[*Node][]string{}
 	for _, t := range d.now.Tables {
 		for _, p := range t.Places {
 			if !lacksNode(d.now.TroubleOf(&t, p.Index)) {
 				continue
 			}
 			reports := reportsOf(t.ID, d.now.Nodes)[int32(p.Index)]
+			name := d.shardName(t.ID, int32(p.Index))
 			for _, n := range d.now.Nodes {
-				if lacksRoom(n, reports) {
-					waiting[n] = append(waiting[n], d.shardName(t.ID, int32(p.Index)))
+				missing := missingRoom(n, reports)
+				if missing == 0 {
+					continue
+				}
+				waiting[n] = append(waiting[n], name)
+				needed[n] = max(needed[n], missing)
+				if hasOneSoundReplica(reports) {
+					fragile[n] = append(fragile[n], name)
 				}
 			}
 		}
@@ -60,26 +71,45 @@ func (d *doctor) repairsWithoutRoom() {
 		if len(waiting[n]) == 0 {
 			continue
 		}
-		evidence := fmt.Sprintf("%d %% is free, and repair leaves %d %% alone; used by %s",
-			100*n.Free/n.Capacity, RoomPercent, describeUses(d.usage(n)))
+		evidence := fmt.Sprintf("%d %% is free, and repair leaves %d %% alone, so %s needs at least %d MB more; used by %s",
+			100*n.Free/n.Capacity, RoomPercent, n.Advertised(), (needed[n]+1<<20-1)>>20, describeUses(d.usage(n)))
+		if len(fragile[n]) > 0 {
+			evidence += ". Only one replica of " + some(fragile[n]) + " is sound, so pause the writers if you can"
+		}
 		d.find(Warning, "node "+n.Addr, "repair waits for disk space on it: "+some(waiting[n]), evidence,
-			d.adviceOnRoom(n))
+			"node disk "+n.Addr+"; "+d.adviceOnRoom(n))
 	}
 }
 
-// lacksRoom reports whether a node is too full for a replica of the shard with these reports. If it has a broken one,
-// the replacement must fit beside that.
-func lacksRoom(n *Node, reports []placedReport) bool {
+// hasOneSoundReplica reports whether a shard has broken replicas, and only one other that serves.
+func hasOneSoundReplica(reports []placedReport) bool {
+	sound, broken := 0, 0
+	for _, r := range reports {
+		if isBroken(r.ReplicaReport) {
+			broken++
+		} else if r.State == arion.ReplicaState_SERVING {
+			sound++
+		}
+	}
+	return sound == 1 && broken > 0
+}
+
+// missingRoom returns how many bytes a node lacks for a replica of the shard with these reports. If it has a broken
+// one, the replacement must fit beside that.
+func missingRoom(n *Node, reports []placedReport) int64 {
+	if !n.Alive || n.Capacity == 0 {
+		return 0
+	}
 	var size int64
 	if at := slices.IndexFunc(reports, func(r placedReport) bool { return n.Has(r.node) }); at >= 0 {
 		if !isBroken(reports[at].ReplicaReport) {
-			return false
+			return 0
 		}
 		for _, r := range reports {
 			size = max(size, r.SizeBytes)
 		}
 	}
-	return n.Alive && n.Capacity > 0 && 100*(n.Free-size) < RoomPercent*n.Capacity
+	return max(0, n.Capacity*RoomPercent/100+size-n.Free)
 }
 
 // adviceOnRoom advises emptying the trash only if that helps, and no shard is known to depend on it.

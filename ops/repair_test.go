@@ -31,5 +31,22 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
 		requireFindings(t, []string{"warning|node n3|repair waits for disk space on it: temp.0|8 % is free"}, found)
 		require.Contains(t, found[0].Next, test.advice, name)
+		require.Regexp(t, "^node disk n3; ", found[0].Next, name)
+		require.Contains(t, found[0].Evidence, "n3 needs at least 2048 MB more", name)
+	}
+}
+
+func TestWaitingRepairWarnsOfTheLastSoundReplica(t *testing.T) {
+	for damaged, warns := range map[int]bool{1: false, 2: true} {
+		c := healthy(t, time.Now())
+		c.Nodes[0].Replicas[0].SizeBytes = 3 << 30
+		c.Nodes[2].Free = 12 << 30
+		for _, n := range c.Nodes[3-damaged:] {
+			n.Replicas[0].Error = "block 7 is damaged"
+		}
+		c.Troubles = map[string]string{"1.0": NoSpareNode}
+		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
+		requireFindings(t, []string{"warning|node n3|repair waits for disk space|at least 1024 MB more"}, found)
+		require.Equal(t, warns, strings.Contains(found[0].Evidence, "Only one replica of temp.0 is sound"))
 	}
 }
