@@ -40,6 +40,15 @@ func TestDryRunOfARecoveryNeedsAnAnswer(t *testing.T) {
 	})
 }
 
+func TestRecoveryOfOneShardKeepsItsSentencesApart(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.recover", "1.0  would be formed anew\nnothing was changed\n")
+		require.Contains(t, s.ok("shard recover all --dry-run"), "formed anew\nnote: nothing was changed")
+		require.Contains(t, s.ok("shard recover all --dry-run -o json"),
+			`"radius":"1.0 would be formed anew nothing was changed"`)
+	})
+}
+
 func TestRecoveryOfSeveralShardsHasALineForEach(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("shard.recover", "1.0  would be formed anew\n1.1  refused: its nodes answer\nnothing was changed\n")

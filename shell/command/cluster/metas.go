@@ -129,7 +129,10 @@ func describeRecovery(preview string, people bool) (radius string, notes []strin
 	for line := range strings.Lines(strings.TrimSpace(preview)) {
 		notes = append(notes, strings.Join(strings.Fields(line), " "))
 	}
-	if !people || len(notes) <= 2 {
+	switch {
+	case people && len(notes) == 2 && strings.HasPrefix(notes[1], "nothing was changed"):
+		return notes[0], notes[1:]
+	case !people || len(notes) <= 2:
 		return strings.Join(notes, " "), nil
 	}
 	return "several shards have no leader", notes
