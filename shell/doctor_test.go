@@ -63,7 +63,8 @@ func TestDoctorFinds(t *testing.T) {
 			"warning: node <2>: it has started with an empty directory, and is given no replicas yet", "node replace <2>"}, command.ExitFailed},
 		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards are missing replicas", "8 of 8: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7", "cluster status"}, 0},
 		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: temp.5", "ddd_diagnose"}, command.ExitFailed},
-		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it takes far more reads", "reads/s, the others", "hot_keys temp.3; if there are many, shard split temp.3"}, 0},
+		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it takes far more reads",
+			"reads/s, the others", "hot_keys temp.3 # if there are many, shard split temp.3"}, 0},
 		{"hot for writes", at(0, hot("write")), []string{"far more writes", "hot_keys temp.3"}, 0},
 		{"failed replica", func(_ *stage, w *world) {
 			w.status = func(r *arion.ReplicaReport) {

@@ -43,6 +43,9 @@ func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 		if f.HashKey != "" {
 			f.Evidence += `: "` + shownKey(c, f.HashKey) + `"`
 		}
+		if c.Session.Printer.People() {
+			f.Evidence, f.Next = explainEvidence(f.Evidence), commentOutProse(f.Next, cli.Name)
+		}
 		c.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next)
 	}
 	if counts[ops.Critical] > 0 {
