@@ -64,7 +64,7 @@ func (c *Run) RefuseStrayWords() error {
 	}
 	return &UsageError{
 		Text: "the statement is followed by " + Quoted(next[0]) + ", which begins no command, so nothing was changed",
-		Try:  "check its spelling, and put flags and comments before the semicolon",
+		Try:  "check its spelling, and put flags before the semicolon",
 	}
 }
 

@@ -38,7 +38,7 @@ func TestChangeRunsWithAllItsLines(t *testing.T) {
 }
 
 func TestStrayWordsStopAChange(t *testing.T) {
-	for _, rest := range []string{"\nwher n = 1", " where n > 0\n\nadn n < 2", "; --dry-run", "\n--dry-run"} {
+	for _, rest := range []string{"\nwher n = 1", " where n > 0\n\nannd n < 2", "; --dry-run", "\n--dry-run"} {
 		exit, records, errs := play(t, Options{}, strings.NewReader(threeRecords+"delete from temp --yes"+rest))
 		assert.Equal(t, command.ExitUsage, exit, rest)
 		assert.Contains(t, errs, "nothing was changed", rest)

@@ -105,7 +105,8 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 		Secondaries: []*base.RPCAddress{}, LastDrops: []*base.RPCAddress{}, HpSecondaries: []*base.HostPort{}, HpLastDrops: []*base.HostPort{},
 	}
 	for _, addr := range shard.Followers {
-		if a := s.packed(addr); !a.IsZero() || p.Primary.IsZero() && shard.Leader != "" {
+		a := s.packed(addr)
+		if !a.IsZero() || (p.Primary.IsZero() && shard.Leader != "") {
 			p.Secondaries, p.HpSecondaries = append(p.Secondaries, a), append(p.HpSecondaries, base.HostPortOf(addr))
 		}
 	}

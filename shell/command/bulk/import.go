@@ -43,7 +43,7 @@ type importer struct {
 	expiry       expiryRules
 	clockAhead   time.Duration // see clusterAhead
 	rejects      *os.File
-	pace         cli.Pace
+	pace         *cli.Pace
 	bar          *cli.Progress
 	state        importState
 	path         string // of the file to resume from
@@ -169,7 +169,8 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 }
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
-	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
+	m := &importer{c: c, model: model, bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
+	m.pace = new(c.Pace())
 	m.spooled, m.dry = map[string]string{}, isDryRun(c)
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
