@@ -147,7 +147,20 @@ func (s *stage) until(expression string) {
 func (s *stage) press(text string) {
 	s.Helper()
 	button := fmt.Sprintf(`//button[normalize-space()=%q]`, text)
-	s.do(chromedp.WaitEnabled(button), chromedp.Click(button))
+	s.do(withCurrentNode(chromedp.WaitEnabled(button)), withCurrentNode(chromedp.Click(button)))
+}
+
+// withCurrentNode repeats an action whose element has lost its id in the browser's protocol after the search, as can
+// happen while the page changes. The action has then sent no input.
+func withCurrentNode(action chromedp.Action[chromedp.Void]) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		for {
+			result, err := action(ctx, tab)
+			if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "Could not find node with given id") {
+				return result, err
+			}
+		}
+	}
 }
 
 // fill writes into the field of the open record that a label names.
