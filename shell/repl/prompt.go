@@ -147,7 +147,7 @@ func (p *prompt) command() (string, error) {
 				return text, nil
 			}
 			if !inUpdate {
-				fmt.Fprintln(p.s.Printer.Err, "the statement goes on until a semicolon; Ctrl-C discards it")
+				_, _ = fmt.Fprintln(p.s.Printer.Err, "the statement goes on until a semicolon; Ctrl-C discards it")
 			}
 			inUpdate = true
 			above = text + " " // on a line of its own, half of a keyword would be completed as a command
