@@ -114,6 +114,8 @@ var spared = map[string]selection{
 		"TestOutcomesTakeLittleRoomAndNoMemory", "TestReplicasAgreeOnDetailsWhateverTheyHaveCompacted",
 		"TestReplicasAgreeWhateverTheyHaveCached", "TestTxnThatRemovesTooMuchChangesNothing",
 		"TestWorkOfExpressionsIsBounded",
+		// This counts allocated bytes, and under the detector slices.Grow allocates twice.
+		"TestLargeOrderedDeleteAllocatesItsBuffersOnce",
 	),
 }
 
