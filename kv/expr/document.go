@@ -15,6 +15,8 @@ type Document struct {
 	checked bool
 	doc     []byte
 	buf     textBuffer
+
+	compiled *compiledPaths // nil without CompilePaths
 }
 
 // Reset turns to another row.
@@ -25,11 +27,19 @@ func (d *Document) Reset(r Row) {
 
 // json returns the row's value, or nil if that is not JSON.
 func (d *Document) json() []byte {
-	if !d.checked && !d.row.Absent && isJSON(d.row.Value, MaxNesting) {
+	if !d.checked && !d.row.Absent && d.valid() {
 		d.doc = d.row.Value
 	}
 	d.checked = true
 	return d.doc
+}
+
+func (d *Document) valid() bool {
+	if d.compiled == nil {
+		return isJSON(d.row.Value, MaxNesting)
+	}
+	d.compiled.reset(d.row.Value)
+	return d.compiled.valid()
 }
 
 // Value returns the value of the ith path, which has no [*]. $value is a number if it is spelled as one.
@@ -37,6 +47,9 @@ func (d *Document) Value(p *Paths, i int) Value {
 	one := &p.list[i]
 	if len(one.steps) == 0 {
 		return Value{one.read(&d.row, nil, d.buf[:0]).as(kindNumber)}
+	}
+	if d.compiled != nil {
+		return d.compiledValue(p, i)
 	}
 	start := d.find(one.steps[0])
 	for _, s := range one.steps[1:] {

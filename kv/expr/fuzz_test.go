@@ -24,6 +24,7 @@ func exerciseFilter(t *testing.T, f *Filter, doc []byte) {
 		doc = nil
 	}
 	require.Equal(t, new(matcher).holds(&f.top, &r, doc), filterOf(t, f.String()).Match(r))
+	require.Equal(t, f.Match(r), CompileFilter(f).Match(&r))
 	p := pathsOf(t, "total", "$value")
 	spans := f.Narrow(p, nil).Spans
 	key, _ := p.AppendKey(nil, r)
