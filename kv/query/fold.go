@@ -163,6 +163,7 @@ type grouping struct {
 	spread       int // which path of groupBy has [*], or -1
 	scopes       []scope
 	document     expr.Document
+	ignoresKeys  bool // so they need not be decoded
 	key, scratch []byte
 }
 
@@ -238,7 +239,11 @@ func (g *grouping) accumulate(group []accumulator) {
 }
 
 func (g *grouping) Add(stored []byte, r *kv.Record) {
-	g.document.Reset(rowOf(stored, r.Value))
+	if g.ignoresKeys {
+		g.document.Reset(expr.Row{Value: r.Value})
+	} else {
+		g.document.Reset(rowOf(stored, r.Value))
+	}
 	switch {
 	case g.spread >= 0:
 		g.addToElements()

@@ -70,6 +70,7 @@ type Plan struct {
 	fold     *fold
 	allSpans []expr.Span // ascending, and not narrowed by Positions
 	scratch  []byte
+	compiled *expr.CompiledFilter // nil without Compile
 
 	ofHashKey bool // see candidate
 }
@@ -255,9 +256,21 @@ func (p *Plan) Concerns(stored []byte) bool {
 	return err == nil && listed && p.sortKeys.Has(sortKey)
 }
 
+// ConcernsAll reports whether Concerns holds for every well-formed key.
+func (p *Plan) ConcernsAll() bool {
+	return p.hashKeys == nil && len(p.sortKeys.From) == 0 && p.sortKeys.To == nil
+}
+
 // Passes reports whether a record passes the filter.
 func (p *Plan) Passes(stored, value []byte) bool {
-	return p.Where == nil || p.Where.Match(rowOf(stored, value))
+	if p.compiled == nil {
+		return p.Where == nil || p.Where.Match(rowOf(stored, value))
+	}
+	row := expr.Row{Value: value}
+	if p.compiled.NeedsKeys() {
+		row = rowOf(stored, value)
+	}
+	return p.compiled.Match(&row)
 }
 
 func rowOf(stored, value []byte) expr.Row {
