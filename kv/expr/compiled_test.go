@@ -3,6 +3,7 @@ package expr
 import (
 	"fmt"
 	"io/fs"
+	"math"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -79,9 +80,9 @@ func TestComparisonOfFiltersFindsPlantedFaults(t *testing.T) {
 	for name, plant := range map[string]func(*CompiledFilter){
 		"malformed documents never pass": func(c *CompiledFilter) { c.ifMalformed = false },
 		"keys are ignored":               func(c *CompiledFilter) { c.readsRow = false },
-		"a bound is included": func(c *CompiledFilter) {
-			if c.tests[0].op == opLess {
-				c.tests[0].op = opLessOrEqual
+		"a bound is lost": func(c *CompiledFilter) {
+			if first := &c.tests[c.first]; first.op == opGreater && first.numbers != nil {
+				first.numbers[0].least = math.MinInt64
 			}
 		},
 	} {
@@ -109,6 +110,7 @@ func TestCompiledPathsReadLikePlainOnes(t *testing.T) {
 	for _, row := range randomRows(seed.Rand(t)) {
 		plain.Reset(row)
 		compiled.Reset(row)
+		slices.Reverse(lists) // so that a path that is not compiled may be the first to check the document
 		for _, p := range lists {
 			for i := range p.Len() {
 				if want, got := plain.Value(p, i), compiled.Value(p, i); !reflect.DeepEqual(want, got) {
@@ -117,6 +119,53 @@ func TestCompiledPathsReadLikePlainOnes(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTryAddLeavesTheSameSumAsAdd(t *testing.T) {
+	r, p := seed.Rand(t), pathsOf(t, "a", "size(a)", "b")
+	var d Document
+	CompilePaths(&d, p)
+	shortcuts := 0
+	for range 1000 {
+		var want, got Sum
+		terms := []string{pick(r, sampleScalars...), pick(r, sampleScalars...)}
+		for range 40 {
+			d.Reset(Row{Value: fmt.Appendf(nil, `{"a":%32s%s`, pick(r, terms...), pick(r, "}", "}", "}", ",}"))})
+			for i := range p.Len() {
+				added := d.TryAdd(&got, p, i)
+				if added {
+					shortcuts++
+				}
+				require.Equal(t, want.Add(d.Value(p, i)), added || got.Add(d.Value(p, i)))
+			}
+		}
+		require.Equal(t, want.Len(), got.Len(), terms)
+		require.Equal(t, want.Value(), got.Value(), terms)
+	}
+	require.Greater(t, shortcuts, 1000)
+}
+
+func TestCompiledTestsCompareEachPairOfScalars(t *testing.T) {
+	for _, operator := range []string{"=", "<", "<=", ">", ">="} {
+		for _, operand := range sampleScalars {
+			if operator != "=" && slices.Contains(words[:], operand) {
+				continue
+			}
+			f := filterOf(t, "a "+operator+" "+operand)
+			c := CompileFilter(f)
+			for _, scalar := range sampleScalars {
+				row := Row{Value: fmt.Appendf(nil, `{"a":%32s}`, scalar)}
+				require.Equal(t, f.Match(row), c.Match(&row), "%s for %s", f, scalar)
+			}
+		}
+	}
+}
+
+func TestCompiledFilterDoesNotAllocate(t *testing.T) {
+	c := CompileFilter(filterOf(t, `total > 1.5 and address.city = "Köln" and tags[*] = 3 and $sort_key != "x"`))
+	doc, passes := []byte(order), false
+	require.Zero(t, testing.AllocsPerRun(10, func() { passes = c.Match(&Row{Value: doc}) }))
+	require.True(t, passes)
 }
 
 // Replicas on different processors must store the same bytes, so apply must not reach the vector scan. This follows

@@ -20,7 +20,13 @@ type compiledTest struct {
 	node            // whose path starts at field
 	field           int
 	ifTrue, ifFalse int
-	scalar          bool // acceptsScalar can test the value of the field
+
+	// direct says that the test compares a field or key itself with a few constants. The rest is only for such tests.
+	direct   bool
+	numbers  []numberRange
+	decimals int
+	texts    [][]byte
+	words    [kindTrue + 1]bool // the results for null, false and true
 }
 
 // These jumps end the evaluation.
@@ -56,11 +62,30 @@ func (c *CompiledFilter) add(n *node, ifTrue, ifFalse int) (first int) {
 	t := compiledTest{node: *n, ifTrue: ifTrue, ifFalse: ifFalse}
 	if n.other == nil {
 		t.field, t.path.steps = c.tree.add(n.path.steps)
-		t.scalar = len(t.path.steps) == 0 && n.path.function == noFunction && n.op <= opEndsWith
+		t.prepareConstants()
 	}
 	c.readsRow = c.readsRow || t.field == 0
 	c.tests = append(c.tests, t)
 	return len(c.tests) - 1
+}
+
+// maxDirectConstants is about where the matcher's binary search overtakes a linear one.
+const maxDirectConstants = 24
+
+func (t *compiledTest) prepareConstants() {
+	count := len(t.constants)
+	if len(t.path.steps) > 0 || t.path.function != noFunction || count == 0 || count > maxDirectConstants {
+		return
+	}
+	t.numbers, t.decimals, t.direct = t.numberRanges()
+	for _, c := range t.constants {
+		if c.kind == kindText {
+			t.texts = append(t.texts, c.data)
+		}
+	}
+	for k := kindNull; k <= kindTrue; k++ {
+		t.words[k] = new(matcher).accepts(&t.node, value{kind: k})
+	}
 }
 
 // NeedsKeys reports whether Match may look at the keys of a row.
@@ -97,82 +122,72 @@ func (c *CompiledFilter) run(r *Row, l *locator) (passes, found bool) {
 }
 
 func (t *compiledTest) holds(r *Row, l *locator) bool {
-	var v value
-	switch {
-	case t.field != 0:
-		start := l.start(t.field)
-		if start < 0 {
-			return false
-		}
-		if !t.scalar || !v.readScalar(l.doc[start:]) {
-			return t.interpret(r, l.doc[start:])
-		}
-	case t.scalar && t.path.root == rootHashKey:
-		v.kind, v.data = kindText, r.HashKey
-	case t.scalar && t.path.root == rootSortKey:
-		v.kind, v.data = kindText, r.SortKey
-	default:
-		return t.interpret(r, l.doc)
+	if t.field == 0 {
+		return t.holdsForRow(r, l.doc)
 	}
-	return t.acceptsScalar(&v)
+	start := l.start(t.field)
+	if start < 0 {
+		return false
+	}
+	switch first := at(l.doc, start); {
+	case !t.direct:
+	case first == '"':
+		if end := skipPlain(l.doc, start+1); at(l.doc, end) == '"' {
+			return t.acceptsText(l.doc[start+1 : end])
+		}
+	case first <= '9':
+		if n, ok := fixedPointAt(l.doc, start, t.decimals); ok {
+			return slices.ContainsFunc(t.numbers, func(v numberRange) bool { return v.has(n) })
+		}
+	case first == 'n':
+		return t.words[kindNull]
+	case first == 'f':
+		return t.words[kindFalse]
+	case first == 't':
+		return t.words[kindTrue]
+	}
+	return t.interpret(r, l.doc[start:])
+}
+
+func (t *compiledTest) holdsForRow(r *Row, doc []byte) bool {
+	switch {
+	case t.direct && t.path.root == rootHashKey:
+		return t.acceptsText(r.HashKey)
+	case t.direct && t.path.root == rootSortKey:
+		return t.acceptsText(r.SortKey)
+	}
+	return new(matcher).test(&t.node, r, doc)
 }
 
 // interpret leaves a test to the matcher. doc starts at the test's field.
 func (t *compiledTest) interpret(r *Row, doc []byte) bool {
 	var m matcher
-	if t.field != 0 && len(t.path.steps) == 0 {
+	if len(t.path.steps) == 0 {
 		return m.accepts(&t.node, t.path.function.applyAt(doc, 0, m.left[:0]))
 	}
 	return m.test(&t.node, r, doc)
 }
 
-// shortList is the length up to which a list is searched faster in sequence than by halves.
-const shortList = 12
-
-// acceptsScalar is matcher.accepts for a scalar, and does not copy values.
-func (t *compiledTest) acceptsScalar(v *value) bool {
-	switch {
-	case t.op == opExists:
-		return true
-	case len(t.constants) > shortList:
-		return among(*v, t.constants)
+func (t *compiledTest) acceptsText(text []byte) bool {
+	if t.op == opEqual || t.op == opIn {
+		return slices.ContainsFunc(t.texts, func(c []byte) bool { return bytes.Equal(text, c) })
 	}
-	for i := range t.constants {
-		if c := &t.constants[i].value; c.kind == v.kind && t.op.relates(v, c) {
-			return true
-		}
-	}
-	return false
-}
-
-// relates applies the operator to two scalars of one kind.
-func (o op) relates(a, b *value) bool {
-	var order int
-	switch {
-	case a.kind == kindNumber:
-		order = compareNumbers(a, b)
-	case o == opEqual || o == opIn:
-		return bytes.Equal(a.data, b.data)
-	case a.kind != kindText:
+	if len(t.texts) == 0 {
 		return false
-	case o == opBeginsWith:
-		return bytes.HasPrefix(a.data, b.data)
-	case o == opEndsWith:
-		return bytes.HasSuffix(a.data, b.data)
-	case o == opContains:
-		return bytes.Contains(a.data, b.data)
-	default:
-		order = bytes.Compare(a.data, b.data)
 	}
-	return acceptedOrders[o][order+1]
-}
-
-// acceptedOrders says whether an operator holds for a value below, equal to, and above its operand.
-var acceptedOrders = [endOfOps][3]bool{
-	opEqual:          {false, true, false},
-	opIn:             {false, true, false},
-	opLess:           {true, false, false},
-	opLessOrEqual:    {true, true, false},
-	opGreater:        {false, false, true},
-	opGreaterOrEqual: {false, true, true},
+	switch t.op {
+	case opBeginsWith:
+		return bytes.HasPrefix(text, t.texts[0])
+	case opEndsWith:
+		return bytes.HasSuffix(text, t.texts[0])
+	case opContains:
+		return bytes.Contains(text, t.texts[0])
+	case opLess:
+		return bytes.Compare(text, t.texts[0]) < 0
+	case opLessOrEqual:
+		return bytes.Compare(text, t.texts[0]) <= 0
+	case opGreater:
+		return bytes.Compare(text, t.texts[0]) > 0
+	}
+	return bytes.Compare(text, t.texts[0]) >= 0
 }

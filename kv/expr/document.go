@@ -27,19 +27,24 @@ func (d *Document) Reset(r Row) {
 
 // json returns the row's value, or nil if that is not JSON.
 func (d *Document) json() []byte {
-	if !d.checked && !d.row.Absent && d.valid() {
-		d.doc = d.row.Value
+	if !d.checked {
+		d.check()
 	}
-	d.checked = true
 	return d.doc
 }
 
-func (d *Document) valid() bool {
+func (d *Document) check() {
+	var valid bool
 	if d.compiled == nil {
-		return isJSON(d.row.Value, MaxNesting)
+		valid = isJSON(d.row.Value, MaxNesting)
+	} else {
+		d.compiled.reset(d.row.Value)
+		valid = d.compiled.valid()
 	}
-	d.compiled.reset(d.row.Value)
-	return d.compiled.valid()
+	if valid && !d.row.Absent {
+		d.doc = d.row.Value
+	}
+	d.checked = true
 }
 
 // Value returns the value of the ith path, which has no [*]. $value is a number if it is spelled as one.
@@ -48,8 +53,8 @@ func (d *Document) Value(p *Paths, i int) Value {
 	if len(one.steps) == 0 {
 		return Value{one.read(&d.row, nil, d.buf[:0]).as(kindNumber)}
 	}
-	if d.compiled != nil {
-		return d.compiledValue(p, i)
+	if field := d.fieldOf(p, i); field != 0 && d.json() != nil {
+		return Value{one.function.applyAt(d.doc, d.compiled.start(field), d.buf[:0])}
 	}
 	start := d.find(one.steps[0])
 	for _, s := range one.steps[1:] {
@@ -62,7 +67,7 @@ func (d *Document) Value(p *Paths, i int) Value {
 // checked, one pass does both.
 func (d *Document) find(s step) (start int) {
 	text := d.row.Value
-	if d.checked || d.row.Absent || s.index != byName || at(text, 0) != '{' {
+	if d.checked || d.compiled != nil || d.row.Absent || s.index != byName || at(text, 0) != '{' {
 		_, start = s.find(d.json(), skipSpace(text, 0))
 		return start
 	}

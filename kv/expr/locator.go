@@ -70,7 +70,7 @@ type locator struct {
 
 	// A paused scan resumes with the value of this field.
 	current int
-	// levels[1:depth+1] has the fields that are still wanted in each open object. An array has only bit 0.
+	// Up to depth, levels has the fields that are still wanted in each open object. An array has only bit 0.
 	depth  int
 	levels [maxScanDepth + 1]fieldSet
 }

@@ -11,8 +11,7 @@
 #define TREE    R8
 #define NEXT    SI  // the address of the next byte
 #define LIMIT   R9  // the address behind the document
-#define WINDOW  R10 // the address of the 64 bytes that MARKS describes
-#define MARKS   R11 // a bit for each quote, backslash and control character
+#define LAST    R10 // the address of its last vector
 #define WANTED  BX  // locator.levels[DEPTH]
 #define INNER   R12 // the fields that are wanted within the next value
 #define DEPTH   R13
@@ -23,7 +22,7 @@
 #define TAKE                 MOVBLZX (NEXT), AX; INCQ NEXT
 #define IF(c, to)            CMPB AX, c; JEQ to
 #define IF_NOT(c, to)        CMPB AX, c; JNE to
-#define IF_DIGIT(to)         LEAL -48(AX), CX; CMPL CX, $9; JLS to
+#define IF_DIGIT(to)         LEAL -'0'(AX), CX; CMPL CX, $9; JLS to
 #define IF_SPACE(to)         IF($' ', to); IF($'\n', to); IF($'\t', to); IF($'\r', to)
 #define BROADCAST(c, x, y)   MOVL c, AX; VMOVD AX, x; VPBROADCASTB x, y
 
@@ -34,41 +33,39 @@
 	INCQ DEPTH; \
 	MOVL wanted, WANTED
 
-// MARK computes the marks of one vector, like the function special.
-#define MARK(address, marks) \
+// MARK sets a bit of AX for each quote, backslash and control character in a vector, like the function special.
+#define MARK(address) \
 	VPXOR     (address), Y2, Y0; \
 	VPMAXUB   Y0, Y3, Y0; \
 	VPCMPEQB  Y0, Y3, Y0; \
 	VPCMPEQB  (address), Y4, Y1; \
 	VPOR      Y0, Y1, Y0; \
-	VPMOVMSKB Y0, marks
+	VPMOVMSKB Y0, AX
 
-// SKIP_PLAIN moves NEXT to the next mark, if the window has one.
-#define SKIP_PLAIN(exhausted, outside) \
-	MOVQ   NEXT, CX; \
-	SUBQ   WINDOW, CX; \
-	CMPQ   CX, $64; JCC outside; \
-	SHRXQ  CX, MARKS, AX; \
-	TZCNTQ AX, AX; JCS exhausted; \
+// SKIP_PLAIN moves NEXT to the next such byte. SKIP_FURTHER has its less common branches.
+#define SKIP_PLAIN(long, tail, marked) \
+	CMPQ   NEXT, LAST; JHI tail; \
+	MARK(NEXT); \
+	TESTL  AX, AX; JZ long; \
+marked: \
+	TZCNTL AX, AX; \
 	ADDQ   AX, NEXT
 
-// MOVE_WINDOW serves the two exits of SKIP_PLAIN. Near the document's end the window's two vectors overlap.
-#define MOVE_WINDOW(exhausted, outside, retry) \
-exhausted: \
-	LEAQ  64(WINDOW), NEXT; \
-outside: \
-	CMPQ  NEXT, LIMIT; JCC decline; \
-	LEAQ  -const_vectorBytes(LIMIT), AX; \
-	MOVQ  NEXT, WINDOW; \
-	CMPQ  WINDOW, AX; CMOVQHI AX, WINDOW; \
-	LEAQ  const_vectorBytes(NEXT), CX; \
-	CMPQ  CX, AX; CMOVQHI AX, CX; \
-	MARK(WINDOW, MARKS); \
-	MARK(CX, AX); \
-	SUBQ  WINDOW, CX; \
-	SHLXQ CX, AX, AX; \
-	ORQ   AX, MARKS; JZ exhausted; \
-	JMP   retry
+#define SKIP_FURTHER(long, tail, marked) \
+	PCALIGN $32; \
+long: \
+	ADDQ  $const_vectorBytes, NEXT; \
+	CMPQ  NEXT, LAST; JHI tail; \
+	MARK(NEXT); \
+	TESTL AX, AX; JZ long; \
+	JMP   marked; \
+tail: \
+	MARK(LAST); \
+	MOVQ  NEXT, CX; \
+	SUBQ  LAST, CX; \
+	SHRXQ CX, AX, AX; \
+	TESTL AX, AX; JNZ marked; \
+	JMP   decline
 
 // FIELD computes the address of a field of the tree.
 #define FIELD(number, address) IMUL3Q $field__size, number, address; ADDQ fieldTree_fields(TREE), address
@@ -89,7 +86,7 @@ TEXT ·vectorScan(SB), NOSPLIT, $0-16
 	ADDQ    locator_starts(LOCATOR)(CX*8), NEXT
 	FIELD(CX, AX)
 	MOVWLZX field_children(AX), INNER
-	XORL    WINDOW, WINDOW
+	LEAQ    -const_vectorBytes(LIMIT), LAST
 	TESTQ   DEPTH, DEPTH; JNZ value
 
 document:
@@ -108,25 +105,30 @@ firstMember:
 	IF_SPACE(firstMember)
 	JMP decline
 
+	// The usual member runs straight through from here to the end of inString.
+	PCALIGN $32
+
+afterValue:
+	TAKE
+
+separator:
+	TESTB IN_ARRAY, WANTED; JNZ separatorInArray
+	IF_NOT($',', noComma)
+
 member:
 	TAKE
-	IF($'"', name)
-	IF_SPACE(member)
-	JMP decline
+	IF_NOT($'"', beforeName)
 
 name: // DX becomes its address, and R14 its length.
-	MOVQ NEXT, DX
+	MOVQ    NEXT, DX
+	SKIP_PLAIN(nameLong, nameTail, nameMarked)
+	MOVQ    NEXT, R14
+	SUBQ    DX, R14
+	MOVWLZX (NEXT), AX
+	ADDQ    $2, NEXT
+	CMPL    AX, $0x3a22; JNE noColon // a quote and a colon
 
-inName:
-	SKIP_PLAIN(nameExhausted, nameOutside)
-	MOVQ NEXT, R14
-	SUBQ DX, R14
-	TAKE
-	IF_NOT($'"', decline)
-
-colon:
-	TAKE
-	IF_NOT($':', beforeColon)
+afterColon:
 	XORL    INNER, INNER
 	CMPQ    R14, $const_maxNameLength; JHI value
 	MOVWLZX fieldTree_byLength(TREE)(R14*2), INNER
@@ -137,19 +139,15 @@ value:
 	IF_NOT($'"', notString)
 
 inString:
-	SKIP_PLAIN(stringExhausted, stringOutside)
+	SKIP_PLAIN(stringLong, stringTail, stringMarked)
 	TAKE
-	IF_NOT($'"', escape)
+	IF($'"', afterValue)
+	JMP escape
 
-afterValue:
-	TAKE
-
-separator:
-	TESTL IN_ARRAY, WANTED; JNZ separatorInArray
-	IF($',', member)
+noComma:
 	IF($'}', close)
 	IF_SPACE(afterValue)
-	JMP   decline
+	JMP decline
 
 separatorInArray:
 	IF($',', value)
@@ -163,9 +161,21 @@ close:
 	CMPQ    NEXT, LIMIT; JCS afterValue
 	JMP     decline
 
-beforeColon:
+beforeName:
+	IF_SPACE(member)
+	JMP decline
+
+noColon:
+	IF_NOT($'"', decline)
+	DECQ NEXT
+
+colon:
+	TAKE
+	IF($':', afterColon)
 	IF_SPACE(colon)
 	JMP decline
+
+	PCALIGN $32
 
 candidate: // For now, INNER has the wanted fields with a name of this length. It is empty again if none matches.
 	TZCNTL INNER, CX
@@ -198,7 +208,8 @@ found: // The field is no longer wanted, because the first of two members with o
 	RET
 
 notString:
-	IF_DIGIT(number)
+	LEAL -'1'(AX), CX; CMPL CX, $8; JLS digits // from 1 to 9
+	IF($'0', number)
 	IF($'{', object)
 	IF($'[', array)
 	CMPB AX, $'a'; JHI word
@@ -212,6 +223,8 @@ number:
 	IF_NOT($'0', digits)
 	TAKE
 	JMP point
+
+	PCALIGN $32
 
 digits:
 	TAKE
@@ -287,8 +300,8 @@ hexDigit:
 	CMPL AX, $5; JLS hexDigit
 	JMP  decline
 
-	MOVE_WINDOW(nameExhausted, nameOutside, inName)
-	MOVE_WINDOW(stringExhausted, stringOutside, inString)
+	SKIP_FURTHER(nameLong, nameTail, nameMarked)
+	SKIP_FURTHER(stringLong, stringTail, stringMarked)
 
 end:
 	CMPQ NEXT, LIMIT; JNE decline

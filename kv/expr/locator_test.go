@@ -25,6 +25,7 @@ var (
 	sampleScalars = []string{
 		"0", "-0", "0.0", "-0.00", "99", "9.9e1", "990E-1", "99.0", "99.01", "100", "-100", "0.05", "-0.050", "10.5", "7",
 		"9223372036854775808", "123456789012345678901234567890.5", "1e400", "true", "false", "null",
+		"999999999999999999", "-99999999999999999.9", "99.0000000000000000000001", "-100.5", "-0.001", "1e2", "1e-17",
 		`""`, `"a"`, `"A"`, `"ab"`, `"\u0061b"`, `"a\n"`, `"99"`, `"é"`, `"}"`, `"\\"`,
 	}
 )
@@ -66,7 +67,7 @@ func randomJSON(r *rand.Rand, depth int) string {
 	return randomSpace(r) + text + randomSpace(r)
 }
 
-// randomDocument mostly returns an object, and damages every third.
+// randomDocument mostly returns an object, which is often damaged.
 func randomDocument(r *rand.Rand) []byte {
 	doc := []byte(randomSpace(r) + randomObject(r, 2) + randomSpace(r))
 	i := r.IntN(len(doc))
@@ -79,7 +80,9 @@ func randomDocument(r *rand.Rand) []byte {
 		return slices.Insert(doc, i, `{}[]",:\.-0e`[r.IntN(12)])
 	case 3:
 		return append(doc[:i], pick(r, "", "}", "\x00\x01}")...)
-	case 4:
+	case 4: // a binary value, such as a record of bins, that has JSON within it
+		return append([]byte{byte(r.Uint32()), 0, 1}, doc...)
+	case 5:
 		return []byte(randomJSON(r, 2))
 	}
 	return doc

@@ -70,7 +70,7 @@ func nextDigit(data []byte) (digit byte, rest []byte) {
 	return data[0] - '0', data[1:]
 }
 
-func compareNumbers(a, b *value) int {
+func compareNumbers(a, b value) int {
 	if a.sign != b.sign {
 		return cmp.Compare(a.sign, b.sign)
 	}

@@ -27,9 +27,8 @@ func (s *Sum) Add(x Value) bool {
 
 // addSmall adds a number if that takes no further decimals and only machine words, and reports whether it has.
 func (s *Sum) addSmall(v *value) bool {
-	const maxPlaces, maxSmall = 18, 1 << 62 // their sum fits an int64
 	places := int(v.exponent) + 1 + s.decimals
-	if places > maxPlaces || v.exponent < -MaxExponent || max(s.small, -s.small) > maxSmall {
+	if places > maxFixedDigits || v.exponent < -MaxExponent || !s.hasRoom() {
 		return false
 	}
 	var n int64
@@ -45,6 +44,9 @@ func (s *Sum) addSmall(v *value) bool {
 	s.small += n * int64(v.sign)
 	return true
 }
+
+// hasRoom reports whether small can take another term of maxFixedDigits.
+func (s *Sum) hasRoom() bool { return max(s.small, -s.small) <= 1<<62 }
 
 // scaled moves all of the sum into large, and returns that.
 func (s *Sum) scaled() *big.Int {

@@ -88,7 +88,7 @@ func compare(a, b value) int {
 	case a.kind != b.kind:
 		return cmp.Compare(a.kind, b.kind)
 	case a.kind == kindNumber:
-		return compareNumbers(&a, &b)
+		return compareNumbers(a, b)
 	}
 	return bytes.Compare(a.data, b.data)
 }

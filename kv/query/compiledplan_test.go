@@ -58,10 +58,12 @@ var sampleScans = []struct {
 }
 
 func sampleRows(r *rand.Rand, document func(*rand.Rand) []byte) []kv.Row {
-	rows := make([]kv.Row, 2048)
+	rows := make([]kv.Row, 1024)
+	block := make([]byte, 0, 400*len(rows)) // values lie side by side, as they do in a file
 	for i := range rows {
 		rows[i].Key = key.AppendStored(nil, fmt.Append(nil, "customer", i%50), fmt.Append(nil, i))
-		rows[i].Value = document(r)
+		block = append(block[len(block):], document(r)...)
+		rows[i].Value = block
 	}
 	return rows
 }

@@ -228,9 +228,13 @@ func (g *grouping) accumulate(group []accumulator) {
 			continue
 		}
 		g.bytes -= a.size()
-		if expr.Multivalued(g.arguments) > 0 {
+		added := a.sums() && g.document.TryAdd(&a.sum, g.arguments, argument)
+		switch {
+		case added:
+			a.count++
+		case expr.Multivalued(g.arguments) > 0:
 			g.document.Each(g.arguments, argument, a.add)
-		} else {
+		default:
 			a.add(g.document.Value(g.arguments, argument))
 		}
 		g.bytes += a.size()
