@@ -34,7 +34,7 @@ func (v *Verb) takesBytes() bool {
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found or not met, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-// runHelp explains a verb, lists the verbs of a noun or topic, or lists the topics. Everything comes
+// runHelp explains a verb, lists the verbs of a noun, topic or term, or lists the topics. Everything comes
 // from the registry, so it works while the cluster is down.
 func runHelp(ctx context.Context, c *Run) error {
 	words := c.Texts(0)
@@ -55,13 +55,15 @@ func runHelp(ctx context.Context, c *Run) error {
 		}
 	case len(Under(words[0])) > 0:
 		listVerbs(out, Groups(), words[0])
+	case subjectOf(words) != nil:
+		subjectOf(words).print(out)
 	default:
 		return unknownVerb(words)
 	}
 	return c.Done(render.Summary{Local: true})
 }
 
-// helpRows gives the help as data: all verbs, those of a topic or noun, or one.
+// helpRows gives the help as data: all verbs, those of a topic, noun or term, or one.
 func (c *Run) helpRows(words []string) error {
 	groups := Groups()
 	if ofTopic := groupsOfTopic(words); ofTopic != nil {
@@ -70,7 +72,11 @@ func (c *Run) helpRows(words []string) error {
 	exact, n := Find(words)
 	whole := exact != nil && n == len(words)
 	if len(words) > 0 && !whole && len(Under(words[0])) == 0 {
-		return unknownVerb(words)
+		subject := subjectOf(words)
+		if subject == nil {
+			return unknownVerb(words)
+		}
+		groups, words = subject.groups(), nil
 	}
 	c.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
 	for _, g := range groups {
