@@ -1,8 +1,8 @@
-# Build, test and run Arion. Bare `make` lists the targets.
+# Build, test and run Arion. Bare `make` lists the everyday targets, and `make help` the others too.
 
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
-.DEFAULT_GOAL := help
+.DEFAULT_GOAL := help-everyday
 
 # A Go that the set-up fetched comes first; one unpacked to the usual place is found
 # even when PATH lacks it. The last directory has the servers of scripts/unpack-servers.sh.
@@ -33,9 +33,15 @@ PORT ?=
 
 ##@ Build and run
 
+EVERYDAY := help|build|run|clean|check|test|test-quick|test-deep|package
+
+.PHONY: help-everyday
+help-everyday:
+	@awk -F ':.*## ' '/^($(EVERYDAY)):.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
 .PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+help: ## list all targets, including fault tests, releases and benchmarks
+	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # A machine that cannot run the targets that were asked for learns so before anything is built.
 LINUX_GOALS := $(filter check lint test% chaos% release package wheel,$(MAKECMDGOALS))
@@ -111,7 +117,7 @@ TEST_PACKAGES = curl expect iproute2 nodejs procps python3 python3-httptools pyt
   python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler tmux
 
 .PHONY: setup-test
-setup-test: setup
+setup-test: setup ## install what this machine lacks for make test
 	@scripts/bootstrap.sh $(TEST_PACKAGES)
 	@scripts/bootstrap.sh --optional mold
 	@scripts/unpack-servers.sh redis-server redis-tools
@@ -135,7 +141,7 @@ test-other-go: setup ## with the other tested Go, compile the program, and check
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
 
 .PHONY: test-drivers
-test-drivers: setup-test setup-console
+test-drivers: setup-test setup-console ## run the part of test-deep that drives other programs, such as the browser
 	@scripts/bootstrap.sh nftables
 	@scripts/unpack-servers.sh postgresql nginx haproxy
 	@scripts/tool.sh helm version --short
@@ -143,7 +149,7 @@ test-drivers: setup-test setup-console
 	@scripts/test.sh drivers $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-race
-test-race: setup-test
+test-race: setup-test ## run the part of test-deep that uses the race detector
 	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
 
@@ -154,10 +160,10 @@ test-spared: setup-test ## run the long concurrent tests with the race detector,
 	@scripts/test.sh spared $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-all
-test-all: test test-drivers test-race
+test-all: test test-drivers test-race ## run test, test-drivers and test-race
 
 .PHONY: setup-console
-setup-console:
+setup-console: ## install what the tests of the console need
 	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
 	@scripts/unpack-servers.sh prometheus
 	@scripts/fetch-axe.sh
@@ -194,13 +200,13 @@ CHAOS_SPLITS ?= 6
 chaos: chaos-faults chaos-splits ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
 
 .PHONY: chaos-faults
-chaos-faults: setup
+chaos-faults: setup ## run the part of chaos that injects faults
 	@scripts/bootstrap.sh btrfs-progs e2fsprogs iproute2 nftables xfsprogs
 	scripts/test.sh program faults ./test/chaos -timeout 600m -run '$(CHAOS_RUN)' -skip TestFailover \
 	  -chaos.kills=10 -chaos.increments=$(CHAOS_INCREMENTS) -chaos.shard-mb=$(CHAOS_SHARD_MB) -chaos.time=$(CHAOS_TIME)
 
 .PHONY: chaos-splits
-chaos-splits: setup
+chaos-splits: setup ## run the part of chaos that splits shards
 	scripts/test.sh program splits ./test/split -timeout 60m -run '$(CHAOS_RUN)' -split.rounds=$(CHAOS_SPLITS)
 
 .PHONY: soak
@@ -236,7 +242,7 @@ release: setup ## build all packages once, and test that program (as root); STAG
 	@scripts/release.sh $(STAGES)
 
 .PHONY: release-files
-release-files: package
+release-files: package ## add the programs for other systems, the Python packages and checksums to bin/packages
 	@scripts/release-files.sh
 
 .PHONY: package
@@ -301,21 +307,21 @@ test-package: package ## try the tar file, the .deb and docs/start/three-machine
 	@$(MAKE) test-deb test-machines
 
 .PHONY: setup-containers
-setup-containers:
+setup-containers: ## install what the tests in containers need
 	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps skopeo systemd-container
 
 # These three take the packages that are in bin/packages.
 .PHONY: test-deb
-test-deb: setup-containers
+test-deb: setup-containers ## try the tar file and the .deb of bin/packages (as root)
 	test/deploy/package.sh
 
 .PHONY: test-image
-test-image: setup-test setup-console
+test-image: setup-test setup-console ## try the image of bin/packages
 	ARION_IMAGE=$$(ls "$(CURDIR)"/bin/packages/*.image.tar) && export ARION_IMAGE && \
 	  scripts/test.sh program image ./test/image -timeout $(TEST_TIMEOUT)
 
 .PHONY: test-machines
-test-machines: setup-containers
+test-machines: setup-containers ## follow docs/start/three-machines.md with the .deb of bin/packages (as root)
 	@scripts/unpack-servers.sh prometheus
 	test/deploy/machines.sh
 
