@@ -97,7 +97,7 @@ class BlockingTransport(Transport):
             step = next(steps)
             while True:
                 try:
-                    result = self._perform(step)
+                    result = self._exchange(step) if isinstance(step, Send) else self._perform(step)
                 except OSError as error:
                     raise_if_from_signal(error)
                     step = steps.throw(error)
@@ -108,9 +108,7 @@ class BlockingTransport(Transport):
         finally:
             steps.close()  # An interrupted call notes that it is in doubt.
 
-    def _perform(self, step: Send | Resolve | Returned | float) -> object:
-        if isinstance(step, Send):
-            return self._exchange(step)
+    def _perform(self, step: Resolve | Returned | float) -> object:
         if isinstance(step, Resolve):
             return socket.getaddrinfo(step.host, step.port, 0, socket.SOCK_STREAM)
         if isinstance(step, Returned):

@@ -187,7 +187,8 @@ class Call:
         self._server = name.given
         connect_timeout = CONNECT_TIMEOUT * 2**self._timeouts
         try:
-            self._server = yield from name.server(min(self.deadline, time.monotonic() + connect_timeout))
+            if not name.is_numeric:
+                self._server = yield from name.server(min(self.deadline, time.monotonic() + connect_timeout))
             response: Response = yield self._send(request, connect_timeout)
         except OSError as cause:
             name.expire()

@@ -49,7 +49,9 @@ class Pool(Generic[C]):
 
     def put(self, key: Hashable, connection: C) -> None:
         connection.idle_since = time.monotonic()
-        idle = self._idle.setdefault(key, deque())
+        idle = self._idle.get(key)
+        if idle is None:
+            idle = self._idle.setdefault(key, deque())
         idle.append(connection)
         if len(idle) > self._limit:
             with suppress(IndexError):

@@ -42,7 +42,7 @@ class Handle(NamedTuple):
     ) -> Request:
         """Return a request on one record."""
         target = f"{self.path}/{resource}?hash_key={_escape(keys[0])}&sort_key={_escape(keys[1])}{params}"
-        return Request(method, target, body, headers + _key_check(*keys))
+        return Request(method, target, body, headers + _key_check(keys[0], keys[1]))
 
     def aged(self, request: Request) -> Request:
         return request.with_params(f"max_age_ms={self.max_age_ms}") if self.max_age_ms else request
@@ -75,10 +75,12 @@ def _escape(key: Key) -> str:
     return quote_from_bytes(key_bytes(key), ":/")
 
 
-def _key_check(*keys: Key) -> str:
+def _key_check(hash_key: Key, sort_key: Key | None = None) -> str:
     """Return the header by which a server notices that a proxy has changed the keys of a URL."""
-    sums = ".".join([f"{crc32(key_bytes(key)):08x}" for key in keys])
-    return f"Arion-Key-Check: {sums}\r\n"
+    sums = crc32(key_bytes(hash_key)).to_bytes(4)
+    if sort_key is not None:
+        sums += crc32(key_bytes(sort_key)).to_bytes(4)
+    return f"Arion-Key-Check: {sums.hex('.', 4)}\r\n"
 
 
 def version_of(response: Response) -> int:

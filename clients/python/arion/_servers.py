@@ -31,14 +31,14 @@ class Name:
         with suppress(ValueError):
             ipaddress.ip_address(url.hostname)
             self.servers = [self.given]
-        self._numeric = bool(self.servers)
+        self.is_numeric = bool(self.servers)
         self._used_at = -math.inf
 
     def server(self, deadline: float) -> Steps[Server]:
-        if not self._numeric:
-            if time.monotonic() - self._used_at > MAX_IDLE_SECONDS:
-                yield from self._resolve(deadline)
-            self._used_at = time.monotonic()
+        """Return the server in use for a host name. For a numeric address, that is `given`."""
+        if time.monotonic() - self._used_at > MAX_IDLE_SECONDS:
+            yield from self._resolve(deadline)
+        self._used_at = time.monotonic()
         return self.servers[0]
 
     def _resolve(self, deadline: float) -> Steps[None]:

@@ -16,6 +16,7 @@ import time
 import traceback
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, TypeVar
 
 import httptools  # type: ignore[import-not-found,import-untyped,unused-ignore]
@@ -48,7 +49,9 @@ class Resolve(NamedTuple):
     deadline: float
 
 
-class Send(NamedTuple):
+# Each call makes a Send and a Response. A class with slots is faster to make and to read than a named tuple.
+@dataclass(slots=True)
+class Send:
     server: Server
     request: bytes
     deadline: float  # on the clock of time.monotonic
@@ -57,13 +60,14 @@ class Send(NamedTuple):
 
     def probe(self) -> "Send":
         request = f"GET /healthz HTTP/1.1\r\nHost: {self.server.address}\r\n\r\n"
-        return self._replace(request=request.encode(), deadline=time.monotonic() + self.next_wait(), patience=math.inf)
+        return replace(self, request=request.encode(), deadline=time.monotonic() + self.next_wait(), patience=math.inf)
 
     def next_wait(self) -> float:
         return min(self.patience, time_left(self.deadline))
 
 
-class Response(NamedTuple):
+@dataclass(slots=True)
+class Response:
     status: int
     headers: dict[bytes, bytes]
     body: bytes
