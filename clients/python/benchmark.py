@@ -3,11 +3,16 @@
     ARION_BIN=bin/arion python3 clients/python/benchmark.py
 
 Each cell is the median of 15 alternating runs: operations a second, and the client's processor time for each.
+There is one table for the server that leads the shard, and one for a follower, which forwards each call. That hop
+costs both clients about the same time, so it brings their ratio closer to one.
 """
 
 import argparse
 import asyncio
+import json
+import os
 import statistics
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable
@@ -81,9 +86,23 @@ def compare(server: str, seconds: float, runner: asyncio.Runner) -> None:
     runner.run(async_peer.connection_pool.disconnect())
 
 
+def by_role(servers: list[str]) -> dict[str, str]:
+    """Return the leader and a follower of the table's only shard. Which server leads differs from start to start."""
+    host, port = servers[0].split(":")
+    meta = f"{host}:{int(port) - 1}"  # as `onebox` assigns its ports
+    command = [os.environ.get("ARION_BIN", "arion"), "--meta", meta, "shard", "list", "temp", "-o", "json"]
+    (shard,) = json.loads(subprocess.check_output(command))["rows"]
+    return {"leader": shard["leader"], "follower": min(shard["followers"])}
+
+
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--seconds", type=float, default=0.4, help="the length of each run")
     flags = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory, onebox(Path(directory)) as servers, asyncio.Runner() as loop:
-        compare(servers[0], flags.seconds, loop)
+        roles = by_role(servers)
+        for role, server in roles.items():
+            print(f"\nConnected to the {role}:\n")
+            compare(server, flags.seconds, loop)
+        if by_role(servers) != roles:
+            raise SystemExit("the leader has changed meanwhile; run the benchmark again")
