@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/pierrec/lz4/v4"
-	"github.com/zeebo/xxh3"
 
 	"github.com/arionkv/arion/internal/cursor"
 )
@@ -114,7 +113,7 @@ func (s *scratch) unpack(raw []byte, limit uint64) ([]byte, error) {
 }
 
 func checksum(stored []byte, compression byte) uint32 {
-	return uint32(xxh3.Hash(stored)) ^ uint32(compression)*compressionMix
+	return uint32(hashBlock(stored)) ^ uint32(compression)*compressionMix
 }
 
 func resize(b []byte, n uint64) []byte { return slices.Grow(b[:0], int(n))[:n] }
