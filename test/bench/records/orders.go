@@ -41,11 +41,15 @@ type ordersClient interface {
 	countOpen(ctx context.Context, from, before int) (int64, error)
 	// oldestQueued reads the first order with the status "queued", by the index.
 	oldestQueued(ctx context.Context, visit visitor) error
-	// These four scan the table.
+	// newestOf reads the last pageRecords orders of a customer, from the newest on.
+	newestOf(ctx context.Context, hashKey []byte, visit visitor) error
+	count(ctx context.Context, hashKey []byte) (int64, error)
+	// These five scan the table.
 	withTotal(ctx context.Context, total int, visit visitor) error
 	placedAt(ctx context.Context, when int, visit visitor) error
 	countWithTotal(ctx context.Context, total int) (int64, error)
 	sumOfTotals(ctx context.Context) (int64, error)
+	countsByTotal(ctx context.Context) (map[int64]int64, error)
 	// setIndex builds or drops the index on status and placed_at, unless that is done.
 	setIndex(ctx context.Context, wanted bool) error
 }
@@ -53,8 +57,10 @@ type ordersClient interface {
 // orders is the generator for a table of so many orders.
 type orders int
 
+func (o orders) customers() int { return int(o) / customerOrders }
+
 func (o orders) keys(n int) (hashKey, sortKey []byte) {
-	return load.HashKey(nil, scatter(n, int(o)/customerOrders)), load.SortKey(nil, n)
+	return load.HashKey(nil, scatter(n, o.customers())), load.SortKey(nil, n)
 }
 
 func (o orders) row(n int) client.Row {
@@ -90,9 +96,13 @@ func notOpen(n int) int {
 
 // expectOrders checks that a read returns so many orders, from first downwards in steps of openEvery.
 func expectOrders(first, want int, read func(visitor) error) error {
+	return expectSeries(first, openEvery, want, read)
+}
+
+func expectSeries(first, step, want int, read func(visitor) error) error {
 	var got, wrong int
 	err := read(func(sortKey, value []byte) {
-		if got >= want || !isOrder(first-got*openEvery, sortKey, value) {
+		if got >= want || !isOrder(first-got*step, sortKey, value) {
 			wrong++
 		}
 		got++

@@ -32,3 +32,17 @@ func TestWrongPagesAreCaught(t *testing.T) {
 		require.Error(t, check(wrong...), wrong)
 	}
 }
+
+func TestTheOrdersOfEachCustomerAreKnown(t *testing.T) {
+	const o = orders(leastOrders + 7)
+	byCustomer := map[string][]int{}
+	for n := range int(o) {
+		hashKey, _ := o.keys(n)
+		byCustomer[string(hashKey)] = append(byCustomer[string(hashKey)], n)
+	}
+	for _, all := range byCustomer {
+		count, last := o.ofCustomer(all[3])
+		require.Len(t, all, count)
+		require.Equal(t, all[count-1], last)
+	}
+}

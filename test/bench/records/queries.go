@@ -28,12 +28,19 @@ func (r ordersRow) String() string { return r.name }
 
 const buildRow, usedQueueRow = "build", "used-queue"
 
+// unpacedAfter is the pause before a build. Arion paces its builds while it has had clients in the last ten seconds,
+// and looks at that once a second.
+const unpacedAfter = 12 * time.Second
+
 var ordersRows = []ordersRow{
 	{name: "scan", title: "records of a scan whose filter 1 % pass", scan: orders.scan},
 	{name: "scan-query", title: "records of a query whose filter one passes", scan: orders.find},
 	{name: "scan-count", title: "records of a count whose filter 1 % pass", scan: orders.countByFilter},
 	{name: "scan-sum", title: "records of a sum", scan: orders.sum},
+	{name: "scan-groups", title: "records of a count in 100 groups", scan: orders.groups},
 	{name: "get", title: "get, without an index", call: orders.get},
+	{name: "newest", title: "the newest ten of a hash key", call: orders.newest},
+	{name: "key-count", title: "count of a hash key", call: orders.countOfCustomer},
 	{name: "plain-put", title: "put, without an index", call: orders.put, writes: true},
 	{name: buildRow, title: "records of an index build", writes: true},
 	{name: "query", title: "20 records by the index", call: orders.query, indexed: true},
@@ -50,7 +57,8 @@ type ordersStore struct {
 	name, title string
 	server      *server
 	connect     func(context.Context, *server) (ordersClient, error)
-	plain       bool // it has only gets and puts
+	shards      int
+	plain       bool // it has neither filters nor indexes
 	clients     []ordersClient
 }
 
@@ -59,11 +67,13 @@ type ordersContest struct {
 	*contest
 	orders orders
 	jobs   int
+	bases  map[*server]*server // with which the control and the further builds are compared
 }
 
-// Queries declares the comparison of filters, updates and indexes with PostgreSQL's jsonb.
+// Queries declares the comparison of filters, updates and indexes with PostgreSQL's jsonb. Further builds of Arion
+// get columns too, and so does a second server of the program under test, which shows the noise.
 func Queries(l *rig.Lab) func(context.Context) error {
-	o := ordersContest{contest: newContest(l)}
+	o := ordersContest{contest: newContest(l), bases: map[*server]*server{}}
 	var rows []ordersRow
 	var chosen []string
 	names := []string{"eight", "one", "before", "postgres"}
@@ -73,6 +83,7 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	rig.List(l, &chosen, "stores", "*", fmt.Sprint("columns, among ", names, "; the numbers are Arion's shards"), rig.Among(names...))
 	shared := l.Bool("shared", false, "Arion's callers share one client")
 	postgres := postgresFlag(l)
+	builds := buildsFlag(l)
 	return func(ctx context.Context) error {
 		if o.orders < leastOrders {
 			return fmt.Errorf("-documents must be at least %d", leastOrders)
@@ -82,15 +93,23 @@ func Queries(l *rig.Lab) func(context.Context) error {
 			connect = connectSharedOrders
 		}
 		data := fmt.Sprint("queries-", o.orders)
-		return o.run(ctx, rows, slices.DeleteFunc([]*ordersStore{
-			{name: "eight", title: "Arion, 8 shards", server: o.newArion("Arion-8", data, 1, 8), connect: connect},
-			{name: "one", title: "Arion, 1 shard", server: o.newArion("Arion-1", data, 1, 1), connect: connect},
+		arion := func(name, title string, shards int) *ordersStore {
+			s := o.newArion(fmt.Sprint("Arion-", shards), data, 1, shards)
+			return &ordersStore{name: name, title: title, server: s, connect: connect, shards: shards}
+		}
+		stores := slices.DeleteFunc([]*ordersStore{
+			arion("eight", "Arion, 8 shards", 8),
+			arion("one", "Arion, 1 shard", 1),
 			{
 				name: "before", title: "before, 8 shards", server: o.newServer("before", data, o.arion(o.before, 1, 8)),
 				connect: connect, plain: true,
 			},
 			{name: "postgres", title: "PostgreSQL", server: o.newPostgres(*postgres, data, ordersSchema), connect: connectPostgresOrders},
-		}, func(s *ordersStore) bool { return !o.takesPart(s.name, chosen) }))
+		}, func(s *ordersStore) bool { return !o.takesPart(s.name, chosen) })
+		if others := builds()[1:]; len(others) > 1 { // a control alone has no use
+			stores = o.withBuilds(stores, others, data)
+		}
+		return o.run(ctx, rows, stores)
 	}
 }
 
@@ -100,6 +119,10 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 		if err := o.prepare(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", s.title, err)
 		}
+	}
+	measure := o.measure
+	if len(o.bases) > 0 {
+		measure = o.compareBuilds
 	}
 	for _, r := range rows {
 		h := heat{title: r.title, whole: r.call == nil, once: r.name == buildRow, writes: r.writes, memory: r.name == buildRow}
@@ -117,7 +140,12 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 			}
 			h.entries = append(h.entries, entry{s.title, s.server, func(length time.Duration) (*load.Result, error) { return o.runRow(ctx, r, s, length) }})
 		}
-		if err := o.measure(ctx, h); err != nil {
+		if r.name == buildRow {
+			if err := rig.Sleep(ctx, unpacedAfter); err != nil {
+				return err
+			}
+		}
+		if err := measure(ctx, h); err != nil {
 			return err
 		}
 	}
