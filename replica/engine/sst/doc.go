@@ -4,7 +4,8 @@
 // else, damage included, it fails with ErrUndecided, and the caller asks RocksDB.
 //
 // A View holds the tables of a database at one moment. Their filters and indexes are read in partitions, which
-// a Cache keeps. Blocks of records are left to the page cache. See docs/design/0050-direct-gets.md.
+// a Cache keeps, as it does some blocks of index entries. Blocks of records are left to the page cache.
+// See docs/design/0050-direct-gets.md.
 package sst
 
 import (

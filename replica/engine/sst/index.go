@@ -64,6 +64,12 @@ func (x *index) handle(i int) handle {
 	return readHandle(&c)
 }
 
+// reaches reports whether the last block may have keys from key on.
+func (x *index) reaches(key []byte) bool {
+	bound, _ := x.entry(len(x.slots) - 1)
+	return bytes.Compare(bound, key) >= 0
+}
+
 // search returns the first entry whose block may have key. For a key behind all blocks it returns the last.
 func (x *index) search(key []byte) int {
 	slot, slots := slotOf(key), x.slots[:len(x.slots)-1]

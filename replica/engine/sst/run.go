@@ -3,12 +3,9 @@ package sst
 import (
 	"bytes"
 	"sort"
-
-	"github.com/arionkv/arion/internal/cursor"
 )
 
-// A run is a tree of this depth. A group is the entries of a block from one restart to the next; it is decoded at
-// once, since entries can only be read forwards.
+// A run is a tree of this depth.
 const (
 	amongTables = iota
 	amongPartitions
@@ -28,21 +25,14 @@ type runCursor struct {
 	// At each depth, the cursor is at one of so many nodes.
 	at, count [depths]int
 
-	table   *Table
-	index   *index
-	entries []entry
-	keys    []byte // of entries
+	table *Table
+	part  *partition // of its index
+	group
 	scratch
 
 	// scratch.stored has these bytes of table. Each read takes twice as many blocks as the one before.
 	storedFrom, storedTo uint64
 	aheadBlocks          int
-}
-
-// entry is a version of a key.
-type entry struct {
-	key, value []byte
-	suffix     uint64
 }
 
 // first goes to the first entry that is not before the start of the walk. Like next, it returns nil at the end.
@@ -112,7 +102,7 @@ func (r *runCursor) open(depth int) error {
 		if err != nil {
 			return err
 		}
-		r.index = &p.index
+		r.part = p
 		r.enter(depth, len(p.index.slots))
 	case amongGroups:
 		if err := r.readBlock(parent); err != nil {
@@ -134,7 +124,7 @@ func (r *runCursor) search(depth int, key []byte) (err error) {
 	case amongPartitions:
 		r.at[depth] = r.table.indexes.search(key)
 	case amongBlocks:
-		r.at[depth] = r.index.search(key)
+		r.at[depth] = r.part.index.search(key)
 	case amongGroups:
 		r.at[depth], err = r.restartBefore(&r.block, key)
 	case amongEntries:
@@ -143,24 +133,47 @@ func (r *runCursor) search(depth int, key []byte) (err error) {
 	return err
 }
 
+// readBlock goes to block i of the partition. Every query by an index seeks its entries in each run of each shard, so
+// the Cache may keep the first such block that a walk has to read.
 func (r *runCursor) readBlock(i int) error {
-	h := r.index.handle(i)
+	cacheable := r.w.overEntries && r.part.blocks != nil && r.aheadBlocks == 1
+	if cacheable {
+		if p := r.part.blocks[i].Load(); p != nil {
+			p.touch()
+			r.w.scratch.hits++
+			r.block = p.index.block
+			return nil
+		}
+	}
+	content, err := r.readContent(i)
+	if err != nil {
+		return err
+	}
+	keep := cacheable && r.table.cache.admitsBlock()
+	if keep {
+		content = bytes.Clone(content)
+	}
+	r.block, err = parseBlock(content)
+	if keep && err == nil {
+		r.table.cache.addBlock(r.part, i, r.block)
+	}
+	return err
+}
+
+func (r *runCursor) readContent(i int) ([]byte, error) {
+	h := r.part.index.handle(i)
 	if h.size > maxBlockBytes || h.end() < h.offset {
-		return ErrLargeBlock
+		return nil, ErrLargeBlock
 	}
 	if h.offset < r.storedFrom || h.end() > r.storedTo {
 		r.storedFrom, r.storedTo = r.extent(i, h)
 		r.stored = resize(r.stored, r.storedTo-r.storedFrom)
 		if err := r.table.file.Read(r.stored, r.storedFrom, true); err != nil {
-			return err
+			return nil, err
 		}
 		r.aheadBlocks = min(2*r.aheadBlocks, maxAheadBytes)
 	}
-	content, err := r.unpack(r.stored[h.offset-r.storedFrom:h.end()-r.storedFrom], maxBlockBytes)
-	if err == nil {
-		r.block, err = parseBlock(content)
-	}
-	return err
+	return r.unpack(r.stored[h.offset-r.storedFrom:h.end()-r.storedFrom], maxBlockBytes)
 }
 
 // extent returns the bytes to read for block i: its own, and the blocks ahead of it as far as the range goes.
@@ -170,7 +183,7 @@ func (r *runCursor) extent(i int, h handle) (from, to uint64) {
 	}
 	_, end := r.w.ends()
 	ahead := r.aheadBlocks - 1
-	far := r.index.handle(min(max(r.index.search(end), i-ahead), i+ahead))
+	far := r.part.index.handle(min(max(r.part.index.search(end), i-ahead), i+ahead))
 	if r.w.Reverse {
 		return min(h.offset, max(far.offset, h.end()-min(h.end(), maxAheadBytes))), h.end()
 	}
@@ -178,22 +191,9 @@ func (r *runCursor) extent(i int, h handle) (from, to uint64) {
 }
 
 func (r *runCursor) decodeGroup(restart int) error {
-	const maxEntries = 16 // RocksDB's block_restart_interval; it bounds the memory of the keys
 	from, to := r.block.offset(restart), r.block.offset(restart+1)
 	if from >= to {
 		return ErrFormat
 	}
-	keys, entries := r.keys[:0], r.entries[:0]
-	var key, value []byte
-	for c := cursor.New(r.block.entries[from:to], ErrFormat); c.Len() > 0; {
-		begin := len(keys)
-		keys, value = readEntry(&c, keys, key)
-		key = keys[begin:]
-		if !c.OK() || len(key) < suffixLen || byte(suffixOf(key)) > kindPut || len(entries) == maxEntries {
-			return ErrFormat
-		}
-		entries = append(entries, entry{userKey(key), value, suffixOf(key)})
-	}
-	r.keys, r.entries = keys, entries
-	return nil
+	return r.decode(r.block.entries[from:to])
 }

@@ -3,6 +3,8 @@ package sst
 import (
 	"bytes"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // maxBlockBytes bounds the blocks of records that a lookup reads. For larger ones, the copy and the checksum that
@@ -80,9 +82,8 @@ func (t *Table) search(s *scratch, key []byte) ([]byte, outcome, error) {
 // partition returns the partition of an entry of d, from the Cache or the page cache.
 func (t *Table) partition(s *scratch, d *directory, at int) (*partition, error) {
 	if p := d.loaded[at].Load(); p != nil {
-		if s.hits++; !p.used.Load() {
-			p.used.Store(true)
-		}
+		s.hits++
+		p.touch()
 		return p, nil
 	}
 	content, err := s.read(t.file, d.handle(at), maxMetaBytes, true)
@@ -94,6 +95,9 @@ func (t *Table) partition(s *scratch, d *directory, at int) (*partition, error) 
 		p.filter = parseFilter(content)
 	} else if p.index, err = parseIndex(content, t.indexSuffixLen); err != nil {
 		return nil, err
+	}
+	if d == &t.indexes && p.index.reaches(engine.IndexPrefix) {
+		p.blocks = make([]atomic.Pointer[partition], len(p.index.slots))
 	}
 	t.cache.add(t, p)
 	return p, nil

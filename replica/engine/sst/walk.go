@@ -47,6 +47,7 @@ func (v *View) WalkBytes() int { return min(len(v.runs), maxRuns) * (maxAheadByt
 // be called. The zero Walk is ready, and one that is used again keeps its buffers.
 type Walk struct {
 	Range
+	overEntries   bool // of secondary indexes
 	cache         *Cache
 	scratch       *scratch // for partitions
 	deletedRanges ranges
@@ -66,6 +67,7 @@ type head struct {
 // Seek begins a range, which must not be empty. The memtables are in order from the newest on. End must follow.
 func (w *Walk) Seek(v *View, r Range, memtables []Memtable) error {
 	w.Range, w.heads = r, w.heads[:0]
+	w.overEntries = bytes.Compare(r.Lower, engine.IndexPrefix) >= 0
 	w.deletedRanges = v.deletedRanges.within(r.Lower, r.Upper)
 	if w.scratch == nil {
 		w.cache, w.scratch = v.cache, scratches.Get().(*scratch)
@@ -220,7 +222,7 @@ func (w *Walk) End() {
 	for _, c := range w.runs {
 		w.scratch.misses += c.misses
 		c.misses, c.tables = 0, nil
-		c.table, c.index = nil, nil
+		c.table, c.part = nil, nil
 	}
 	w.cache.end(w.scratch)
 	w.scratch, w.deletedRanges = nil, nil
