@@ -235,6 +235,7 @@ func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
 		if err := it.Iter.Next(maxRows, maxBytes, &it.stored); err != nil || it.stored.Len() == 0 {
 			return err
 		}
+		p.Direct = it.stored.Direct
 		for i := range it.stored.Len() {
 			k, value, found := it.stored.Key(i), it.stored.Value(i), true
 			if mayCover(it.rules, k) {

@@ -15,6 +15,11 @@ type Page struct {
 	// Counted is the number of live records that Iter.Next has left out since the page before: up to the last row,
 	// or for an empty page up to the end. See IterOptions.Counts.
 	Counted int
+	// Direct is set by Iter.Next if the engine allows shortcuts for this walk; see IterOptions.Direct. The reader may
+	// then take its own, so that one switch turns off all of them.
+	Direct bool
+	// Consumed is set by InPlaceIter.NextInPlace.
+	Consumed Consumed
 
 	buf     []byte
 	rows    []Row
@@ -71,6 +76,7 @@ func (p *Page) Reset() {
 	p.buf = p.buf[:0]
 	p.rows = p.rows[:0]
 	p.Passed, p.Counted = Passed{}, 0
+	p.Direct, p.Consumed = false, Consumed{}
 }
 
 // Append adds a row, copying key and value. It is for engines.

@@ -17,16 +17,23 @@ var filtering atomic.Int32
 
 // matchAhead runs the plan's filter over a large batch of records, on as many processors as other filters leave free.
 // The walk works through the shares itself, so it does not wait for a helper that finds no processor.
-func (w *walk) matchAhead() {
+//
+// Such a batch is charged as a whole, including the records that were examined in place. filtered is kv.Work.Filtered
+// from before those.
+func (w *walk) matchAhead(filtered int) {
 	if w.matches == nil || w.shows != nil || w.source != &w.single {
 		return
 	}
-	cost := w.passes * w.single.page.Bytes()
-	shares := min(cost/shareBytes, len(w.batch))
+	cost := w.passes * w.single.page.WalkedBytes()
+	shares := min(cost/shareBytes, w.single.page.WalkedRows())
 	if shares < 2 {
 		return
 	}
-	w.home.work.Filtered += cost
+	w.home.work.Filtered = filtered + cost
+	if len(w.batch) == 0 || (w.single.page.Consumed.Rows > 0 && !w.consuming) { // no further record is examined
+		return
+	}
+	shares = min(shares, len(w.batch))
 	job := &matching{plan: &w.plan, batch: w.batch, shares: shares}
 	job.unfinished.Add(shares)
 	free := runtime.GOMAXPROCS(0) - int(filtering.Add(1))

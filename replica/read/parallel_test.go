@@ -27,5 +27,5 @@ func TestPanicOfAParallelFilterReachesItsWalk(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, "bug", relayed.Value)
 	}()
-	w.matchAhead()
+	w.matchAhead(0)
 }

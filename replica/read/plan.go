@@ -16,6 +16,8 @@ type plan struct {
 	accepts func(c *candidate, r *kv.Record) (bool, error)
 	// passes is how often those tests and the reducer go through a value.
 	passes int
+	// compiler, if set, can make matches and the reducer faster, without changing their results.
+	compiler interface{ Compile() }
 
 	// want has the form of the records, and the limits on what is returned.
 	want kv.Want
@@ -79,8 +81,8 @@ func (p *plan) needs() needs {
 
 // source delivers the rows of a walk in its order: records, the first records of hash keys, or index entries.
 type source interface {
-	// fetch appends about so many rows and bytes to the empty batch, and none only at the end. They are valid until
-	// the next call.
+	// fetch appends about so many rows and bytes to the empty batch, and none only at the end or if a consumer has
+	// had them all. They are valid until the next call.
 	fetch(batch []candidate, rows, size int) ([]candidate, error)
 	close()
 }

@@ -205,9 +205,14 @@ func (s *selection) planRecords() error {
 	for _, stream := range s.query.Streams {
 		spans = append(spans, engineSpans(0, stream.Spans)...)
 	}
-	if len(q.HashKey) == 0 { // the spans of a hash key hold nothing else
+	switch {
+	case len(q.HashKey) > 0: // its spans hold nothing else
+	case s.query.ConcernsAll():
+		w.keeps = wellFormed
+	default:
 		w.keeps = s.query.Concerns
 	}
+	w.compiler = s.query
 	o := w.home.recordOptions(w.needs(), w.reverse)
 	o.Bulk = len(spans) == 1 && spans[0].Slots().To > spans[0].Slots().From+1
 	o.Cached, o.Direct = !verifies(s.request), !verifies(s.request)
@@ -219,6 +224,11 @@ func (s *selection) planRecords() error {
 		return s.freeze(&w.home, &s.view)
 	}
 	return nil
+}
+
+func wellFormed(stored []byte) bool {
+	_, _, err := key.Decode(stored[min(key.SlotLen, len(stored)):])
+	return err == nil
 }
 
 // planEntries merges the entries of the home shard with those of the neighbours that can be read at once.

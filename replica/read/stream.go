@@ -81,17 +81,18 @@ func (s *shard) recordOptions(n needs, reverse bool) engine.IterOptions {
 
 // stream reads some spans of one shard, page by page. It alone opens iterators, and it is the source of records.
 type stream struct {
-	shard   *shard
-	options engine.IterOptions // without bounds
-	span    kv.Span            // at hand
-	rest    []kv.Span          // in the order of the walk
-	counted int                // see engine.Page.Counted
+	shard    *shard
+	options  engine.IterOptions // without bounds
+	span     kv.Span            // at hand
+	rest     []kv.Span          // in the order of the walk
+	counted  int                // see engine.Page.Counted
+	consumer engine.Consumer    // may be nil
 
 	iter engine.Iter
 	*scratch
 }
 
-// fill replaces the page by the next one, which is empty only at the end.
+// fill replaces the page by the next one, which has walked over no row only at the end.
 func (s *stream) fill(rows, size int) error {
 	if s.scratch == nil {
 		s.scratch = getScratch()
@@ -101,7 +102,7 @@ func (s *stream) fill(rows, size int) error {
 		if err := s.fillFromSpan(rows, size); err != nil {
 			return fmt.Errorf("iterate: %w", err)
 		}
-		if s.page.Len() > 0 || len(s.rest) == 0 {
+		if s.page.WalkedRows() > 0 || len(s.rest) == 0 {
 			return nil
 		}
 		s.moveTo(s.rest[0])
@@ -122,13 +123,13 @@ func (s *stream) fillFromSpan(rows, size int) error {
 		}
 		s.iter = iter
 	}
-	if err := s.iter.Next(rows, size, &s.page); err != nil {
+	if err := engine.NextInPlace(s.iter, rows, size, &s.page, s.consumer); err != nil {
 		return err
 	}
 	s.filled()
 	s.counted += s.page.Counted
-	s.shard.work.Rows += s.page.Len()
-	s.shard.work.Bytes += s.page.Bytes()
+	s.shard.work.Rows += s.page.WalkedRows()
+	s.shard.work.Bytes += s.page.WalkedBytes()
 	return nil
 }
 

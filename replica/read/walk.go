@@ -55,6 +55,12 @@ type walk struct {
 	last     []byte // the rank of the last candidate that was dealt with; see passOver
 	shown    []byte // the same among those that the caller may see, if the plan conceals
 
+	begun     bool      // see begin
+	consuming bool      // Consume accepts the next record
+	screens   bool      // no grant or wipe keeps Consume from testing records itself
+	inPlace   candidate // the record of Consume
+	failed    error     // of begin or Consume
+
 	spent kv.Stop // the work or the time has run out
 	// overdue says that a whole batch has passed since then without a place to end at, and that the time is up.
 	overdue bool
@@ -81,6 +87,7 @@ func (r *Reader) newWalk(v *View) *walk {
 func (w *walk) walkRecords(o engine.IterOptions, span kv.Span, rest []kv.Span) {
 	w.single = stream{shard: &w.home, options: o, span: span, rest: rest}
 	w.source = &w.single
+	w.inPlace.shard = &w.home
 }
 
 func (w *walk) release() {
@@ -129,21 +136,20 @@ func (w *walk) answer(err error) (kv.Rows, error) {
 	return rows, err
 }
 
-func (w *walk) loop() (err error) {
+func (w *walk) loop() error {
 	for {
-		rows, size := w.batchSize()
-		w.batch, err = w.source.fetch(w.batch[:0], rows, size)
-		if err == nil && w.walked == 0 && w.watch.stale() {
-			return errStaleDrops
-		}
-		if err != nil || len(w.batch) == 0 {
+		wasSpent, filtered := w.spent != kv.StopAtEnd, w.home.work.Filtered
+		more, err := w.fetch()
+		if err != nil || !more {
 			return err
 		}
 		if w.source == &w.single && !w.filters() {
 			w.out.reserve(&w.single.page)
 		}
-		w.matchAhead()
-		wasSpent := w.spent != kv.StopAtEnd
+		w.matchAhead(filtered)
+		if w.stop != kv.StopAtEnd { // a record that was examined in place has not fitted
+			return nil
+		}
 		n, err := w.examineBatch()
 		w.passOver(n)
 		if err != nil || w.stop != kv.StopAtEnd {

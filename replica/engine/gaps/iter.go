@@ -19,6 +19,8 @@ type watched struct {
 
 	last    []byte // key of the last row of the pages so far; empty before the first
 	expired int    // rows since the last live one
+
+	consumer engine.Consumer // of the call at hand
 }
 
 // manyGaps is the number of gaps in front of the first row at which a survey tries to join them. They are the pieces
@@ -50,8 +52,33 @@ func (w *watched) passedManyGaps(p *engine.Page) bool {
 
 // Next implements engine.Iter.
 func (w *watched) Next(maxRows, maxBytes int, p *engine.Page) error {
-	if err := w.Iter.Next(maxRows, maxBytes, p); err != nil {
+	return w.NextInPlace(maxRows, maxBytes, p, nil)
+}
+
+// Consume implements engine.Consumer. Expired rows go into the page, where their runs are measured.
+func (w *watched) Consume(key, value []byte) bool {
+	return !w.hasExpired(value) && w.consumer.Consume(key, value)
+}
+
+func (w *watched) hasExpired(stored []byte) bool {
+	if record.Plain(stored) && record.ExpireOf(stored) == 0 {
+		return false
+	}
+	lastMS := record.LastMSOf(stored)
+	return lastMS != 0 && lastMS < w.goneAtMS
+}
+
+// NextInPlace implements engine.InPlaceIter.
+func (w *watched) NextInPlace(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
+	var through engine.Consumer
+	if c != nil && len(w.skipped) < manyGaps { // passedManyGaps needs the first row
+		w.consumer, through = c, w
+	}
+	if err := engine.NextInPlace(w.Iter, maxRows, maxBytes, p, through); err != nil {
 		return err
+	}
+	if p.Consumed.Rows > 0 {
+		w.last, w.expired = append(w.last[:0], p.Consumed.LastKey...), 0
 	}
 	if w.passedManyGaps(p) {
 		w.report(p, 0)
@@ -61,11 +88,7 @@ func (w *watched) Next(maxRows, maxBytes int, p *engine.Page) error {
 		w.report(p, p.Passed.Before)
 	}
 	for i := 0; w.goneAtMS > 0 && i < p.Len(); i++ {
-		var lastMS uint64
-		if stored := p.Value(i); !record.Plain(stored) || record.ExpireOf(stored) != 0 {
-			lastMS = record.LastMSOf(stored)
-		}
-		if lastMS == 0 || lastMS >= w.goneAtMS {
+		if !w.hasExpired(p.Value(i)) {
 			w.expired = 0
 		} else if w.expired++; w.expired == minWeight {
 			w.report(p, i)

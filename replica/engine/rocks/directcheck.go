@@ -44,12 +44,9 @@ func (o *Opener) sampled(answers *atomic.Uint64) bool {
 	return every > 0 && (n-1)%every == 0
 }
 
-// confirmed is direct.confirmed for the next page of a walk. Both read one snapshot, so no write explains a difference.
+// confirmed is direct.confirmed for a page of a walk. Both read one snapshot, so no write explains a difference.
 func (w *walk) confirmed(p *engine.Page) bool {
 	d := &w.sn.s.direct
-	if !d.s.opener.sampled(&d.s.opener.directPages) {
-		return true
-	}
 	k, surplus, err := w.firstDifference(p)
 	if err != nil { // a comparison is not worth a wait for the disk
 		return true

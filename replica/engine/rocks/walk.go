@@ -84,60 +84,80 @@ func (sn *snapshot) newWalk(o *engine.IterOptions) *walk {
 
 // Next implements engine.Iter.
 func (w *walk) Next(maxRows, maxBytes int, p *engine.Page) error {
-	if w.failed == nil && w.fallback == nil {
-		w.failed = w.tryDirectly(max(maxRows, 1), min(max(maxBytes, 1), maxRoomBytes), p)
-	}
-	if w.failed != nil {
-		p.Reset()
-		return w.failed
-	}
-	if w.fallback != nil {
-		return w.fallback.Next(maxRows, maxBytes, p)
-	}
-	return nil
+	return w.NextInPlace(maxRows, maxBytes, p, nil)
 }
 
-// tryDirectly fills p, or sets w.fallback.
-func (w *walk) tryDirectly(maxRows, maxBytes int, p *engine.Page) error {
-	if err := w.sn.enter(); err != nil {
-		return err
+// NextInPlace implements engine.InPlaceIter.
+func (w *walk) NextInPlace(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
+	p.Reset()
+	if w.failed == nil && w.fallback == nil {
+		w.failed = w.tryDirectly(max(maxRows, 1), min(max(maxBytes, 1), maxRoomBytes), p, c)
+	}
+	err, consumed := w.failed, p.Consumed
+	if err == nil && w.fallback != nil {
+		maxRows, maxBytes = maxRows-consumed.Rows, maxBytes-consumed.Bytes
+		if consumed.Rows == 0 || min(maxRows, maxBytes) > 0 {
+			err = w.fallback.Next(maxRows, maxBytes, p)
+		}
+	}
+	p.Consumed, p.Direct = consumed, w.sn.view != nil
+	return err
+}
+
+// tryDirectly fills p. If it fails or sets w.fallback, p has only what c has consumed: each row was certain by itself.
+func (w *walk) tryDirectly(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
+	o := w.sn.s.opener
+	sampled := o.sampled(&o.directPages)
+	if sampled { // c must not see a row before it is confirmed
+		c = nil
+	}
+	err := w.fill(maxRows, maxBytes, p, c)
+	if closed := w.sn.enter(); closed != nil {
+		discardCopies(p)
+		return closed
 	}
 	defer w.sn.leave()
-	err := w.fill(maxRows, maxBytes, p)
-	if err == nil && !w.confirmed(p) {
+	if err == nil && sampled && !w.confirmed(p) {
 		err = errDiffers
 	}
+	if err != nil {
+		discardCopies(p)
+	}
+	w.rest.Lower, w.rest.Upper, w.resume = spanAfter(p, w.rest.Lower, w.rest.Upper, w.rest.Reverse, w.resume)
 	switch {
-	case err == nil:
-		w.rest.Lower, w.rest.Upper, w.resume = spanAfter(p, w.rest.Lower, w.rest.Upper, w.rest.Reverse, w.resume)
-		return nil
-	case errors.Is(err, engine.ErrTooMuch):
+	case err == nil, errors.Is(err, engine.ErrTooMuch):
 		return err
 	case w.rest.MemoryOnly && errors.Is(err, engine.ErrNotInMemory):
 		return engine.ErrNotInMemory
 	}
-	w.sn.s.opener.fellBack(err)
+	o.fellBack(err)
 	w.fallback = w.sn.s.iterByRocksDB(w.sn.moment.snapshot, w.rest)
 	return nil
 }
 
+func discardCopies(p *engine.Page) {
+	consumed := p.Consumed
+	p.Reset()
+	p.Consumed = consumed
+}
+
 // spanAfter returns what a page leaves of a range. The bound that changes is built in buf.
 func spanAfter(p *engine.Page, lower, upper []byte, reverse bool, buf []byte) (newLower, newUpper, newBuf []byte) {
-	if p.Len() == 0 {
+	if p.WalkedRows() == 0 {
 		return lower, upper, buf
 	}
-	buf = append(append(buf[:0], p.Key(p.Len()-1)...), 0)
+	buf = append(append(buf[:0], p.LastKey()...), 0)
 	if reverse {
 		return lower, buf[:len(buf)-1], buf
 	}
 	return buf, upper, buf
 }
 
-// fill takes a page from the first piece that has rows left.
-func (w *walk) fill(maxRows, maxBytes int, p *engine.Page) error {
-	p.Reset()
+// fill takes a page from the first piece that has rows left. It enters the snapshot only for its calls of RocksDB, so
+// that nobody waits for c. Tables may be closed at any time.
+func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	passed := 0 // in pieces without a row
-	for p.Len() == 0 && (w.begun || len(w.pieces) > 0) {
+	for p.WalkedRows() == 0 && (w.begun || len(w.pieces) > 0) {
 		if !w.begun {
 			if err := w.seek(w.pieces[0]); err != nil {
 				return err
@@ -145,10 +165,13 @@ func (w *walk) fill(maxRows, maxBytes int, p *engine.Page) error {
 			w.pieces = w.pieces[1:]
 		}
 		passed += p.Passed.Entries
-		if err := w.merger.Next(maxRows, maxBytes, p); err != nil {
+		if passed > 0 { // they are reported in front of the first row
+			c = nil
+		}
+		if err := w.merger.Next(maxRows, maxBytes, p, c); err != nil {
 			return err
 		}
-		w.begun = p.Len() > 0
+		w.begun = p.WalkedRows() > 0
 	}
 	if passed > p.Passed.Entries {
 		p.Passed = engine.Passed{Entries: passed}
@@ -172,8 +195,12 @@ func (w *walk) seek(piece kv.Span) error {
 		ValueBytes: orUnlimited(w.rest.ValuePrefix), MaxPassed: orUnlimited(w.rest.MaxPassed),
 	}
 	if prefix := hashKeyOf(piece); prefix != nil {
+		if err := sn.enter(); err != nil {
+			return err
+		}
 		r.OneHashKey = true
 		r.PrefixHash, _ = sn.s.direct.probe(sn.view, prefix)
+		sn.leave()
 	}
 	w.sources = w.sources[:0]
 	for age := range int(sn.moment.memtables) {
@@ -263,6 +290,10 @@ func (m *memtableReader) Next() (*engine.Page, error) {
 	if m.rows == 0 {
 		return &m.page, nil
 	}
+	if err := m.sn.enter(); err != nil {
+		return nil, err
+	}
+	defer m.sn.leave()
 	r := &m.rest
 	copied := C.arion_copy_memtable(m.sn.s.c, m.sn.moment, m.memtable,
 		ptr(r.Lower), C.size_t(len(r.Lower)), ptr(r.Upper), C.size_t(len(r.Upper)), flag(r.Reverse),

@@ -21,10 +21,19 @@ import (
 )
 
 // nextRows appends at least some further rows of an iterator, as far as it has them, in pages of any size.
+// It takes some of them in place.
 func nextRows(rows []string, it engine.Iter, some int, rnd *rand.Rand) ([]string, error) {
 	var p engine.Page
-	for ; some > 0; some -= p.Len() {
-		if err := it.Next(1+rnd.IntN(60), 1+rnd.IntN(20_000), &p); err != nil || p.Len() == 0 {
+	for ; some > 0; some -= p.WalkedRows() {
+		inPlace := rnd.IntN(2) * rnd.IntN(80)
+		err := engine.NextInPlace(it, 1+rnd.IntN(60), 1+rnd.IntN(20_000), &p, consumerFunc(func(k, value []byte) bool {
+			inPlace--
+			if inPlace >= 0 {
+				rows = append(rows, string(k)+"="+string(value))
+			}
+			return inPlace >= 0
+		}))
+		if err != nil || p.WalkedRows() == 0 {
 			return rows, err
 		}
 		for i := range p.Len() {
@@ -329,6 +338,29 @@ func TestARangeDeletionBeforeAllRowsLeavesWalksDirect(t *testing.T) {
 	require.Equal(t, []string{string(entry) + "="}, rows)
 	byReason, _ := fallbacksOf(s)
 	require.Empty(t, byReason)
+}
+
+func TestOnlyBlocksOfIndexEntriesAreCached(t *testing.T) {
+	s := openDirect(t)
+	change(t, s, func(b *engine.Batch) {
+		b.Put(spreadKey(1), nil)
+		b.Put(append(bytes.Clone(engine.FieldIndexPrefix), "entry"...), nil)
+	})
+	flushForView(t, s, spreadKey(0))
+	blocksRead := func(lower, upper []byte) uint64 {
+		_, before := s.opener.partitions.Blocks()
+		rows, err := walkRows(s, engine.IterOptions{Lower: lower, Upper: upper, Direct: true})
+		require.NoError(t, err)
+		require.Len(t, rows, 1)
+		_, after := s.opener.partitions.Blocks()
+		return after - before
+	}
+	require.Empty(t, getDirectly(t, s, spreadKey(1))) // which brings the block into the page cache
+	for range 2 {
+		require.Positive(t, blocksRead(nil, engine.InternalPrefix))
+	}
+	require.Positive(t, blocksRead(engine.FieldIndexPrefix, engine.IndexesEnd))
+	require.Zero(t, blocksRead(engine.FieldIndexPrefix, engine.IndexesEnd))
 }
 
 func TestWalksBeyondTheirMemoryAreLeftToRocksDB(t *testing.T) {

@@ -55,6 +55,8 @@ type Walk struct {
 	runs          []*runCursor
 	memtables     []memtableCursor
 	key           []byte
+	consumer      engine.Consumer // of the page at hand, while that is empty; may be nil
+	lastConsumed  []byte
 }
 
 // head is a source with the entry that it has come to.
@@ -158,20 +160,27 @@ func (w *Walk) ended() bool {
 	return bytes.Compare(w.heads[0].key, w.Upper) >= 0
 }
 
-// Next is engine.Iter.Next with positive limits. After an error, p is to be discarded.
-func (w *Walk) Next(maxRows, maxBytes int, p *engine.Page) error {
+// Next is engine.InPlaceIter.NextInPlace with positive limits; c may be nil. After an error, only p.Consumed counts.
+func (w *Walk) Next(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	p.Reset()
+	w.consumer = c
 	passed := 0 // since the last row
-	for p.Len() < maxRows && p.Bytes() < maxBytes && !w.ended() {
-		rows := p.Len()
+	for p.WalkedRows() < maxRows && p.WalkedBytes() < maxBytes && !w.ended() {
+		if w.Reverse || passed >= longRun { // takeKey may take its row back, or p.Passed must point to it
+			w.consumer = nil
+		}
+		if passed == 0 && w.takeStreak(maxRows, maxBytes, p) {
+			break
+		}
+		rows := p.WalkedRows()
 		versions, err := w.takeKey(p)
 		switch {
 		case err != nil:
 			return err
-		case p.Len() == rows:
+		case p.WalkedRows() == rows:
 			passed += versions
 		case passed >= longRun:
-			p.Passed = engine.Passed{Entries: passed, Before: rows}
+			p.Passed = engine.Passed{Entries: passed, Before: p.Len() - 1}
 			return nil
 		default:
 			passed = 0
@@ -186,7 +195,7 @@ func (w *Walk) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return nil
 }
 
-// takeKey goes over all versions of the next key, and appends the newest to p unless it is a delete.
+// takeKey goes over all versions of the next key, and delivers the newest unless it is a delete.
 func (w *Walk) takeKey(p *engine.Page) (versions int, err error) {
 	h := &w.heads[0]
 	newest, rows := h.age, p.Len()
@@ -201,7 +210,7 @@ func (w *Walk) takeKey(p *engine.Page) (versions int, err error) {
 				p.RemoveLast()
 			}
 			if byte(h.suffix) == kindPut {
-				p.Append(h.key, h.value[:min(len(h.value), w.ValueBytes)])
+				w.deliver(h.entry, p)
 			}
 		}
 		h.entry, err = h.source.next()
@@ -226,6 +235,7 @@ func (w *Walk) End() {
 	}
 	w.cache.end(w.scratch)
 	w.scratch, w.deletedRanges = nil, nil
+	w.consumer = nil
 }
 
 // memtableCursor goes over the rows of a Memtable.

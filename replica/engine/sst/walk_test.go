@@ -46,7 +46,7 @@ func walkAll(v *View, lower, upper []byte, reverse bool) (rows []string, err err
 	}
 	for {
 		var p engine.Page
-		if err := w.Next(1, 1, &p); err != nil || p.Len() == 0 {
+		if err := w.Next(1, 1, &p, nil); err != nil || p.Len() == 0 {
 			return rows, err
 		}
 		rows = append(rows, fmt.Sprintf("%s=%s", p.Key(0), p.Value(0)))
