@@ -79,6 +79,9 @@ type item[T any] struct {
 // Len is the number of items.
 func (q *Queue[T]) Len() int { return len(q.items) - q.head }
 
+// Cost returns the sum of the costs of the queued items.
+func (q *Queue[T]) Cost() int64 { return q.cost }
+
 // Admits reports whether a request may join the queue. It may if it would wait for less than half of the time that
 // its caller has left.
 //

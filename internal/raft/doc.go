@@ -13,7 +13,8 @@
 //	                    └─────────────────── each reports back when it is done
 //
 // No step waits for a disk, a peer or a state machine while a group is locked, except to read old entries
-// for a replica that has fallen behind. An idle group has no goroutine.
+// for a replica that has fallen behind. An idle group has no goroutine. While many groups write, their leaders
+// propose together; see rounds.go.
 //
 // Members are named by node and not by address, so that a node may move: see Target and AddressBook. The
 // log is package wal, and the formats are in package proto. docs/design/0041-replication-core.md has the

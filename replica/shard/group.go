@@ -11,6 +11,8 @@ import (
 // in its place in order to decide what becomes of each request.
 type group interface {
 	Propose(cmd []byte, done func(result any, err error)) error
+	InRounds() bool
+	JoinRound(propose func(raft.Proposer)) bool
 	Announce()
 
 	ReadIndex(done func(error))

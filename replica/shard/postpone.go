@@ -24,8 +24,8 @@ import (
 //	                     ▲                              │
 //	                     └─────────── waits ────────────┘
 //
-// A write is admitted once, by put. A lone one skips the empty queue. When a write first leaves the queue it gets a
-// rank, which records its order from then on.
+// A write is admitted once, by put. Outside rounds, a lone one skips the empty queue. When a write first leaves the
+// queue it gets a rank, which records its order from then on.
 //
 // The two routes back differ in who may overtake:
 //

@@ -23,7 +23,7 @@ import (
 
 // Clients repeat a write that was refused. So whatever raft and elections do, a refused write never takes effect, an
 // acknowledged one does exactly once, and each gets one answer. The writes of a line take effect in their order,
-// although apply postpones some, and others wait for locks.
+// although apply postpones some, and others wait for locks. In half of the histories, rounds begin and end.
 func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
 	random, seen := seed.Rand(t), map[any]bool{}
 	for i := range 24 {
@@ -32,6 +32,9 @@ func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
 				h := newRandomHistory(p, rand.New(rand.NewPCG(random.Uint64(), 0)), seen)
 				for range 300 {
 					h.submitSomething()
+					if i%4 >= 2 {
+						h.playRounds()
+					}
 					h.playRaft()
 					h.checkQueue()
 				}
@@ -44,7 +47,8 @@ func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
 			})
 		})
 	}
-	for _, event := range []any{nil, kv.ErrTimeout, kv.ErrNotLeader, errBusy, errSlow, sawPostponed, sawWaiting} {
+	events := []any{nil, kv.ErrTimeout, kv.ErrNotLeader, errBusy, errSlow, sawPostponed, sawWaiting, sawRound}
+	for _, event := range events {
 		assert.True(t, seen[event], "no history has had: %v", event)
 	}
 }
@@ -52,6 +56,7 @@ func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
 const (
 	sawPostponed = "a postponed write of a line"
 	sawWaiting   = "a waiting write"
+	sawRound     = "an entry in a round"
 )
 
 // randomHistory plays the clients and raft against a real proposer and state machine.
@@ -155,6 +160,17 @@ func (h *randomHistory) stored(storedKey []byte) string {
 	return string(value)
 }
 
+func (h *randomHistory) playRounds() {
+	h.rounds.active.Store(h.random.IntN(8) > 0)
+	h.rounds.full.Store(h.random.IntN(8) == 0)
+	if h.random.IntN(2) == 0 {
+		return
+	}
+	before := len(h.entries)
+	h.round()
+	h.seen[sawRound] = h.seen[sawRound] || len(h.entries) > before
+}
+
 func (h *randomHistory) playRaft() {
 	if h.distant {
 		h.proposer.roundTrip.Store(int64(2 * longWay))
@@ -207,6 +223,7 @@ func (h *randomHistory) finishAsLeader() {
 	for busy := true; busy; busy = h.next < len(h.entries) {
 		h.commitAll()
 		h.unlockAll()
+		h.round()
 		h.pass(maxLinger + time.Duration(h.proposer.roundTrip.Load())/entriesPerTrip)
 	}
 }

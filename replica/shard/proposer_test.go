@@ -23,6 +23,7 @@ import (
 // proposing is a leader whose proposals go to the test.
 type proposing struct {
 	*solo
+	rounds playedRounds
 
 	// The proposer uses these fields under mu. The test uses them after synctest.Wait, while the
 	// proposer is blocked.

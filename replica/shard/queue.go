@@ -136,6 +136,13 @@ func (q *queue) size() int {
 	return q.writes.Len()
 }
 
+// cost returns the bytes of the queued writes, with writeCost for each.
+func (q *queue) cost() int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.writes.Cost()
+}
+
 // idle reports whether the queue is open and empty.
 func (q *queue) idle() bool {
 	q.mu.Lock()

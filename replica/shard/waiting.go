@@ -259,7 +259,7 @@ func (r *proposer) resumed() bool {
 		f := newFlight()
 		f.writes = append(f.writes, free...)
 		f.resumed = true
-		r.send(f)
+		r.send(r.p.group, f)
 	}
 	return false
 }
