@@ -37,16 +37,18 @@ func (c claim) advertisesName(addr string) bool {
 	return !numeric.IsValid() && slices.Contains(c.metas, addr)
 }
 
-// For recheckFor after a change of the cluster, the given addresses are dialled anew every recheckEvery.
+// For recheckFor after a doubtful choice of the cluster, the given addresses are dialled anew every recheckEvery.
 const (
 	recheckFor   = 10 * time.Minute
 	recheckEvery = 2 * time.Second
 )
 
-// recheck looks for the cluster that the client has left, and reports whether that is still worth doing.
+// recheck looks for the cluster that the client has left, or for the majority that its choice lacks. It reports whether
+// that is still worth doing.
 func (m *Metas) recheck(ctx context.Context) bool {
 	m.mu.Lock()
-	given, recent := slices.Clone(m.addrs[:m.given]), m.left != 0 && time.Since(m.leftAt) < recheckFor
+	doubtful := m.left != 0 || !m.confirmed
+	given, recent := slices.Clone(m.addrs[:m.given]), doubtful && time.Since(m.chosenAt) < recheckFor
 	m.mu.Unlock()
 	if !recent {
 		return false
@@ -184,9 +186,10 @@ func (m *Metas) joinAndUnlock(cluster int64) {
 	if cluster == m.left {
 		m.left = 0
 	} else if m.cluster != 0 {
-		m.left, m.leftAt = m.cluster, time.Now()
+		m.left = m.cluster
 		m.troubled()
 	}
+	m.chosenAt = time.Now()
 	m.cluster, m.confirmed = cluster, m.hasAnsweredMostLocked(cluster)
 	m.mu.Unlock()
 	m.pool.KeepCluster(cluster)

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
 var threeMetas = []string{"a:1", "b:1", "c:1"}
@@ -58,4 +60,17 @@ func TestOnlyTheOwnerOfAGivenNameOutranksLearntAddresses(t *testing.T) {
 		require.False(t, m.Admit(given, whereabouts(2, []string{"other:1"}, "node:2")))
 		require.Equal(t, follows, m.Admit(given, whereabouts(3, []string{given}, "node:3")), given)
 	}
+}
+
+func TestChoiceWithoutAMajorityIsRechecked(t *testing.T) {
+	var addrs []string
+	for range 3 {
+		addrs = append(addrs, startMeta(t, always(code.OK, whereabouts(1, nil))).addr)
+	}
+	m := NewMetas(newPool(t), addrs)
+	require.False(t, m.recheck(bounded(t)), "servers that name no cluster are not polled")
+	m.Admit(addrs[0], whereabouts(1, addrs, "node:1"))
+	require.True(t, m.recheck(bounded(t)))
+	m.Admit(addrs[1], whereabouts(1, addrs, "node:1"))
+	require.False(t, m.recheck(bounded(t)))
 }

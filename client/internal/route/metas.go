@@ -49,7 +49,7 @@ type Metas struct {
 	cluster   int64 // 0 = not known yet
 	confirmed bool  // it has answered at most of the given addresses
 	left      int64 // the cluster that it has replaced, or 0
-	leftAt    time.Time
+	chosenAt  time.Time
 	claims    map[string]claim // by address, of the servers that have named their cluster
 }
 
