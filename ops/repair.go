@@ -20,6 +20,9 @@ const (
 // TrashCommand lets the meta leader list a replica server's trash, and delete single replicas from it.
 const TrashCommand = "replica.trash"
 
+// TrashDeleted is the answer of TrashCommand when it has deleted a replica.
+const TrashDeleted = "deleted"
+
 // TrashedReplica is an entry in the list of TrashCommand.
 type TrashedReplica struct {
 	Name      string `json:"name"` // of its directory, without the age

@@ -83,7 +83,9 @@ func (l *Loop) reclaimOn(ctx context.Context, node, wanted int64) bool {
 		answer := l.askTrash(ctx, address, "delete", r.Name)
 		l.o.Log.WithField("node", address).WithField("replica", r.Name).WithField("answer", answer).
 			Info("a node was told to delete a replica from its trash, to make room for a repair")
-		toFree -= r.Bytes
+		if answer == ops.TrashDeleted {
+			toFree -= r.Bytes
+		}
 	}
 	return toFree <= 0
 }

@@ -20,6 +20,7 @@ type fullNode struct {
 	*fleet
 	trash   []ops.TrashedReplica
 	deleted []string
+	stuck   string // the replica that cannot be deleted
 	failure string // of node 2, when it reads shard 0
 }
 
@@ -43,10 +44,13 @@ func (f *fullNode) answer(node int64, c *admin.Command) string {
 	case c.Arguments[0] == "list":
 		text, _ := json.Marshal(f.trash)
 		return string(text)
+	case c.Arguments[0] == "delete" && c.Arguments[1] == f.stuck:
+		return "permission denied"
 	case c.Arguments[0] == "delete":
 		f.deleted = append(f.deleted, c.Arguments[1])
 		f.trash = slices.DeleteFunc(f.trash, func(r ops.TrashedReplica) bool { return r.Name == c.Arguments[1] })
 		f.servers[node-1].sync.Disk.AvailableBytes += 2 << 30
+		return ops.TrashDeleted
 	case node == 2 && c.Arguments[0] == "1.0":
 		return fmt.Sprintf(`[{"error": %q}]`, f.failure)
 	}
@@ -72,6 +76,7 @@ func TestOnlyProvenTrashGivesWayToAMissingReplica(t *testing.T) {
 		deleted []string
 	}{
 		"the oldest is enough":   {func(*fullNode) {}, []string{"0"}},
+		"the oldest is stuck":    {func(f *fullNode) { f.stuck = "0" }, []string{"1"}},
 		"two are needed":         {func(f *fullNode) { f.setFree(3, 7) }, []string{"0", "1"}},
 		"all would be too few":   {func(f *fullNode) { f.setFree(3, 1) }, nil},
 		"another node has room":  {func(f *fullNode) { f.join() }, nil},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -34,7 +35,7 @@ func (c *Console) trash(args []string) (string, error) {
 	if err := c.o.Host.DeleteFromTrash(args[1]); err != nil {
 		return "", err
 	}
-	return "deleted", nil
+	return ops.TrashDeleted, nil
 }
 
 // waitingCompactions serves ops.WaitingCompactionsCommand.
