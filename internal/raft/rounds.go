@@ -20,7 +20,7 @@ const (
 	// maxRoundGroups bounds a round, whose leaders share one processor. Further ones propose by themselves.
 	maxRoundGroups = 64
 	// minRoundSaves is the mean number of saves in a write from which rounds pay.
-	minRoundSaves = 2
+	minRoundSaves = 3
 	// maxRoundSync is the slowest sync that allows rounds, since the followers get an entry up to one sync later.
 	maxRoundSync = time.Millisecond
 )
@@ -34,6 +34,8 @@ type Proposer interface {
 type rounds struct {
 	active atomic.Bool
 	joined chan joiner
+	// simulated is set if the host has no real network, so that no other thread has work for a round.
+	simulated bool
 
 	// The rest is the worker's.
 	meanSaves float64
@@ -86,13 +88,22 @@ func ofOneGroup(saves []queuedSave) bool {
 // gather lets the leaders that have joined propose, and leaves their messages in b.
 func (r *rounds) gather(b *batch) {
 	if r.active.Load() {
-		runtime.Gosched() // to the goroutines that have received commands or entries
+		r.yield()
 	}
 	r.each(func(j joiner) {
 		r.proposer = roundProposer{j.group, b}
 		j.propose(&r.proposer)
 	})
 	r.proposer = roundProposer{}
+}
+
+// yield lets the threads and goroutines go first that have received commands or entries. So rounds grow while
+// processors are scarce, and are not delayed otherwise.
+func (r *rounds) yield() {
+	if !r.simulated {
+		yieldThread()
+	}
+	runtime.Gosched()
 }
 
 // dissolve ends rounds while the log hangs. The leaders then propose by themselves, which starts their timeouts.

@@ -103,7 +103,7 @@ func TestRoundIsBoundedAndDissolvesWhileTheLogHangs(t *testing.T) {
 
 func TestRoundsNeedSmallWritesOfManyGroupsOnAFastDisk(t *testing.T) {
 	const fast, slow = 200 * time.Microsecond, 3 * time.Millisecond
-	many := []queuedSave{{group: new(Group)}, {group: new(Group)}, {group: new(Group)}}
+	many := []queuedSave{{group: new(Group)}, {group: new(Group)}, {group: new(Group)}, {group: new(Group)}}
 	for name, load := range map[string]struct {
 		saves  []queuedSave
 		bytes  int
@@ -112,6 +112,7 @@ func TestRoundsNeedSmallWritesOfManyGroupsOnAFastDisk(t *testing.T) {
 	}{
 		"many groups":         {many, 1000, []time.Duration{fast}, true},
 		"busy processors":     {many, 1000, []time.Duration{fast, slow, slow, slow}, true},
+		"two groups":          {many[:2], 1000, []time.Duration{fast}, false},
 		"a lone writer":       {many[:1], 1000, []time.Duration{fast}, false},
 		"one pipelined group": {slices.Repeat(many[:1], 4), 1000, []time.Duration{fast}, false},
 		"large values":        {many, smallWriteBytes + 1, []time.Duration{fast}, false},
