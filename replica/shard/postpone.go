@@ -114,15 +114,15 @@ func (q *queue) restoreOrder() {
 			places = append(places, w)
 		}
 	}
-	for i, w := range inRounds(places) {
+	for i, w := range interleave(places) {
 		*places[i] = w
 	}
 }
 
-// inRounds returns the first write of each line, then the second of each, and so on. Writes without a line are in the
-// first round. Each round begins with its oldest write, so a short line waits for older ones only if their first
+// interleave returns the first write of each line, then the second of each, and so on. Writes without a line are in
+// the first round. Each round begins with its oldest write, so a short line waits for older ones only if their first
 // writes fill an entry.
-func inRounds(writes []*write) []write {
+func interleave(writes []*write) []write {
 	const neverProposed = math.MaxUint64
 	oldestFirst := slices.SortedStableFunc(slices.Values(writes), func(a, b *write) int {
 		return cmp.Compare(cmp.Or(a.rank, neverProposed), cmp.Or(b.rank, neverProposed))

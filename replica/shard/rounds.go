@@ -3,8 +3,8 @@ package shard
 import "github.com/arionkv/arion/internal/raft"
 
 // While its server writes to many shards, a proposer leaves its small entries to the rounds of the log; see
-// raft.Group.JoinRound. That changes which goroutine calls propose, and nothing about what is proposed. All other work
-// stays with run.
+// raft.Group.JoinRound. A round then takes the place of run where a new write or an answered entry would wake that.
+// It proposes at most one entry, by the same rules. All other work stays with run.
 
 const (
 	// maxRoundBytes bounds the queued writes of a shard in a round, with their writeCost. Larger entries gain little
@@ -20,7 +20,7 @@ func (r *proposer) schedule() {
 		r.queue.signal()
 		return
 	}
-	if r.joined.CompareAndSwap(false, true) && !r.p.group.JoinRound(r.inRound) {
+	if r.joined.CompareAndSwap(false, true) && !r.p.group.JoinRound(r.onRound) {
 		r.joined.Store(false)
 		r.queue.signal()
 	}
@@ -41,5 +41,27 @@ func (r *proposer) proposeInRound(round raft.Proposer) {
 		r.queue.signal()
 		return
 	}
-	r.propose(round)
+	r.round = round
+	more := r.proposeNext() && r.queue.want(1) > 0
+	r.round = nil
+	if more || len(r.refusals) > 0 {
+		r.queue.signal()
+	}
+}
+
+// outsideRound refuses writes at once, or leaves that to run. Their callbacks may write to the audit log, for which the
+// other shards must not wait.
+func (r *proposer) outsideRound(refuse func()) {
+	if r.round == nil {
+		refuse()
+		return
+	}
+	r.refusals = append(r.refusals, refuse)
+}
+
+func (r *proposer) answerRefusals() {
+	for _, refuse := range r.refusals {
+		refuse()
+	}
+	r.refusals = nil
 }

@@ -5,10 +5,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 )
@@ -99,4 +101,18 @@ func TestWriteThatAwaitsARoundIsRefusedWithItsCause(t *testing.T) {
 		require.Equal(t, map[string]error{"busy": errBusy, "deposed": kv.ErrNotLeader}, p.answers)
 		require.Empty(t, p.entries)
 	})
+}
+
+func TestRoundDoesNotWaitForTheCallbackOfARefusal(t *testing.T) {
+	for timeout, want := range map[time.Duration]error{time.Millisecond: overload.ErrLate, time.Minute: errBusy} {
+		whileInRounds(t, func(t *testing.T, p *proposing) {
+			p.refusal = raft.ErrBusy
+			answer := make(chan error)
+			ticket := overload.Ticket{Deadline: time.Now().Add(timeout)}
+			p.Submit(incrOf("a"), nil, ticket, nil, func(_ kv.Outcome, err error) { answer <- err })
+			p.pass(2 * time.Millisecond)
+			p.round()
+			require.Equal(t, want, <-answer)
+		})
+	}
 }

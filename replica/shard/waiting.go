@@ -259,7 +259,7 @@ func (r *proposer) resumed() bool {
 		f := newFlight()
 		f.writes = append(f.writes, free...)
 		f.resumed = true
-		r.send(r.p.group, f)
+		r.send(f)
 	}
 	return false
 }
