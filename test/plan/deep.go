@@ -76,7 +76,7 @@ var deepTests = map[string]selection{
 	),
 	"replica/engine/mem":      only("TestMetamorphic"),
 	"replica/engine/rowcache": only("TestCachedRangesEqualUncached", "TestMetamorphic"),
-	"test/read":               only("TestGetManyIsManyGets"),
+	"test/read":               only("TestGetManyIsManyGets", "TestReadsInPlaceEqualPlainReads"),
 	"replica/bulkload":        only("TestDamagedFiles"),
 	"shell":                   only("TestEditingAsInBashAtLength"),
 	"shell/transfer/parquet":  only("TestEveryChangedByteGivesRowsOrAnError"),

@@ -5,7 +5,6 @@ package records
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -78,16 +77,8 @@ func (c *contest) kvrocksColumn(program string, workers int, syncs bool) column 
 func Builds(l *rig.Lab) func(context.Context) error {
 	t := newTrial(l, 3, "get,newest,newest-mix,steady,lone-*,replicated-put")
 	t.runFlags(4, time.Second/2, 256)
-	var programs []string
-	rig.List(l, &programs, "builds", "", "programs to compare with -arion; also the remaining arguments",
-		func(program string) ([]string, error) { return []string{program}, rig.Find(program) })
-	l.Operands = "builds"
+	builds := buildsFlag(l)
 	return func(ctx context.Context) error {
-		columns := []column{{title: "base", program: l.Arion}, {title: "control", program: l.Arion}}
-		for i, program := range programs {
-			title := fmt.Sprintf("%d-%s", i+1, filepath.Base(program))
-			columns = append(columns, column{title: title, program: program})
-		}
-		return t.run(ctx, func(int) []column { return columns })
+		return t.run(ctx, func(int) []column { return builds() })
 	}
 }
