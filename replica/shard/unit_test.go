@@ -272,7 +272,7 @@ func TestLeadership(t *testing.T) {
 
 // A run that answers an entry of a full window wakes the proposer.
 func TestFullWindow(t *testing.T) {
-	p := &Shard{o: Options{window: 1}.withDefaults(), leadership: newLeadership(1)}
+	p := &Shard{o: Options{window: 1}.withDefaults(), leadership: newLeadership(1), group: new(stillGroup)}
 	r := newProposer(p, 1)
 	var answers []error
 	f := &flight{
