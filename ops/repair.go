@@ -124,5 +124,5 @@ func (d *doctor) adviceOnRoom(n *Node) string {
 		return "free space on it, or add a disk: node add_disk " + n.Addr + " DIRECTORY"
 	}
 	return "trash of shards that are proven sound goes by itself; if this finding stays, and you need nothing " +
-		"from the trash: remote_command -l " + n.Addr + " replica.empty-trash yes"
+		"from the trash: remote_command -l " + n.Advertised() + " replica.empty-trash yes"
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
-	const trash, empty = "arion_replica_trash_bytes 3e10", "remote_command -l n3 replica.empty-trash yes"
+	const trash, empty = "arion_replica_trash_bytes 3e10", "remote_command -l named replica.empty-trash yes"
 	for name, test := range map[string]struct {
 		metrics   []string
 		followers []string
@@ -23,6 +23,7 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 	} {
 		c := healthy(t, time.Now())
 		full := c.Nodes[2]
+		full.Name = "named" // its IP address may have passed to another node when the advice is taken
 		full.Free, full.Replicas = 8<<30, full.Replicas[1:]
 		c.Nodes[0].Free = 8 << 30 // it has its replica already
 		told(t, &full.Server, test.metrics...)
@@ -32,7 +33,7 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 		requireFindings(t, []string{"warning|node n3|repair waits for disk space on it: temp.0|8 % is free"}, found)
 		require.Contains(t, found[0].Next, test.advice, name)
 		require.Regexp(t, "^node disk n3; ", found[0].Next, name)
-		require.Contains(t, found[0].Evidence, "n3 needs at least 2048 MB more", name)
+		require.Contains(t, found[0].Evidence, "named needs at least 2048 MB more", name)
 	}
 }
 
