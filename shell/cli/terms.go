@@ -93,6 +93,11 @@ var Subjects = []Subject{
 		Page:     "docs/guides/queries.md",
 	},
 	{
+		Terms:    []string{"upsert"},
+		Commands: []string{"set", "multi_set"},
+		Page:     "docs/start/concepts.md",
+	},
+	{
 		Terms:    []string{"time to live", "expiry", "expiration"},
 		Commands: []string{"ttl", "expire", "persist"},
 		Page:     "docs/guides/data-modelling.md",
@@ -188,7 +193,7 @@ var Subjects = []Subject{
 		Page:     "docs/operating/restart.md",
 	},
 	{
-		Terms:    []string{"rolling upgrade", "upgrade", "downgrade"},
+		Terms:    []string{"rolling upgrade", "upgrade", "downgrade", "rollback"},
 		Commands: []string{"cluster versions", "cluster restart", "cluster finalize"},
 		Page:     "docs/operating/upgrading.md",
 	},
