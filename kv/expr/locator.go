@@ -72,7 +72,7 @@ type locator struct {
 	current int
 	// Up to depth, levels has the fields that are still wanted in each open object. An array has only bit 0.
 	depth  int
-	levels [maxScanDepth + 1]fieldSet
+	levels [maxScanDepth + 1]fieldSet //nolint:unused // only the assembly uses it
 }
 
 // reset turns to another document.

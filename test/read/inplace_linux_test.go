@@ -241,7 +241,7 @@ func (s *shop) readBothWays() (fast, plain []string) {
 		if selection, ok := q.(*kv.Select); ok && selection.Mode == kv.SelectFold {
 			slices.Sort(seen)
 		}
-		page := fmt.Sprint(rows.Status, rows.Count, rows.Bytes, rows.Next, rows.Stop, rows.Work, rows.Selected)
+		page := fmt.Sprint(rows.Status, rows.Count, rows.Bytes, string(rows.Next), rows.Stop, rows.Work, rows.Selected)
 		return append(seen, page)
 	}
 	s.engine.Wait() // so that both snapshots have the same gaps
