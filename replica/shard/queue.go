@@ -78,10 +78,13 @@ const writeCost = 512
 
 // put appends a write to the queue. If it returns an error the write was not queued, and the caller
 // must answer it.
-func (q *queue) put(w write) error {
-	wake, err := q.push(&w, q.now())
-	if wake {
-		q.signal()
+func (q *queue) put(w write) error { return q.putAndWake(&w, q.signal) }
+
+// putAndWake is put with the caller's way of waking the proposer.
+func (q *queue) putAndWake(w *write, wake func()) error {
+	due, err := q.push(w, q.now())
+	if due {
+		wake()
 	}
 	return err
 }
