@@ -66,7 +66,7 @@ func (w *walk) Consume(stored, row []byte) bool {
 
 // plainlyAlive reports whether a record has the shortest header and has not expired.
 func plainlyAlive(row []byte, nowSec uint32) bool {
-	return record.Plain(row) && (record.ExpireOf(row) == 0 || record.ExpireOf(row) > nowSec)
+	return record.Plain(row) && !record.Header{Expire: record.ExpireOf(row)}.ExpiredAt(nowSec)
 }
 
 func (w *walk) examineInPlace(stored, row []byte, state candidateState) {
