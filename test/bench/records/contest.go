@@ -14,6 +14,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -67,7 +68,6 @@ func (c *contest) takesPart(name string, chosen []string) bool {
 type heat struct {
 	title   string
 	entries []entry
-	whole   bool // a run covers the whole table, so it needs no warm-up
 	once    bool // there is only one run
 	writes  bool // a run leaves background work, which must not delay the next store
 	latency bool // the cells show the time of a call
@@ -88,13 +88,22 @@ func (c *contest) measure(ctx context.Context, h heat) error {
 		rounds = 1
 	}
 	runs := make([][]*load.Result, len(h.entries))
+	rates := map[*server]series{}
 	for round := range rounds {
-		for i, e := range load.Turns(round, h.entries) {
-			r, err := c.runEntry(ctx, h, e, round == 0 && !h.whole)
+		for _, i := range rand.Perm(len(h.entries)) {
+			e := h.entries[i]
+			r, err := c.runEntry(ctx, h, e, round == 0 && !h.once)
 			if err != nil {
 				return fmt.Errorf("%s, %s: %w", h.title, e.column, err)
 			}
 			runs[i] = append(runs[i], r)
+			rates[e.server] = append(rates[e.server], sample{callRate: r.PerSecond})
+		}
+	}
+	for _, e := range h.entries {
+		if base := e.server.base; base != nil {
+			ratio := rates[e.server].over(rates[base], callRate).median(callRate)
+			c.ratios.Set(h.title, e.column+" ÷ "+base.name, fmt.Sprintf("×%.2f", ratio))
 		}
 	}
 	return c.record(h, runs)

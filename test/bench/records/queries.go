@@ -67,13 +67,12 @@ type ordersContest struct {
 	*contest
 	orders orders
 	jobs   int
-	bases  map[*server]*server // with which the control and the further builds are compared
 }
 
 // Queries declares the comparison of filters, updates and indexes with PostgreSQL's jsonb. Further builds of Arion
 // get columns too, and so does a second server of the program under test, which shows the noise.
 func Queries(l *rig.Lab) func(context.Context) error {
-	o := ordersContest{contest: newContest(l), bases: map[*server]*server{}}
+	o := ordersContest{contest: newContest(l)}
 	var rows []ordersRow
 	var chosen []string
 	names := []string{"eight", "one", "before", "postgres"}
@@ -120,12 +119,8 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 			return fmt.Errorf("%s: %w", s.title, err)
 		}
 	}
-	measure := o.measure
-	if len(o.bases) > 0 {
-		measure = o.compareBuilds
-	}
 	for _, r := range rows {
-		h := heat{title: r.title, whole: r.call == nil, once: r.name == buildRow, writes: r.writes, memory: r.name == buildRow}
+		h := heat{title: r.title, once: r.name == buildRow, writes: r.writes, memory: r.name == buildRow}
 		for _, s := range stores {
 			if s.plain && (r.indexed || r.call == nil) {
 				continue
@@ -145,7 +140,7 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 				return err
 			}
 		}
-		if err := measure(ctx, h); err != nil {
+		if err := o.measure(ctx, h); err != nil {
 			return err
 		}
 	}

@@ -3,12 +3,9 @@
 package records
 
 import (
-	"context"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 
-	"github.com/arionkv/arion/test/bench/load"
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
@@ -39,32 +36,9 @@ func (o ordersContest) withBuilds(stores []*ordersStore, builds []column, dataSe
 			name := fmt.Sprint(b.title, "-", base.shards)
 			s := o.newServer(name, dataSet, o.arion(b.program, 1, base.shards))
 			s.underTest = true
-			o.bases[s] = base.server
+			s.base = base.server
 			all = append(all, &ordersStore{title: name, server: s, connect: base.connect})
 		}
 	}
 	return all
-}
-
-// compareBuilds is contest.measure in shuffled rounds. It also divides each build by its base, round by round.
-func (o ordersContest) compareBuilds(ctx context.Context, h heat) error {
-	runs, rates := make([][]*load.Result, len(h.entries)), map[*server]series{}
-	for round := 0; round < o.rounds && (round == 0 || !h.once); round++ {
-		for _, i := range rand.Perm(len(h.entries)) {
-			e := h.entries[i]
-			r, err := o.runEntry(ctx, h, e, round == 0 && !h.once)
-			if err != nil {
-				return fmt.Errorf("%s, %s: %w", h.title, e.column, err)
-			}
-			runs[i] = append(runs[i], r)
-			rates[e.server] = append(rates[e.server], sample{callRate: r.PerSecond})
-		}
-	}
-	for _, e := range h.entries {
-		if base := o.bases[e.server]; base != nil {
-			ratio := rates[e.server].over(rates[base], callRate).median(callRate)
-			o.ratios.Set(h.title, e.column+" ÷ "+base.name, fmt.Sprintf("×%.2f", ratio))
-		}
-	}
-	return o.record(h, runs)
 }

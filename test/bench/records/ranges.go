@@ -100,7 +100,8 @@ func (f *feedsContest) run(ctx context.Context, stores []*feedStore) error {
 		}
 	}
 	for _, r := range f.rows {
-		h := heat{title: r.title, whole: r.op == opScan, latency: r.when == largeKeyGrowing, writes: r.op == opPut || r.op == opIncrement || r.when == besideWriters}
+		h := heat{title: r.title, latency: r.when == largeKeyGrowing}
+		h.writes = r.op == opPut || r.op == opIncrement || r.when == besideWriters
 		for _, s := range stores {
 			if slices.Contains(s.lacks, r.op) || s.main != nil && r.when != allKeys {
 				continue
