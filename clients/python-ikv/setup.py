@@ -4,7 +4,7 @@ from setuptools import setup
 
 setup(
     name="arion-ikv",
-    version="1.0.0",
+    version="1.1.0",
     description="IKV's Python API over tables of Arion, read from a copy on this machine",
     long_description=open("README.md", encoding="utf-8").read(),
     long_description_content_type="text/markdown",

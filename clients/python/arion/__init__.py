@@ -33,7 +33,7 @@ from .errors import (
     WrongType,
 )
 
-__version__ = "1.0.0"
+__version__ = "1.1.0"
 
 __all__ = [
     "ALL_DECIMAL_JSON",
