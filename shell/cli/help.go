@@ -53,10 +53,10 @@ func runHelp(ctx context.Context, c *Run) error {
 		if n == 1 { // a word such as envs is both a verb and a noun
 			listVerbs(out, Groups(), words[0])
 		}
-	case len(Under(words[0])) > 0:
-		listVerbs(out, Groups(), words[0])
 	case subjectOf(words) != nil:
 		subjectOf(words).print(out)
+	case len(Under(words[0])) > 0:
+		listVerbs(out, Groups(), words[0])
 	default:
 		return unknownVerb(words)
 	}
@@ -71,12 +71,12 @@ func (c *Run) helpRows(words []string) error {
 	}
 	exact, n := Find(words)
 	whole := exact != nil && n == len(words)
-	if len(words) > 0 && !whole && len(Under(words[0])) == 0 {
-		subject := subjectOf(words)
-		if subject == nil {
-			return unknownVerb(words)
-		}
-		groups, words = subject.groups(), nil
+	switch {
+	case len(words) == 0 || whole:
+	case subjectOf(words) != nil:
+		groups, words = subjectOf(words).groups(), nil
+	case len(Under(words[0])) == 0:
+		return unknownVerb(words)
 	}
 	c.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
 	for _, g := range groups {

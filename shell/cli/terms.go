@@ -8,7 +8,7 @@ import (
 )
 
 // Subject leads from the standard terms for a task to the commands that do it. The help looks for a term only if its
-// words name no command, noun or topic.
+// words name no command or topic. A term may begin with a noun, as "group by" does, but must not be one.
 type Subject struct {
 	Terms    []string // the page uses the first one
 	Commands []string
@@ -91,6 +91,21 @@ var Subjects = []Subject{
 		Terms:    []string{"secondary index", "GSI", "aggregation"},
 		Commands: []string{"index create", "index list", "query", "select", "explain select"},
 		Page:     "docs/guides/queries.md",
+	},
+	{
+		Terms:    []string{"group by", "order by"},
+		Commands: []string{"select", "query"},
+		Page:     "docs/reference/queries.md",
+	},
+	{
+		Terms:    []string{"SQL", "where", "delete from"},
+		Commands: []string{"select", "update", "delete"},
+		Page:     "docs/reference/queries.md",
+	},
+	{
+		Terms:    []string{"strict mode", "strict"},
+		Commands: []string{"update", "delete", "clear_data", "import", "bins import"},
+		Page:     "docs/reference/strict.md",
 	},
 	{
 		Terms:    []string{"upsert"},

@@ -61,6 +61,8 @@ func TestHelpPrefersCommandsAndTopicsToTerms(t *testing.T) {
 		assert.Equal(t, "hot_keys", s.cells("command", "help hot-keys"))
 		for _, name := range append(cli.Names(), cli.TopicNames()...) {
 			assert.NotContains(t, s.ok("help "+name), "In the manual", name)
+			noun, _, _ := strings.Cut(name, " ")
+			assert.NotContains(t, s.ok("help "+noun), "In the manual", noun)
 		}
 	})
 }
