@@ -86,7 +86,7 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 				"limit 1 offset 1":                 "no order by or offset",
 				"where id in (select id)":          "no subqueries",
 				"/* where id = 1 */":               "no comments",
-				"wher id = 1":                      "wher",
+				"wher id = 1":                      "[where FILTER]",
 				"where":                            "empty",
 				"where limit 1":                    "empty",
 				"where id = 1 where id = 2":        "expected",

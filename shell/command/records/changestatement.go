@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,6 +75,10 @@ func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update
 	}
 	if text, ok := clause["set"]; ok {
 		actions, err = p.SQLUpdate("set", text)
+		var usage *cli.UsageError
+		if clause["where"] == "" && errors.As(err, &usage) && usage.Try != "" {
+			usage.Try = updateForm + "; help update shows the forms of changes" // a misspelt where ends up in set
+		}
 		if err != nil {
 			return nil, nil, err
 		}
