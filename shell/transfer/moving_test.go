@@ -171,6 +171,8 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"a key alone", "u1,,\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "u1/x= | u1/y=", ""},
 		{"a key with NULLs", "Ada,,\n", Options{HashKey: "id", Document: true, ColumnNames: []string{"id", "x", "y"}, Null: new("")}, `Ada/={"id":"Ada","x":null,"y":null}`, ""},
 		{"a replaced header", "a,b\n1,Ada\n", with(named, func(o *Options) { o.Header = true }), "1/name=Ada", ""},
+		{"an empty file", "", named, "refused: the file is empty; --format csv accepts that", ""},
+		{"only blank lines", "\n \n", Options{HeaderLine: 1}, "refused: the file is empty…", ""},
 		{"not for JSON", `{"id":1}`, named, "refused: --column_names and --null are for CSV…", ""},
 	})
 }

@@ -169,6 +169,10 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	t := &textReader{text: text, mapper: newMapper(o, f)}
 	if f.isJSON() {
 		if err := o.refuseCellFlags("JSON"); err != nil {
+			_, readErr := text.Piece()
+			if errors.Is(readErr, io.EOF) {
+				return nil, errors.New("the file is empty; --format csv accepts that")
+			}
 			return nil, err
 		}
 		t.rows = newJSONRows(text, t.mapper)
