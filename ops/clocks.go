@@ -23,7 +23,7 @@ func (d *doctor) shardClocks() {
 		// The greatest lead of the clock of a shard on the server.
 		if lead := seconds(n.Metrics.Sum("arion_replica_shard_clock_ahead_seconds")); lead > aheadWarning {
 			d.find(Critical, "node "+n.Addr, "a shard's clock is ahead: records with a TTL end early, or at once",
-				difference(lead.Round(time.Second)), "remote_command -l "+n.Addr+" replica.clock")
+				difference(lead.Round(time.Second)), "remote_command -l "+n.Advertised()+" replica.clock")
 		}
 	}
 }

@@ -87,6 +87,7 @@ type Node struct {
 }
 
 // Advertised returns the address by which the meta servers' reports, such as shards and zones, name the node.
+// Advised commands use it too, since the IP address may have passed to another server by the time that they are run.
 func (n *Node) Advertised() string { return cmp.Or(n.Name, n.Addr) }
 
 // Has reports whether addr is either form of the node's address.

@@ -84,7 +84,7 @@ func (d *doctor) failedDisk(n *Node, disk *Disk) {
 		}
 	}
 	d.find(Critical, "node "+n.Addr, "disk "+disk.Tag+" has failed or is not mounted", evidence,
-		"mount it again, or node remove_disk "+n.Addr+" "+disk.Tag+" --give-up")
+		"mount it again, or node remove_disk "+n.Advertised()+" "+disk.Tag+" --give-up")
 }
 
 // partlyFull reports whether a node has a full disk beside one with room for replicas. The sum of its
@@ -99,7 +99,7 @@ func roomAdvice(n *Node, disk *Disk) string {
 	if disk.Tag == LogDisk {
 		return "free space on it, enlarge it, or move the raft log as docs/operating/disks.md describes"
 	}
-	return "free space on it, or add a disk, to which replicas then move; node add_disk " + n.Addr + " DIRECTORY"
+	return "free space on it, or add a disk, to which replicas then move; node add_disk " + n.Advertised() + " DIRECTORY"
 }
 
 // eachDisk reports what the sum of a node's disks would hide.
@@ -113,7 +113,7 @@ func (d *doctor) eachDisk(n *Node) {
 		case len(n.Disks) == 1 || disk.Capacity == 0:
 		case disk.State == DiskFull && disk.Tag != LogDisk && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
 			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused",
-				"free space on it, or stop using it; node remove_disk "+n.Addr+" "+disk.Tag)
+				"free space on it, or stop using it; node remove_disk "+n.Advertised()+" "+disk.Tag)
 		case disk.State == DiskFull:
 			d.find(Critical, subject, "disk "+disk.Tag+" is full",
 				evidence+". Replicas whose data or raft log lies on it take only deletes"+

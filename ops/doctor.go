@@ -237,7 +237,8 @@ func (d *doctor) nodes() {
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
-			d.find(Warning, "node "+n.Addr, "it does not answer status requests", causeOf(n.Err), "remote_command -l "+n.Addr+" server-stat")
+			d.find(Warning, "node "+n.Addr, "it does not answer status requests", causeOf(n.Err),
+				"remote_command -l "+n.Advertised()+" server-stat")
 		}
 	}
 	if len(d.now.Nodes) < 3 {

@@ -49,9 +49,9 @@ func (d *doctor) bestDamaged(group int64) (node string) {
 			switch {
 			case r.Group != group || r.Error == "":
 			case leads(r):
-				return n.Addr
+				return n.Advertised()
 			case r.State == arion.ReplicaState_FAILED:
-				node = n.Addr
+				node = n.Advertised()
 			}
 		}
 	}

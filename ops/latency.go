@@ -114,7 +114,7 @@ func (d *doctor) lateNodes() {
 		if before[n.Addr] > 0 && now[n.Addr] > 0 {
 			d.find(Warning, "node "+n.Addr, "it answers slowly",
 				fmt.Sprintf("two status calls took %d and %d ms, to other nodes %s", before[n.Addr].Milliseconds(), n.Latency.Milliseconds(), usual.Round(10*time.Microsecond)),
-				"look at its processors, swap and network; to spare clients: node drain "+n.Addr+" --leaders")
+				"look at its processors, swap and network; to spare clients: node drain "+n.Advertised()+" --leaders")
 		}
 	}
 }

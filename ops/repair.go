@@ -80,7 +80,7 @@ func (d *doctor) repairsWithoutRoom() {
 			evidence += ". Only one replica of " + some(fragile[n]) + " is sound, so pause the writers if you can"
 		}
 		d.find(Warning, "node "+n.Addr, "repair waits for disk space on it: "+some(waiting[n]), evidence,
-			"node disk "+n.Addr+"; "+d.adviceOnRoom(n))
+			"node disk "+n.Advertised()+"; "+d.adviceOnRoom(n))
 	}
 }
 
@@ -121,7 +121,7 @@ func (d *doctor) adviceOnRoom(n *Node) string {
 	helps := trash > 0 && 100*(n.Free+trash) >= RoomPercent*n.Capacity
 	stopped, _ := d.now.damage()
 	if !helps || len(stopped) > 0 || len(d.withoutWorkingReplica()) > 0 || n.Metrics.Sum(disputedMetric) > 0 {
-		return "free space on it, or add a disk: node add_disk " + n.Addr + " DIRECTORY"
+		return "free space on it, or add a disk: node add_disk " + n.Advertised() + " DIRECTORY"
 	}
 	return "trash of shards that are proven sound goes by itself; if this finding stays, and you need nothing " +
 		"from the trash: remote_command -l " + n.Advertised() + " replica.empty-trash yes"

@@ -17,9 +17,9 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 		advice    string
 	}{
 		"much trash":        {[]string{trash}, []string{"n2"}, empty},
-		"little trash":      {[]string{"arion_replica_trash_bytes 1000"}, []string{"n2"}, "node add_disk n3"},
-		"a disputed copy":   {[]string{trash, disputedMetric + " 1"}, []string{"n2"}, "node add_disk n3"},
-		"one sound replica": {[]string{trash}, nil, "node add_disk n3"},
+		"little trash":      {[]string{"arion_replica_trash_bytes 1000"}, []string{"n2"}, "node add_disk named"},
+		"a disputed copy":   {[]string{trash, disputedMetric + " 1"}, []string{"n2"}, "node add_disk named"},
+		"one sound replica": {[]string{trash}, nil, "node add_disk named"},
 	} {
 		c := healthy(t, time.Now())
 		full := c.Nodes[2]
@@ -32,7 +32,7 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
 		requireFindings(t, []string{"warning|node n3|repair waits for disk space on it: temp.0|8 % is free"}, found)
 		require.Contains(t, found[0].Next, test.advice, name)
-		require.Regexp(t, "^node disk n3; ", found[0].Next, name)
+		require.Regexp(t, "^node disk named; ", found[0].Next, name)
 		require.Contains(t, found[0].Evidence, "named needs at least 2048 MB more", name)
 	}
 }
