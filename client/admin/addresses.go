@@ -23,11 +23,20 @@ type NamedNode struct {
 // Has reports whether addr is either form of the node's address.
 func (n NamedNode) Has(addr string) bool { return addr == n.Addr || addr == n.Name }
 
-// NodeAt returns both forms of the address of a replica server, given either. If that server cannot be found, both
-// are addr, so that the caller's next step gives its usual error.
-func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
-	nodes, _ := a.NamedNodes(ctx)
+// FindNode returns both forms of the address of a replica server, given either. If there is no such server, or the
+// caller may not list the nodes, both are addr, so that the caller's next step gives its usual result.
+func (a *Admin) FindNode(ctx context.Context, addr string) (NamedNode, error) {
+	nodes, err := a.NamedNodes(ctx)
 	n, _ := findNode(nodes, addr)
+	if errors.Is(err, client.ErrDenied) {
+		return n, nil
+	}
+	return n, err
+}
+
+// NodeAt is FindNode for a caller that can go on with addr if the meta servers do not answer.
+func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
+	n, _ := a.FindNode(ctx, addr)
 	return n
 }
 
@@ -45,7 +54,7 @@ func dropTakenAddresses(nodes []NamedNode) {
 	}
 }
 
-// findNode is NodeAt within a list. An address that several nodes have stands for none.
+// findNode is FindNode within a list. An address that several nodes have stands for none.
 func findNode(nodes []NamedNode, addr string) (n NamedNode, found bool) {
 	matches := slices.DeleteFunc(slices.Clone(nodes), func(n NamedNode) bool { return !n.Has(addr) })
 	if len(matches) == 1 {

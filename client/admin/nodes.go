@@ -149,7 +149,11 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	if err := a.WaitHealthy(ctx); err != nil {
 		return err
 	}
-	node = a.NodeAt(ctx, node).Name // its IP address may change with the restart
+	found, err := a.FindNode(ctx, node)
+	if err != nil {
+		return err
+	}
+	node = found.Name // its IP address may change with the restart
 	var before NodeState
 	if err := a.step(ctx, func(ctx context.Context) (err error) {
 		before, err = a.NodeState(ctx, node)

@@ -206,7 +206,11 @@ func (a *Admin) changeShard(ctx context.Context, shard, node string, change func
 	if err != nil {
 		return err
 	}
-	steps, err := change(p, a.NodeAt(ctx, node).Name)
+	found, err := a.FindNode(ctx, node)
+	if err != nil {
+		return err
+	}
+	steps, err := change(p, found.Name)
 	if err != nil {
 		return err
 	}

@@ -95,7 +95,11 @@ func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 		return needs, err
 	}
 	if addr != "" {
-		addr = a.NodeAt(ctx, addr).Name
+		found, err := a.FindNode(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		addr = found.Name
 	}
 	listed := new(Snapshot)
 	if err := a.findTables(ctx, listed); err != nil {

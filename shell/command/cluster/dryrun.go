@@ -24,10 +24,13 @@ func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, then node
 	if err != nil {
 		return err
 	}
+	found, err := a.FindNode(ctx, d.Text(0))
+	if err != nil {
+		return err
+	}
 	var named *admin.Server
-	addr := a.NodeAt(ctx, d.Text(0)).Name
 	for _, s := range all {
-		if s.ID == d.Text(0) || (s.Addr == addr && (named == nil || s.State != "replaced")) {
+		if s.ID == d.Text(0) || (s.Addr == found.Name && (named == nil || s.State != "replaced")) {
 			named = &s
 		}
 	}
@@ -142,13 +145,16 @@ func (d dryRun) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) err
 }
 
 func (d dryRun) moveToDisk(ctx context.Context, a *admin.Admin, s *admin.Shard) error {
-	node := a.NodeAt(ctx, d.Text(0)).Name
+	node, err := a.FindNode(ctx, d.Text(0))
+	if err != nil {
+		return err
+	}
 	switch disk, _, err := d.disk(ctx, a, d.Text(2)); {
 	case err != nil:
 		return err
 	case disk.State == ops.DiskFailed || disk.State == ops.DiskRemoving:
 		return d.WouldFail("disk "+disk.Tag+" takes no replicas: its state is "+disk.State, "node disk "+d.Text(0)+" shows its disks")
-	case s.Leader != node && !slices.Contains(s.Followers, node):
+	case s.Leader != node.Name && !slices.Contains(s.Followers, node.Name):
 		return d.WouldFail(d.Text(0)+" has no replica of "+d.Text(1), "node disk "+d.Text(0)+" --shards shows its replicas")
 	}
 	return nil

@@ -28,7 +28,10 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	subject, shown := c.Optional(0, ""), 0
 	node := admin.NamedNode{Node: admin.Node{Addr: subject}, Name: subject}
 	if strings.Contains(subject, ":") {
-		node = a.NodeAt(ctx, subject)
+		node, err = a.FindNode(ctx, subject)
+		if err != nil {
+			return err
+		}
 	}
 	for _, e := range events {
 		if !concerns(e, node.Name) && !concerns(e, node.Addr) {

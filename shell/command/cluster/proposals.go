@@ -168,7 +168,15 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 	}
 	find := func(ctx context.Context, a *admin.Admin) (location, error) {
 		at, err := placeOfPartition(ctx, a, c.FlagText("gpid"))
-		from, to = a.NodeAt(ctx, from).Addr, a.NodeAt(ctx, to).Addr // only for the checks; the steps keep what was typed
+		if err != nil {
+			return at, err
+		}
+		source, err := a.FindNode(ctx, from)
+		if err != nil {
+			return at, err
+		}
+		target, err := a.FindNode(ctx, to)
+		from, to = source.Addr, target.Addr // only for the checks; the steps keep what was typed
 		return at, err
 	}
 	return proposeSteps(ctx, c, find, kind+" of %s from "+from+" on "+to, func(p location) ([]admin.Step, error) {

@@ -82,7 +82,11 @@ func changeShard(what string, change func(admin.Placement, string) ([]admin.Step
 		var node string
 		find := func(ctx context.Context, a *admin.Admin) (location, error) {
 			at, err := placeOfArgument(ctx, c, a)
-			node = at.spell(a.NodeAt(ctx, c.Text(1)))
+			if err != nil {
+				return at, err
+			}
+			found, err := a.FindNode(ctx, c.Text(1))
+			node = at.spell(found)
 			return at, err
 		}
 		steps := func(at location) ([]admin.Step, error) { return change(at.Placement, node) }
