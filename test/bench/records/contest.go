@@ -81,7 +81,8 @@ type entry struct {
 	run    func(length time.Duration) (*load.Result, error)
 }
 
-// measure runs the entries in alternation, and adds their medians to the tables.
+// measure runs the entries in shuffled rounds, and adds their medians to the tables. It also divides each build by
+// its base, round by round.
 func (c *contest) measure(ctx context.Context, h heat) error {
 	rounds := c.rounds
 	if h.once {

@@ -27,7 +27,7 @@ type server struct {
 	name         string
 	lab          *rig.Lab
 	launch       launcher
-	base         *server                              // of a control or a further build: the server with which it is compared
+	base         *server                              // with which a further build is compared; may be nil
 	settle       func(context.Context, *server) error // prepares the loaded data for reads; may be nil
 	underTest    bool                                 // the ratios compare it with the others
 	fresh        bool                                 // it has no data yet
