@@ -79,6 +79,9 @@ func (p *Parameters) WarnOfShifts(u *expr.Update) {
 	}
 }
 
+// SyntaxAdvice is the advice for an expression that cannot be parsed.
+const SyntaxAdvice = "help query shows the forms of filters, and help update those of changes"
+
 func parseExpression[T any](p *Parameters, place, text string, parser func(string, ...any) (*T, error)) (*T, error) {
 	if text == "" { // as from a variable that is not set
 		return nil, Usagef(place + " is empty; give it an expression")
@@ -89,7 +92,7 @@ func parseExpression[T any](p *Parameters, place, text string, parser func(strin
 	}
 	parsed, err := parser(text, p.left[:n]...)
 	if p.left = p.left[n:]; err != nil {
-		return nil, &UsageError{Text: place + ": " + err.Error(), Try: "help query shows the forms of filters, and help update those of changes"}
+		return nil, &UsageError{Text: place + ": " + err.Error(), Try: SyntaxAdvice}
 	}
 	return parsed, nil
 }

@@ -76,7 +76,7 @@ func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update
 	if text, ok := clause["set"]; ok {
 		actions, err = p.SQLUpdate("set", text)
 		var usage *cli.UsageError
-		if clause["where"] == "" && errors.As(err, &usage) && usage.Try != "" {
+		if clause["where"] == "" && errors.As(err, &usage) && usage.Try == cli.SyntaxAdvice {
 			usage.Try = updateForm + "; help update shows the forms of changes" // a misspelt where ends up in set
 		}
 		if err != nil {
