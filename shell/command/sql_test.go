@@ -87,6 +87,7 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 				"where id in (select id)":          "no subqueries",
 				"/* where id = 1 */":               "no comments",
 				"wher id = 1":                      "[where FILTER]",
+				"wher id = 2":                      "wher id",
 				"where":                            "empty",
 				"where limit 1":                    "empty",
 				"where id = 1 where id = 2":        "expected",
