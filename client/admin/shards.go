@@ -153,6 +153,10 @@ func (a *Admin) Placement(ctx context.Context, shard string) (Placement, error) 
 	return Placement{PartitionID{t.ID, key.PartitionAt(s.FirstSlot, int32(t.Partitions))}, t.Name, s.Leader, s.Followers}, nil
 }
 
+func (p Placement) has(node string) bool {
+	return p.Leader == node || slices.Contains(p.Followers, node)
+}
+
 // MoveLeader returns the steps that pass the leadership to the follower on node.
 func (p Placement) MoveLeader(node string) ([]Step, error) {
 	switch {
@@ -166,7 +170,7 @@ func (p Placement) MoveLeader(node string) ([]Step, error) {
 
 // AddReplica returns the step that adds a replica on node.
 func (p Placement) AddReplica(node string) ([]Step, error) {
-	if p.Leader == node || slices.Contains(p.Followers, node) {
+	if p.has(node) {
 		return nil, misuse(node+" has a replica of it already", "")
 	}
 	return []Step{{Kind: StepAdd, Target: p.Leader, Node: node}}, nil
@@ -178,7 +182,7 @@ func (p Placement) RemoveReplica(node string) ([]Step, error) {
 	switch {
 	case p.Leader == node && len(p.Followers) == 0:
 		return nil, misuse("this is the only replica that works", "it would be lost")
-	case p.Leader != node && !slices.Contains(p.Followers, node):
+	case !p.has(node):
 		return nil, misuse(node+" has no replica of it, or one that has failed or is behind",
 			"shard list shows those that work; doctor says when repair replaces the others")
 	}
@@ -206,11 +210,14 @@ func (a *Admin) changeShard(ctx context.Context, shard, node string, change func
 	if err != nil {
 		return err
 	}
-	found, err := a.FindNode(ctx, node)
-	if err != nil {
-		return err
+	if !p.has(node) { // it may be the IP address of a node that the placement has by name
+		found, err := a.FindNode(ctx, node)
+		if err != nil {
+			return err
+		}
+		node = found.Name
 	}
-	steps, err := change(p, found.Name)
+	steps, err := change(p, node)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/command/cluster"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 const spareNode = "127.0.0.1:9"
@@ -50,6 +51,23 @@ func TestStepsOfProposals(t *testing.T) {
 			require.False(t, q.Force)
 		})
 	}
+}
+
+func TestAddressOfAReplicaNeedsNoListingOfNodes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		requests := s.proposals()
+		s.kv.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Silence: true})
+		for _, line := range []string{
+			"shard lead temp.0 " + node2,
+			"shard remove temp.0 " + node0,
+			"balance -g temp.2 -p move_pri -f " + node2 + " -t " + node0,
+		} {
+			s.ok(line)
+			require.NotEmpty(t, (<-requests).ActionList, line)
+		}
+		require.Contains(t, s.ends(ExitUnreachable, "shard remove temp.0 "+spareNode), "list nodes")
+		require.Empty(t, requests)
+	})
 }
 
 func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {

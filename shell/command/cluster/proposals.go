@@ -94,10 +94,22 @@ type location struct {
 	subject string // "shard users.0"
 }
 
+func (l location) has(addr string) bool {
+	return l.Leader == addr || slices.Contains(l.Followers, addr)
+}
+
+// findNode looks up the other form of an address, unless the location has the address as it was typed.
+func (l location) findNode(ctx context.Context, a *admin.Admin, addr string) (admin.NamedNode, error) {
+	if l.has(addr) {
+		return admin.NamedNode{Node: admin.Node{Addr: addr}, Name: addr}, nil
+	}
+	return a.FindNode(ctx, addr)
+}
+
 // spell returns the form of a node's address that the location has: shards are listed by name, and partitions by IP
 // address.
 func (l location) spell(n admin.NamedNode) string {
-	if l.Leader == n.Addr || slices.Contains(l.Followers, n.Addr) {
+	if l.has(n.Addr) {
 		return n.Addr
 	}
 	return n.Name
@@ -171,11 +183,11 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return at, err
 		}
-		source, err := a.FindNode(ctx, from)
+		source, err := at.findNode(ctx, a, from)
 		if err != nil {
 			return at, err
 		}
-		target, err := a.FindNode(ctx, to)
+		target, err := at.findNode(ctx, a, to)
 		from, to = source.Addr, target.Addr // only for the checks; the steps keep what was typed
 		return at, err
 	}

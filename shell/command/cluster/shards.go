@@ -85,7 +85,7 @@ func changeShard(what string, change func(admin.Placement, string) ([]admin.Step
 			if err != nil {
 				return at, err
 			}
-			found, err := a.FindNode(ctx, c.Text(1))
+			found, err := at.findNode(ctx, a, c.Text(1))
 			node = at.spell(found)
 			return at, err
 		}
