@@ -311,7 +311,8 @@ func (c *pendingCall) errorLocked(err error) *Error {
 			e.Cause = c.unsupportedCause()
 		}
 		if e.Kind == ErrTooLarge {
-			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller, "+
+			e.Cause = fmt.Errorf("the request has %d bytes, and exceeds the table's %s "+
+				"or the server's raft.max_in_mem_log (5%% of node.memory), "+
 				"or its records have too many index entries for one write", len(c.frame), setting.MaxValueSize)
 		}
 	case errors.Is(err, ErrTableReplaced):

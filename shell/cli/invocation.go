@@ -141,7 +141,9 @@ func (s *Session) adviseOnSize(err error) string {
 	if err != nil {
 		return split
 	}
-	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d", limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
+	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d; "+
+		"a write above 8 MB also needs a node.memory of over 20 times its size",
+		limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 
 // adviseOnRight names the user who was refused. A refusal does not always say who that is, so this asks
