@@ -22,9 +22,6 @@ import (
 // ErrOtherCluster is why a connection to a server of another cluster has ended.
 var ErrOtherCluster = errors.New("the server belongs to another cluster")
 
-// errOpenForeign keeps that cause visible while the circuit breaker is open.
-var errOpenForeign = fmt.Errorf("%w: %w", ErrOpen, ErrOtherCluster)
-
 var identityRequest = frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionMetas}, arion.NewMetasRequest())
 
 // identification is what a connection knows of its server's cluster.
@@ -76,8 +73,8 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	}
 	answer, state := decodeIdentity(r)
 	c.cluster.Store(answer.ClusterID)
-	if !c.node.pool.opts.Admit(c.node.addr, answer) {
-		c.fail(ErrOtherCluster, 1)
+	if err := c.node.pool.opts.checkCluster(c.node.addr, answer); err != nil {
+		c.fail(err, 1)
 		return
 	}
 	c.mu.Lock()
@@ -86,6 +83,33 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	}
 	c.identity = state
 	c.wakeAndUnlock(!c.writing && c.readyLocked() && c.wakeLocked())
+}
+
+// checkCluster returns an error that matches ErrOtherCluster if the server at addr must get no requests.
+func (o *Options) checkCluster(addr string, server *arion.MetasResponse) error {
+	if o.Cluster != 0 && server.ClusterID != o.Cluster {
+		return &PinError{Pinned: o.Cluster, Found: server.ClusterID}
+	}
+	if !o.Admit(addr, server) {
+		return ErrOtherCluster
+	}
+	return nil
+}
+
+// PinError is the ErrOtherCluster of a server that does not report Options.Cluster.
+type PinError struct {
+	Pinned int64
+	Found  int64 // 0 if the server reports no cluster
+}
+
+func (e *PinError) Unwrap() error { return ErrOtherCluster }
+
+func (e *PinError) Error() string {
+	if e.Found == 0 {
+		return fmt.Sprintf("the client is pinned to cluster %d, but the server reports no cluster id: "+
+			"it has not joined a cluster, denies access, or is not an Arion server", e.Pinned)
+	}
+	return fmt.Sprintf("%v: its id is %d, but the client is pinned to %d", ErrOtherCluster, e.Found, e.Pinned)
 }
 
 // decodeIdentity returns an empty answer if the server has not named its cluster.

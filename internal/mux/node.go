@@ -3,6 +3,7 @@ package mux
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,7 @@ type Node struct {
 	rounds    int // times the breaker opened since it last closed
 	openUntil wheel.Time
 	probe     *Conn
-	foreign   bool // the last connection has ended with ErrOtherCluster
+	foreign   error // ErrOpen with its cause, if the last connection has ended with ErrOtherCluster
 }
 
 func newNode(p *Pool, addr string) *Node {
@@ -88,8 +89,8 @@ func (n *Node) connect(lane int, policy whenOpen) (*Conn, error) {
 		if policy != failAtOnce && n.probe != nil {
 			return n.probe, nil
 		}
-		if n.foreign {
-			return nil, errOpenForeign
+		if n.foreign != nil {
+			return nil, n.foreign
 		}
 		return nil, ErrOpen
 	}
@@ -139,7 +140,10 @@ func (n *Node) proven(c *Conn) {
 // prolong it.
 func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
-	n.foreign = errors.Is(err, ErrOtherCluster)
+	n.foreign = nil
+	if errors.Is(err, ErrOtherCluster) {
+		n.foreign = fmt.Errorf("%w: %w", ErrOpen, err)
+	}
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
 	if probed {

@@ -35,6 +35,8 @@ type Options struct {
 	// Admit, if set, judges each new connection by what the server says of its cluster; see identify.go. ClusterID is
 	// 0 if the server does not tell. After false, the queued requests fail as not sent. It must not block.
 	Admit func(addr string, server *arion.MetasResponse) bool
+	// Cluster, unless 0, is the id that a server must report before Admit is asked. It has no effect without Admit.
+	Cluster int64
 
 	PingAfter   time.Duration // silence under load before asking
 	PingTimeout time.Duration // silence after asking before giving up
