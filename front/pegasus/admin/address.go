@@ -14,10 +14,11 @@ func (s *front) packed(text string) *base.RPCAddress { return new(base.RPCAddres
 
 // readsHostPorts reports whether q reveals a client that understands host_port fields. Older Go
 // clients, on which admin-cli and pegic are built, cannot decode them and never set
-// success_if_exist. The current Go client sets it, and fails if the fields are missing.
-func readsHostPorts(q frame.Message) bool {
+// success_if_exist. The current Go client sets it, and fails if the fields are missing. The Java client
+// sets it too and cannot decode them, but it sends version 1 of the header.
+func readsHostPorts(proto frame.Proto, q frame.Message) bool {
 	create, ok := q.(*admin.ConfigurationCreateAppRequest)
-	return ok && create.Options != nil && create.Options.SuccessIfExist
+	return ok && proto == frame.ProtoTHFT0 && create.Options != nil && create.Options.SuccessIfExist
 }
 
 // stripHostPorts removes the optional host_port fields, which older clients cannot read. Handlers always fill them.

@@ -12,9 +12,11 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/resolve"
+	"github.com/arionkv/arion/test/wire"
 )
 
 func TestAddressesWithoutIPv4AreToldApart(t *testing.T) {
@@ -56,12 +58,38 @@ func TestNoHostPortIsLeftForOldClients(t *testing.T) {
 }
 
 // Go clients of Pegasus come in two generations, of which one fails on host_port fields and the
-// other without them. Only the newer sets success_if_exist.
+// other without them. Only the newer sets success_if_exist. The Java client sets it too, and fails on the fields.
 func TestWhichRequestRevealsANewerClient(t *testing.T) {
-	require.True(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{Options: options(1, true)}))
-	require.False(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{Options: options(1, false)}))
-	require.False(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{}))
-	require.False(t, readsHostPorts(&admin.QueryCfgRequest{}))
+	require.False(t, readsHostPorts(frame.ProtoTHFT0, &admin.ConfigurationCreateAppRequest{}))
+	for name, tc := range map[string]struct {
+		proto                     frame.Proto
+		successIfExist, hostPorts bool
+	}{
+		"current Go client": {frame.ProtoTHFT0, true, true},
+		"older Go client":   {frame.ProtoTHFT0, false, false},
+		"Java client":       {frame.ProtoTHFT1, true, false},
+		"Java, no option":   {frame.ProtoTHFT1, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, 3)
+			l.Create("a", 1, 2, 3)
+			conn, err := wire.Dial(l.Listen())
+			require.NoError(t, err)
+			t.Cleanup(func() { require.NoError(t, conn.Close()) })
+			call := func(name string, q frame.Message) frame.Message {
+				header := &frame.Header{Proto: tc.proto, Name: name, AppID: -1}
+				answer, err := conn.Send(frame.AppendRequest(nil, header, q), time.Minute)
+				require.NoError(t, err)
+				require.Equal(t, code.OK.String(), answer.Error)
+				return answer.Result
+			}
+			call(frame.RPCCreateApp, &admin.ConfigurationCreateAppRequest{AppName: "a", Options: options(1, tc.successIfExist)})
+
+			routes := call(frame.RPCQueryConfig, &admin.QueryCfgRequest{AppName: "a"}).(*admin.QueryCfgResponse)
+			require.Equal(t, at(1), routes.Partitions[0].Primary)
+			require.Equal(t, tc.hostPorts, routes.Partitions[0].HpPrimary != nil)
+		})
+	}
 }
 
 // withNames gives each node the address nodeI:9001, of which the name service knows only these.

@@ -74,7 +74,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	if readsHostPorts(q) {
+	if readsHostPorts(req.Proto, q) {
 		req.KnowsHostPorts()
 	}
 	takeOwnIDs(s.Group.State, q)
