@@ -155,6 +155,7 @@ func (p *perTable[T]) of(local *inventory.Inventory, table int32, create func() 
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
+	f.views.now.peersGeneration = firstPeersGeneration
 	f.forward, f.ask = o.Router.Do, f.askServer
 	f.catalog.Fetch = func() ([]*route.Description, error) { return o.Router.AllTables(context.Background()) }
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log

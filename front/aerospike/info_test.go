@@ -109,3 +109,13 @@ func TestWhatClientsAskToTendACluster(t *testing.T) {
 		require.Equal(t, "ERROR:4:already set", c.ask("user-agent-set:value=eA=="))
 	}
 }
+
+func TestPeerListsOfALoneServerHaveNoNegativeGeneration(t *testing.T) {
+	_, c := alone(t)
+	for _, list := range []string{"peers", "alumni"} {
+		for _, kind := range []string{"clear-std", "clear-alt", "tls-std", "tls-alt"} {
+			require.Equal(t, "0,3000,[]", c.ask(list+"-"+kind), "%s-%s", list, kind)
+		}
+	}
+	require.Equal(t, "1", c.ask("peers-generation"))
+}

@@ -63,6 +63,10 @@ type views struct {
 	now view
 }
 
+// firstPeersGeneration is the generation of a node that has not seen a peer yet. peersText sends one less, and the
+// Java and Rust clients cannot parse a negative number.
+const firstPeersGeneration = 1
+
 // maxAlumni bounds the former peers that a node remembers.
 const maxAlumni = 256
 
