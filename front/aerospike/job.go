@@ -25,6 +25,8 @@ type job struct {
 	plan      plan
 	set, kind string // for its status
 	noModule  bool   // its module was not registered when it began
+	rate      uint32 // the client's limit on records per second, or 0
+	began     time.Time
 	worker    *session
 	// deputyOf is the node whose share it is; 0 for this node.
 	deputyOf int64
@@ -49,6 +51,7 @@ type job struct {
 	aborted   atomic.Bool           // by a client
 	suspended atomic.Bool           // by the shutdown of the server
 	done      atomic.Pointer[error] // what it ended with
+	endedAt   time.Time             // valid once done is set
 	finished  sync.Map              // ids of the nodes whose shares are known to be done
 }
 
@@ -56,14 +59,19 @@ type job struct {
 func newJob(worker *session, m *aerospike.Message) *job {
 	j := &job{request: *m, worker: worker, set: string(m.Fields.Get(aerospike.FieldSet)), kind: "background-ops"}
 	j.worker.ofJob = true
+	j.rate, j.began = m.Fields.Uint32(aerospike.FieldRecordsPerSec), time.Now()
 	j.id = planID{string(m.Fields.Get(aerospike.FieldNamespace)), m.Fields.Uint64(aerospike.FieldQueryID)}
 	j.request.Fields, j.request.Ops = bytes.Clone(m.Fields), bytes.Clone(m.Ops)
-	// Nobody reads what the writes return, and no record is to come back by them.
-	j.request.Info1, j.request.Info3 = 0, aerospike.Info3UpdateOnly
-	j.request.Info2 |= aerospike.Info2Write
+	// Clients send their whole write policy, but a job ignores most of it: its writes return nothing, check no
+	// generation, and never create a record. The delete flag is kept so that meantForAll can refuse the request.
+	j.request.Info1 = 0
+	j.request.Info2 = aerospike.Info2Write | m.Info2&aerospike.Info2Delete
+	j.request.Info3 = aerospike.Info3UpdateOnly
 	if m.Fields.Get(aerospike.FieldModule) != nil {
 		j.kind = "background-udf"
 		j.request.Ops, j.request.OpCount = nil, 0 // the bins that the query selects
+	} else {
+		j.request.Info3 |= m.Info3 & aerospike.Info3ReplaceOnly
 	}
 	return j
 }

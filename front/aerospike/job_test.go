@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
@@ -60,6 +61,53 @@ func TestJobsWriteEachRecordOnce(t *testing.T) {
 	}
 	c.expect(aerospike.OK, inSet("s").below(6).naming("regret").asJob(0), "the id is free again")
 	require.Regexp(t, `done\(ok\).*recs-succeeded=0:recs-failed=2`, s.awaitJob(0))
+}
+
+func TestJobsObeyOnlyTheReplaceFlagOfTheWritePolicy(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	writeZ := inSet("s").flags(0, aerospike.Info2Write, 0, 0).op(bins.OpWrite, bins.ParticleInteger, "z", u64(1))
+	count := inSet("s").naming("count")
+	merged, replaced := map[string]string{"n": u64(5), "z": u64(1)}, map[string]string{"z": u64(1)}
+	counted := map[string]string{"n": u64(6)}
+	for id, tc := range []struct {
+		name string
+		job  request
+		want map[string]string
+	}{
+		{"no policy", writeZ, merged},
+		{"replace only", writeZ.flags(0, 0, aerospike.Info3ReplaceOnly, 0), replaced},
+		{"create or replace", writeZ.flags(0, 0, aerospike.Info3CreateOrReplace, 0), merged},
+		{"create only", writeZ.flags(0, aerospike.Info2CreateOnly, 0, 0), merged},
+		{"equal generation", writeZ.flags(0, aerospike.Info2GenerationEqual, 0, 0), merged},
+		{"greater generation", writeZ.flags(0, aerospike.Info2GenerationGreater, 0, 0), merged},
+		{"function, create only", count.flags(0, aerospike.Info2CreateOnly, 0, 0), counted},
+		{"function, replace only", count.flags(0, 0, aerospike.Info3ReplaceOnly, 0), counted},
+	} {
+		c.call(remove("s", 1))
+		c.expect(aerospike.OK, add("s", 1, 5))
+		c.expect(aerospike.OK, tc.job.asJob(id), tc.name)
+		require.Contains(t, s.awaitJob(id), "recs-succeeded=1:recs-failed=0", tc.name)
+		require.Equal(t, tc.want, binsOf(c.call(get("s", 1))), tc.name)
+	}
+}
+
+func TestResumedJobStillReplacesRecords(t *testing.T) {
+	s, _ := alone(t)
+	worker, _ := s.detached()
+	m := inSet("s").flags(0, aerospike.Info2Write, aerospike.Info3ReplaceOnly, 0).asJob(1)
+	j := newJob(worker, &m.Message)
+	j.plan, j.step = plan{{NodeID: s.self.NodeID, Slots: []key.Slots{key.AllSlots}}}, &kv.JobStep{ID: 1}
+	resumed, err := s.restoreJob([]byte(asJSON(j.saved())))
+	require.NoError(t, err)
+	require.Equal(t, kv.MustExist|kv.ReplaceBins, modeOf(&resumed.request))
+}
+
+func TestJobStatusReportsTimesAndRate(t *testing.T) {
+	s, c := alone(t)
+	c.fill(1)
+	c.expect(aerospike.OK, inSet("s").adding(1).with(aerospike.FieldRecordsPerSec, "\x00\x00\x01\x00").asJob(1))
+	require.Regexp(t, `:rps=256:run-time=\d+:time-since-done=\d+$`, s.awaitJob(1))
 }
 
 func TestJobWithAnUnknownModuleSaysSo(t *testing.T) {

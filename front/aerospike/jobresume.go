@@ -86,6 +86,7 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 	if saved.State != "" {
 		j.succeeded.Store(saved.Succeeded)
 		j.failed.Store(saved.Failed)
+		j.endedAt = j.began // the times are not saved
 		j.done.Store(new(errorOf(saved.State)))
 	}
 	return j, nil

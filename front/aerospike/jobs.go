@@ -168,6 +168,7 @@ func (a *jobs) end(j *job, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	j.request = aerospike.Message{}
+	j.endedAt = time.Now()
 	j.done.Store(&err)
 	a.active[j.role()]--
 }

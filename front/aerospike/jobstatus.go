@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -199,8 +200,8 @@ func (s *session) listJobs() string {
 	return strings.Join(texts, ";")
 }
 
-// describe formats a job for query-show. The record counts cover this node only, and progress is
-// either 0 or 100.
+// describe formats a job for query-show. The record counts and the times, in milliseconds, cover this node only.
+// Progress is either 0 or 100.
 func (j *job) describe(state string) string {
 	progress := 0
 	if state == shareDone {
@@ -209,8 +210,14 @@ func (j *job) describe(state string) string {
 	if state == shareDone && j.noModule && j.succeeded.Load() == 0 {
 		state = "done(unknown-module)"
 	}
-	return fmt.Sprintf("trid=%d:ns=%s:set=%s:status=%s:job-progress=%d.00:recs-succeeded=%d:recs-failed=%d:job-type=%s",
-		j.id.query, j.id.namespace, j.set, state, progress, j.succeeded.Load(), j.failed.Load()+j.missed.Load(), j.kind)
+	runTime, sinceDone := time.Since(j.began), time.Duration(0)
+	if j.done.Load() != nil {
+		runTime, sinceDone = j.endedAt.Sub(j.began), time.Since(j.endedAt)
+	}
+	text := fmt.Sprintf("trid=%d:ns=%s:set=%s:status=%s:job-progress=%d.00:recs-succeeded=%d:recs-failed=%d",
+		j.id.query, j.id.namespace, j.set, state, progress, j.succeeded.Load(), j.failed.Load()+j.missed.Load())
+	return fmt.Sprintf("%s:job-type=%s:rps=%d:run-time=%d:time-since-done=%d",
+		text, j.kind, j.rate, runTime.Milliseconds(), sinceDone.Milliseconds())
 }
 
 // abortJob asks this node's share of a job to stop. It neither waits nor undoes any writes.

@@ -119,7 +119,7 @@ func (j *job) partitionsLeft() []byte {
 func (j *job) take(targets []target, search *bins.Search) error {
 	targets = slices.DeleteFunc(targets, func(t target) bool { return bytes.Compare(t.stored[:], j.last) <= 0 })
 	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command has a copy of the arguments
-	size = min(size, int(cmp.Or(j.request.Fields.Uint32(aerospike.FieldRecordsPerSec), jobStep)))
+	size = min(size, int(cmp.Or(j.rate, jobStep)))
 	for page := range slices.Chunk(targets, jobPage) {
 		for _, round := range rounds(page) {
 			for step := range slices.Chunk(round, size) {
@@ -174,8 +174,8 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	case missed > 0:
 		return fmt.Errorf("%d writes were not carried out, or their outcome is unknown", missed)
 	}
-	if rate := j.request.Fields.Uint32(aerospike.FieldRecordsPerSec); rate > 0 {
-		time.Sleep(time.Duration(len(step)-(j.passed-passed))*time.Second/time.Duration(rate) - time.Since(began))
+	if j.rate > 0 {
+		time.Sleep(time.Duration(len(step)-(j.passed-passed))*time.Second/time.Duration(j.rate) - time.Since(began))
 	}
 	return nil
 }
