@@ -64,8 +64,8 @@ func (s *session) truncate(_ *view, q *question) string {
 	}
 }
 
-// beforeMS converts the inclusive last-update time of a truncate command, in Unix nanoseconds, to
-// the exclusive kv.Drop.BeforeMS. An absent time gives 0, which means now.
+// beforeMS converts the last-update time of a truncate command, in Unix nanoseconds, to kv.Drop.BeforeMS. It rounds
+// down, so records that were written within that millisecond are kept. An absent time gives 0, which means now.
 func beforeMS(lut string, now time.Time) (uint64, error) {
 	if lut == "" {
 		return 0, nil
@@ -79,7 +79,7 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 	case ns > now.UnixNano():
 		return 0, errors.New("would truncate in the future")
 	}
-	return uint64(ns/1e6) + 1, nil
+	return uint64(ns / 1e6), nil
 }
 
 // truncateSlots truncates the shards that begin in a range of slots, one after the other. A shard that is

@@ -76,16 +76,32 @@ func TestTruncateGoesOnUntilEveryShardIsDone(t *testing.T) {
 	require.Regexp(t, "^ERROR:9:", c.ask("truncate:namespace=t;set=s"), "one shard has no leader")
 }
 
-func TestTimeOfATruncationIsInclusive(t *testing.T) {
+func TestTimeOfATruncationIsRoundedDown(t *testing.T) {
 	const ms = 1_500_000_000_000
 	now := time.UnixMilli(ms + 9)
-	for ns, want := range map[int64]uint64{1: 1, 4999999: 5, 5000000: 6, 9000000: 10} {
+	for ns, want := range map[int64]uint64{1: 0, 4999999: 4, 5000000: 5, 9000000: 9} {
 		got, err := beforeMS(fmt.Sprint(ms*1_000_000+ns), now)
 		require.NoError(t, err)
 		require.Equal(t, ms+want, got, ns)
 	}
 	_, err := beforeMS(fmt.Sprint(ms*1_000_000+9000001), now)
 	require.EqualError(t, err, "would truncate in the future")
+}
+
+func TestTruncationKeepsRecordsOfItsOwnMillisecond(t *testing.T) {
+	s, c := alone(t)
+	for _, command := range []string{"truncate:namespace=t;set=s;lut=", "truncate-namespace:namespace=t;lut="} {
+		c.expect(aerospike.OK, add("s", 1, 1))
+		records, _ := c.stream(scan("s").with(aerospike.FieldUpdated, "\x01"))
+		written := time.UnixMilli(int64(records[0].Fields.Uint64(aerospike.FieldUpdated)))
+		next := written.Add(time.Millisecond)
+		s.Await("the next millisecond", func() bool { return time.Now().After(next) })
+
+		require.Equal(t, "ok", c.ask(fmt.Sprint(command, next.UnixNano()-1)))
+		c.expect(aerospike.OK, get("s", 1), command)
+		require.Equal(t, "ok", c.ask(fmt.Sprint(command, next.UnixNano())))
+		c.expect(aerospike.NotFound, get("s", 1), command)
+	}
 }
 
 func TestTruncatedRecordsAreGoneForAllReaders(t *testing.T) {
