@@ -183,6 +183,9 @@ func (s *session) mayChange(m *aerospike.Admin, user string) error {
 		if err := guard.May(s.who, acl.Grant, ""); err != nil || m.Command != aerospike.AdminChangePassword {
 			return err
 		}
+		if _, known := guard.Rules().Users[user]; !known { // the caller may list the users anyway
+			return fmt.Errorf("%w %q", acl.ErrNoUser, user)
+		}
 	}
 	_, err := guard.Credential(user, string(m.Fields.Get(aerospike.AdminOldPassword)), s.nc.RemoteAddr())
 	return err

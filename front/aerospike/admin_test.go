@@ -81,6 +81,11 @@ func TestRefusedAdminCommandsChangeNothing(t *testing.T) {
 		{99, aerospike.InvalidCommand, nil},
 		{aerospike.AdminCreateUser, aerospike.InvalidUser, fields{fUser: "a b"}},
 		{aerospike.AdminDropUser, aerospike.InvalidUser, fields{fUser: "none"}},
+		{aerospike.AdminDropUser, aerospike.InvalidUser, fields{fUser: "a b"}},
+		{aerospike.AdminGrantRoles, aerospike.InvalidUser, fields{fUser: "", fRoles: names("read")}},
+		{aerospike.AdminRevokeRoles, aerospike.InvalidUser, fields{fUser: "a!", fRoles: names("read")}},
+		{aerospike.AdminChangePassword, aerospike.InvalidUser, fields{fUser: "none"}},
+		{aerospike.AdminChangePassword, aerospike.InvalidCredential, fields{fUser: "bob"}},
 		{aerospike.AdminQueryUsers, aerospike.InvalidUser, fields{fUser: "none"}},
 		{aerospike.AdminGrantRoles, aerospike.InvalidUser, fields{fUser: "none", fRoles: names("read")}},
 		{aerospike.AdminGrantRoles, aerospike.InvalidRole, fields{fUser: "ada", fRoles: names("read", "none")}},
@@ -92,7 +97,7 @@ func TestRefusedAdminCommandsChangeNothing(t *testing.T) {
 		{aerospike.AdminCreateRole, aerospike.InvalidPrivilege, fields{fRole: "r", fPrivileges: "\x01\x0a\x00\x01s"}},
 		{aerospike.AdminCreateRole, aerospike.InvalidPrivilege, fields{fRole: "r", fPrivileges: "\x01\x0a\x02t*\x00"}},
 		{aerospike.AdminCreateRole, aerospike.InvalidAllowList, fields{fRole: "r", aerospike.AdminAllowList: "here"}},
-		{aerospike.AdminCreateRole, aerospike.InvalidQuota, fields{fRole: "r", aerospike.AdminWriteQuota: "\xff\xff\xff\xff"}},
+		{aerospike.AdminCreateRole, aerospike.InvalidQuota, fields{fRole: "r", aerospike.AdminWriteQuota: "\xff\xff\xff"}},
 	} {
 		require.Equal(t, tc.want, c.admin(tc.command, tc.fields).Result, tc)
 		require.Equal(t, aerospike.RoleViolation, ada.admin(tc.command, tc.fields).Result, tc)
@@ -103,6 +108,13 @@ func TestRefusedAdminCommandsChangeNothing(t *testing.T) {
 	s.metasDown.Store(true)
 	require.Equal(t, aerospike.Timeout, c.admin(aerospike.AdminDropUser, fields{fUser: "ada"}).Result, "nobody knows")
 	require.Same(t, before, s.Rules.Load())
+}
+
+func TestRolesOfAUserAreListedInOrder(t *testing.T) {
+	_, c := alone(t)
+	require.Zero(t, c.admin(aerospike.AdminGrantRoles, fields{fUser: "bob", fRoles: names("sys-admin", "read")}).Result)
+	listed := c.admin(aerospike.AdminQueryUsers, fields{fUser: "bob"}).Fields.Get(fRoles)
+	require.EqualValues(t, names("read", "reader@t", "sys-admin"), listed)
 }
 
 func TestLoginByCertificate(t *testing.T) {

@@ -83,14 +83,17 @@ func readAllowList(text string) (all []netip.Prefix, ok bool) {
 	return all, true
 }
 
-// readQuota parses a quota field, and returns nil if it is absent. Clients treat the number as
-// signed, so a value with the top bit set is rejected.
+// readQuota parses a quota field. It returns nil if the field is absent or negative: the C client sends -1 for a
+// quota that the caller has omitted.
 func readQuota(field []byte) (perSecond *uint32, ok bool) {
 	if len(field) != 4 {
 		return nil, len(field) == 0
 	}
 	n := binary.BigEndian.Uint32(field)
-	return &n, int32(n) >= 0
+	if int32(n) < 0 {
+		return nil, true
+	}
+	return &n, true
 }
 
 // listRoles returns one message per role, Aerospike's predefined roles first. A non-empty wanted

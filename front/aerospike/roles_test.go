@@ -83,7 +83,13 @@ func TestQuotasOfARole(t *testing.T) {
 	require.Zero(t, result)
 	require.Equal(t, acl.QuotaChange{Writes: new(uint32(1<<31 - 1))}, got)
 
-	for name, quota := range map[string]string{"negative": "\x80\x00\x00\x00", "short": "\x00\x00\x01", "long": u64(1)} {
+	for _, negative := range []string{"\xff\xff\xff\xff", "\x80\x00\x00\x00"} {
+		got, result = change(aerospike.AdminWriteQuota, negative)
+		require.Zero(t, result)
+		require.Zero(t, got, "a negative quota leaves the present one unchanged")
+	}
+
+	for name, quota := range map[string]string{"short": "\x00\x00\x01", "long": u64(1)} {
 		_, result = change(aerospike.AdminReadQuota, quota)
 		require.Equal(t, aerospike.InvalidQuota, result, name)
 	}

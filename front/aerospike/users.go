@@ -36,7 +36,10 @@ func userChange(m *aerospike.Admin, user string) (c acl.Change, result uint8) {
 	case aerospike.AdminRevokeRoles:
 		result = addRoles(&c, acl.DoRevoke, user, m.Fields)
 	default:
-		result = aerospike.InvalidCommand
+		return c, aerospike.InvalidCommand
+	}
+	if !cert.NameForm.MatchString(user) && !acl.ValidExternal(user) {
+		return c, aerospike.InvalidUser
 	}
 	return c, result
 }
@@ -80,7 +83,7 @@ func addRoles(c *acl.Change, do, user string, f aerospike.Fields) uint8 {
 	return aerospike.OK
 }
 
-// grantsOf is the reverse of addRoles.
+// grantsOf is the reverse of addRoles. The names are sorted.
 func grantsOf(u acl.User) (names []string) {
 	for _, g := range u.Grants {
 		name := g.Role
@@ -91,6 +94,7 @@ func grantsOf(u acl.User) (names []string) {
 		}
 		names = append(names, name)
 	}
+	slices.Sort(names)
 	return names
 }
 
