@@ -89,7 +89,7 @@ func (s *session) setConfig(_ *view, q *question) string {
 		return unknownNamespace
 	}
 	if err := s.front.o.SetSetting(s.who, name, change.setting, strconv.FormatUint(change.value, 10)); err != nil {
-		return infoError(aerospike.ServerError, err)
+		return editAnswer(err)
 	}
 	s.awaitEverywhere("get-config:context=namespace;namespace="+name, func(config string) bool {
 		return config == unknownNamespace || strings.Contains(config, fmt.Sprintf(";%s=%d;", change.name, change.value))

@@ -139,7 +139,7 @@ func TestModules(t *testing.T) {
 	require.Equal(t, "ok", c.ask("udf-remove:filename=a.lua"))
 	require.Empty(t, c.ask("udf-list"))
 	s.metasDown.Store(true)
-	require.Regexp(t, "^ERROR:1:.*meta2", c.ask(put))
+	require.Regexp(t, "^ERROR:9:.*meta2", c.ask(put))
 }
 
 // A call that gives up holds nothing, and has written nothing.

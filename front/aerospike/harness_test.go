@@ -53,7 +53,7 @@ type server struct {
 
 var (
 	nodeIDs      atomic.Int64
-	errMetasDown = errors.Join(errors.New("meta1: no answer"), errors.New("meta2: no answer"))
+	errMetasDown = errors.Join(kv.ErrTimeout, errors.New("meta1: no answer"), errors.New("meta2: no answer"))
 )
 
 const testBudget = 16 << 20

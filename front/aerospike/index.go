@@ -90,6 +90,7 @@ func (s *session) deleteIndex(_ *view, q *question) string {
 	}))
 }
 
+// editAnswer returns the answer to an info command that has asked the meta servers for a change.
 func editAnswer(err error) string {
 	code := aerospike.ServerError
 	switch {
@@ -103,6 +104,8 @@ func editAnswer(err error) string {
 		code = aerospike.IndexExists
 	case errors.Is(err, ErrNoNamespace):
 		code = aerospike.UnknownNamespace
+	case errors.Is(err, kv.ErrTimeout): // the change may have been made
+		code = aerospike.Timeout
 	}
 	return infoError(code, err)
 }
@@ -172,7 +175,12 @@ func (s *session) indexStat(v *view, q *question) string {
 		return answer
 	}
 	x, ok := s.index(t, q)
-	if !ok {
+	switch {
+	case ok:
+	case s.front.catalogHasIndex(t.ID, q.indexName()): // clients that wait for a new index take NoIndex as final
+		s.front.o.Refresh()
+		return "load_pct=0;stat_gc_recs=0"
+	default:
 		return infoError(aerospike.NoIndex, "no index")
 	}
 	percent, figures := s.front.o.Inventory.IndexedPercent(t.ID, x.ID()), ""

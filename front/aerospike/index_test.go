@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -51,7 +52,18 @@ func TestRefusedIndexes(t *testing.T) {
 	s.Set(setting.IndexesName, setting.IndexesText(most))
 	require.Regexp(t, "^ERROR:206:", c.ask(createN))
 	s.metasDown.Store(true)
-	require.Regexp(t, "^ERROR:.*meta1.*meta2", c.ask(createN))
+	require.Regexp(t, "^ERROR:9:.*meta1.*meta2", c.ask(createN))
+}
+
+func TestNodeThatLagsBehindTheCatalogDoesNotDenyANewIndex(t *testing.T) {
+	s, c := alone(t)
+	table := &route.Description{ID: gatetest.Table}
+	table.Settings.Indexes = []setting.Index{{Name: "new"}}
+	s.catalog.Fetch = func() ([]*route.Description, error) { return []*route.Description{table}, nil }
+	s.Await("an answer from the catalog", func() bool {
+		return c.ask("sindex-stat:namespace=t;indexname=new") == "load_pct=0;stat_gc_recs=0"
+	})
+	require.Regexp(t, "^ERROR:201:", c.ask("sindex-stat:namespace=t;indexname=other"))
 }
 
 func TestSetPrefersItsOwnIndex(t *testing.T) {

@@ -109,7 +109,7 @@ func (s *session) removeModule(_ *view, q *question) string {
 // appear, so after a replacement they could otherwise call the old functions.
 func (s *session) storeModule(file, source string) string {
 	if err := s.front.o.PutModule(file, source); err != nil {
-		return infoError(aerospike.ServerError, err)
+		return editAnswer(err)
 	}
 	s.awaitEverywhere(moduleHash+":filename="+file, func(hash string) bool { return hash == hashOf(source) })
 	return "ok"

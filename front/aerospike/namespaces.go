@@ -61,3 +61,15 @@ func (s *session) withOtherNamespaces(v view) (view, error) {
 func (f *Front) settingsOf(t *mapped) *setting.Values {
 	return &cmp.Or(t.elsewhere, f.o.Inventory.Replicated(t.ID), new(route.Description)).Settings
 }
+
+// catalogHasIndex asks the meta servers whether a table has an index, which this node may not have learned of yet.
+// It returns false if they do not answer in time.
+func (f *Front) catalogHasIndex(table int32, name string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), catalogWait)
+	defer cancel()
+	tables, err := f.catalog.Fresh(ctx, 0)
+	named := func(x setting.Index) bool { return x.Name == name }
+	return err == nil && slices.ContainsFunc(tables, func(t *route.Description) bool {
+		return t.ID == table && slices.ContainsFunc(t.Settings.Indexes, named)
+	})
+}

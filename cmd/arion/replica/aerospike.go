@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/relay"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/route"
@@ -57,11 +58,18 @@ func (s *Server) changeAccess(c acl.Change) error { return s.commandMeta("access
 func (s *Server) commandMeta(name string, args ...string) error {
 	var refused base.String
 	err := s.metas.CallMetas(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
-	if err == nil && refused.V != "" {
+	switch {
+	case err != nil:
+		return unanswered(err)
+	case refused.V != "":
 		return errors.New(refused.V)
 	}
-	return err
+	return nil
 }
+
+// unanswered marks the error of a call that no meta server has confirmed or refused, so that the front reports a
+// timeout to its client.
+func unanswered(err error) error { return fmt.Errorf("%w: %w", kv.ErrTimeout, err) }
 
 // latestRules fetches the access rules from the meta servers. Unlike this node's copy, they include
 // every acknowledged change.
@@ -114,7 +122,7 @@ func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEd
 func (s *Server) tryEdit(who *auth.Caller, name, key string, edit settingEdit) (done bool, err error) {
 	tables, err := s.metas.Tables()
 	if err != nil {
-		return false, err
+		return false, unanswered(err)
 	}
 	i := slices.IndexFunc(tables, func(t *route.Description) bool { return t.Name == name && t.Settings.Model == setting.ModelBins })
 	if i < 0 {
@@ -138,9 +146,11 @@ func (s *Server) setSetting(who *auth.Caller, table, name, value string) error {
 func (s *Server) updateSetting(who *auth.Caller, table, name, value string, former ...string) (done bool, err error) {
 	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
 	q.AppName, q.Op, q.Keys, q.Values, q.Were = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}, former
+	invalid := false
 	err = s.metas.CallMetas(frame.RPCUpdateAppEnv, relay.For(who, q), reply, func() error {
 		c := reply.Err.Code()
 		done = c == code.OK
+		invalid = invalid || c == code.InvalidParameters
 		if done || c == code.VersionOutdated || c == code.ACLDeny {
 			return nil
 		}
@@ -148,6 +158,9 @@ func (s *Server) updateSetting(who *auth.Caller, table, name, value string, form
 	})
 	if err == nil && reply.Err.Code() == code.ACLDeny {
 		return false, fmt.Errorf("%w: %s", acl.ErrRefused, reply.HintMessage)
+	}
+	if err != nil && !invalid {
+		return false, unanswered(err)
 	}
 	return done, err
 }
