@@ -41,7 +41,7 @@ func (s *session) batch(m *aerospike.Message) error {
 		s.last(aerospike.BatchTooLarge)
 		return nil
 	}
-	r := rowReader{rest: rows[batchHead:], filter: m.Fields.Get(aerospike.FieldFilter)}
+	r := rowReader{rest: rows[batchHead:], filter: m.Fields.Get(aerospike.FieldFilter), details: m.DetailLevel()}
 	if code := s.checkFilter(r.filter); code != aerospike.OK {
 		s.last(code)
 		return nil
@@ -79,8 +79,10 @@ func (s *session) checkFilter(filter []byte) uint8 {
 	if !s.affordRequest(new(aerospike.Message), filter) {
 		return aerospike.Overload
 	}
-	_, code := bins.NewFilter(filter)
-	return code
+	if _, code := bins.NewFilter(filter); code != aerospike.OK {
+		return s.fail(code, invalidExpression)
+	}
+	return aerospike.OK
 }
 
 // independent returns the length of the longest prefix of commands that may run concurrently. Reads
@@ -144,6 +146,8 @@ type rowReader struct {
 	rest   []byte
 	filter []byte // for rows that have none
 	last   aerospike.Message
+
+	details aerospike.DetailLevel // the level of the whole batch, which applies to each row
 }
 
 const (
@@ -173,6 +177,7 @@ func (r *rowReader) next(c *command) bool {
 		return false
 	}
 	c.request = r.last
+	c.request.RaiseDetailLevel(r.details)
 	filter := r.last.Fields.Get(aerospike.FieldFilter)
 	if filter == nil {
 		filter = r.filter

@@ -49,7 +49,8 @@ type command struct {
 
 	line *gate.Line // shared by the concurrent writes of a batch to one record
 
-	answer []byte // one message
+	cause  aerospike.Details // of the failure that the next answer reports; see fail
+	answer []byte            // one message
 }
 
 // maxIdleAnswer is the largest answer buffer that a pooled command retains.
@@ -74,7 +75,7 @@ func (f *Front) release(c *command) {
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
 	c.txn, c.deadline = nil, time.Time{}
-	c.line = nil
+	c.line, c.cause = nil, aerospike.Details{}
 	f.commands.Put(c)
 }
 
@@ -84,7 +85,7 @@ func (s *session) message(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.compress = m.Info1&aerospike.Info1Compress != 0
+	s.compress, s.detailLevel = m.Info1&aerospike.Info1Compress != 0, m.DetailLevel()
 	switch {
 	case m.Info1&aerospike.Info1Batch != 0:
 		return s.batch(&m)
@@ -111,7 +112,7 @@ func (s *session) single(m *aerospike.Message) {
 	defer s.front.release(c)
 	c.request = *m
 	if code := c.read(m.Fields.Get(aerospike.FieldDigest), m.Fields.Get(aerospike.FieldFilter)); code != aerospike.OK {
-		s.refuse(code)
+		s.refuse(s.fail(code, c.cause))
 		return
 	}
 	s.one[0] = c
@@ -144,7 +145,7 @@ func (c *command) read(digest, filter []byte) uint8 {
 	if filter != nil {
 		var code uint8
 		if c.filter, code = bins.NewFilter(filter); code != aerospike.OK {
-			return code
+			return c.fail(code, invalidExpression)
 		}
 	}
 	if f.Get(aerospike.FieldModule) != nil {

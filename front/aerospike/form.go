@@ -120,8 +120,11 @@ func (c *command) writeForm(filter []byte) uint8 {
 		c.ops, c.write.TTL = c.ops[:0], kv.TTLDefault
 		return aerospike.OK
 	}
-	if len(c.ops) == 0 || m.TTL > maxTTL && m.TTL < kv.TTLKeep {
+	if len(c.ops) == 0 {
 		return aerospike.Parameter
+	}
+	if m.TTL > maxTTL && m.TTL < kv.TTLKeep {
+		return c.fail(aerospike.Parameter, invalidTTL)
 	}
 	c.write.Ops = m.Ops
 	return c.mixForm()

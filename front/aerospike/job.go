@@ -85,7 +85,7 @@ func (s *session) background(m *aerospike.Message) uint8 {
 		j.plan, code = s.agree(m.Fields)
 	}
 	if code != aerospike.OK {
-		return code
+		return s.fail(code, j.worker.cause)
 	}
 	if j.noModule = j.kind == "background-udf" && !f.callOf(j.request.Fields).Registered(); j.noModule {
 		f.o.Log.WithFields(j.logFields()).Warn("a background job names a module that is not registered, and will change nothing")
@@ -125,7 +125,7 @@ func (j *job) check() uint8 {
 	defer f.release(c)
 	switch {
 	case len(c.answer) > 0:
-		return c.result()
+		return j.worker.fail(c.result(), c.cause)
 	case j.request.Fields.Get(aerospike.FieldIndexRange) != nil && f.table([]byte(j.id.namespace)) != 0:
 		_, code := j.search()
 		return code

@@ -97,7 +97,7 @@ func TestResumedJobStillReplacesRecords(t *testing.T) {
 	worker, _ := s.detached()
 	m := inSet("s").flags(0, aerospike.Info2Write, aerospike.Info3ReplaceOnly, 0).asJob(1)
 	j := newJob(worker, &m.Message)
-	j.plan, j.step = plan{{NodeID: s.self.NodeID, Slots: []key.Slots{key.AllSlots}}}, &kv.JobStep{ID: 1}
+	j.plan, j.step = plan{{Peer: s.self, Slots: []key.Slots{key.AllSlots}}}, &kv.JobStep{ID: 1}
 	resumed, err := s.restoreJob([]byte(asJSON(j.saved())))
 	require.NoError(t, err)
 	require.Equal(t, kv.MustExist|kv.ReplaceBins, modeOf(&resumed.request))

@@ -131,7 +131,7 @@ func (q *query) read(m *aerospike.Message) uint8 {
 	if e := f.Get(aerospike.FieldFilter); e != nil {
 		var code uint8
 		if q.filter, code = bins.NewFilter(e); code != aerospike.OK {
-			return code
+			return q.session.fail(code, invalidExpression)
 		}
 	}
 	q.perSec, q.noBins = f.Uint32(aerospike.FieldRecordsPerSec), m.Info1&aerospike.Info1NoBins != 0

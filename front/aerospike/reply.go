@@ -78,6 +78,7 @@ func (c *command) reply(o *kv.Operated) {
 	if c.txn != nil {
 		m.AddTxn(c.txn.told)
 	}
+	addDetails(&m, c.request.DetailLevel(), c.cause)
 	c.answer = append(m.AppendHeader(c.answer[:0]), m.Fields...)
 	if o.Code != aerospike.OK {
 		return

@@ -56,6 +56,10 @@ type session struct {
 
 	ofJob    bool // the session carries out the writes of a job
 	compress bool // the request wants its answers compressed
+
+	detailLevel aerospike.DetailLevel // what the request wants to know about failures
+	cause       aerospike.Details     // why the request fails; see fail
+
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error
 
@@ -148,6 +152,7 @@ func (s *session) serve() error {
 		return err
 	}
 	s.out, s.compress = s.out[:0], false
+	s.detailLevel, s.cause = aerospike.DetailNone, aerospike.Details{}
 	if err := s.answer(kind, body); err != nil {
 		return err
 	}
@@ -247,18 +252,23 @@ func (s *session) unpack(body []byte) (aerospike.Type, []byte, error) {
 	return kind, frame[aerospike.FrameHeaderLen:], nil
 }
 
-// refuse answers with a result code alone.
-func (s *session) refuse(code uint8) { s.reply(&aerospike.Message{Result: code}) }
+// refuse answers with a result code, and with its details if the client wants them.
+func (s *session) refuse(code uint8) { s.replyWithDetails(aerospike.Message{Result: code}) }
 
 // last appends the message that terminates the answer to a batch or a query.
 func (s *session) last(code uint8) {
-	s.reply(&aerospike.Message{Result: code, Info3: aerospike.Info3Last})
+	s.replyWithDetails(aerospike.Message{Result: code, Info3: aerospike.Info3Last})
 }
 
-// reply appends a frame with one message, which must have no fields.
+func (s *session) replyWithDetails(m aerospike.Message) {
+	addDetails(&m, s.detailLevel, s.cause)
+	s.reply(&m)
+}
+
+// reply appends a frame with one message.
 func (s *session) reply(m *aerospike.Message) {
 	begin := s.beginFrame()
-	s.out = append(m.AppendHeader(s.out), m.Ops...)
+	s.out = append(append(m.AppendHeader(s.out), m.Fields...), m.Ops...)
 	s.endFrame(begin)
 }
 

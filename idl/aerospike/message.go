@@ -95,6 +95,7 @@ const (
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
 	FieldFilter          FieldType = 43
+	FieldErrorDetails    FieldType = 45 // in answers; see Details
 
 	// FieldGeneration is Arion's own, for copies: the generation that a write gives the record, u32.
 	FieldGeneration FieldType = 200

@@ -1,0 +1,89 @@
+package aerospike
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
+)
+
+// Subcodes of the failures that the front detects.
+const (
+	subcodeTTL    = 1 // of Parameter
+	subcodeLocked = 1 // of txn.Blocked
+)
+
+var (
+	invalidExpression = aerospike.Details{Message: "the expression is not valid", InExpression: true}
+	invalidTTL        = aerospike.Details{Subcode: subcodeTTL, Message: "the time to live must be at most ten years"}
+)
+
+// resultMessages holds the message of a failure for which nothing more specific is known.
+var resultMessages = map[uint8]string{
+	aerospike.ServerError:      "the server failed; see its log",
+	aerospike.WrongGeneration:  "the generation of the record is not the expected one",
+	aerospike.Parameter:        "the request has an invalid parameter",
+	row.RecordExists:           "the record already exists",
+	bins.BinExists:             "the bin already exists",
+	aerospike.OutOfSpace:       "the server is out of disk space",
+	aerospike.Timeout:          "the request timed out; a write may have been applied",
+	aerospike.Forbidden:        "the namespace denies this kind of request",
+	aerospike.Unavailable:      "the partition is unavailable",
+	bins.BinType:               "the operation does not fit the type of the bin",
+	aerospike.TooBig:           "the record is too large",
+	aerospike.KeyBusy:          "the record is busy; retry the request",
+	aerospike.Unsupported:      "the request uses a feature that is not supported",
+	bins.BinNotFound:           "the bin does not exist",
+	aerospike.Overload:         "the server is overloaded; retry the request",
+	row.KeyMismatch:            "the key differs from the one that is stored with the record",
+	aerospike.UnknownNamespace: "the namespace does not exist",
+	aerospike.BinName:          "the name of a bin is too long",
+	bins.ElementNotFound:       "the element does not exist",
+	bins.ElementExists:         "the element already exists",
+	bins.NotApplicable:         "the operation cannot be applied to the value",
+	row.FilteredOut:            "the record does not match the filter",
+	aerospike.RoleViolation:    "the user lacks the privilege for this request",
+	aerospike.QuotaExceeded:    "the user's quota is exceeded",
+	txn.Blocked:                "the record is locked by a transaction",
+	txn.VersionMismatch:        "the record has changed since the transaction read it",
+	txn.Expired:                "the transaction has expired",
+	txn.TooManyWrites:          "the transaction writes too many records",
+	txn.Committed:              "the transaction is already committed",
+	txn.Aborted:                "the transaction is already aborted",
+	txn.AlreadyLocked:          "the transaction has already locked the record",
+	aerospike.BatchTooLarge:    "the batch has too many rows",
+	bins.GeoInvalid:            "the GeoJSON value is not valid",
+	aerospike.NoIndex:          "no index matches the query",
+	aerospike.IndexNotReady:    "the index is still being built",
+	aerospike.QueryDuplicate:   "a job with this id is already running",
+}
+
+// fail records why the command fails, for its next answer, and returns code.
+func (c *command) fail(code uint8, cause aerospike.Details) uint8 {
+	c.cause = cause
+	return code
+}
+
+// fail records why the current request fails, for refuse or last, and returns code.
+func (s *session) fail(code uint8, cause aerospike.Details) uint8 {
+	s.cause = cause
+	return code
+}
+
+// addDetails adds the details of a failure to its answer, as far as the client has asked for them. A missing record
+// is an ordinary outcome and gets none.
+func addDetails(answer *aerospike.Message, level aerospike.DetailLevel, d aerospike.Details) {
+	if level == aerospike.DetailNone || answer.Result == aerospike.OK || answer.Result == aerospike.NotFound {
+		return
+	}
+	if answer.Result == txn.Blocked {
+		d.Subcode = subcodeLocked
+	}
+	d.Message = cmp.Or(d.Message, resultMessages[answer.Result], fmt.Sprint("result ", answer.Result))
+	if encoded := d.Encode(level); encoded != nil {
+		answer.AddField(aerospike.FieldErrorDetails, encoded)
+	}
+}

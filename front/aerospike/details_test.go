@@ -1,0 +1,57 @@
+package aerospike
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins/row"
+)
+
+func (m request) withDetails(level aerospike.DetailLevel) request {
+	m.RaiseDetailLevel(level)
+	return m
+}
+
+func detailsOf(m aerospike.Message) []byte { return m.Fields.Get(aerospike.FieldErrorDetails) }
+
+func TestFailuresHaveDetailsOnlyOnRequest(t *testing.T) {
+	_, c := alone(t)
+	c.expect(aerospike.OK, add("s", 1, 5))
+	filteredOut := aerospike.Details{Message: resultMessages[row.FilteredOut]}
+	for _, tc := range []struct {
+		name    string
+		request request
+		want    aerospike.Details
+	}{
+		{"success", get("s", 1), aerospike.Details{}},
+		{"missing record", get("s", 2), aerospike.Details{}},
+		{"read that is filtered out", get("s", 1).below(1), filteredOut},
+		{"write that is filtered out", add("s", 1, 1).below(1), filteredOut},
+		{"time to live", add("s", 1, 1).living(maxTTL + 1), invalidTTL},
+		{"filter of a key", get("s", 1).with(aerospike.FieldFilter, "\x93"), invalidExpression},
+		{"filter of a batch", batch(get("s", 1)).with(aerospike.FieldFilter, "\x93"), invalidExpression},
+		{"filter of a scan", scan("s").with(aerospike.FieldFilter, "\x93"), invalidExpression},
+		{"filter of a job", inSet("s").adding(1).with(aerospike.FieldFilter, "\x93").asJob(1), invalidExpression},
+	} {
+		for level := range aerospike.DetailTrace + 1 {
+			answer := c.call(tc.request.withDetails(level))
+			require.Equal(t, tc.want.Encode(level), detailsOf(answer), "%s at level %d", tc.name, level)
+		}
+	}
+}
+
+func TestEachRowOfABatchHasItsOwnDetails(t *testing.T) {
+	_, c := alone(t)
+	c.expect(aerospike.OK, add("s", 1, 5))
+	rows := batch(add("s", 2, 1).living(maxTTL+1), get("s", 1), get("s", 1).below(1))
+
+	answers, _ := c.stream(rows.withDetails(aerospike.DetailMessage))
+	require.Equal(t, invalidTTL.Encode(aerospike.DetailMessage), detailsOf(answers[0]))
+	require.Nil(t, detailsOf(answers[1]))
+	require.Contains(t, string(detailsOf(answers[2])), "does not match the filter")
+
+	answers, _ = c.stream(rows)
+	require.Nil(t, detailsOf(answers[0]), "the level of an earlier request must not stay")
+}
