@@ -100,6 +100,10 @@ purego: ## check that contract, client and shell need no C compiler, and that no
 reference: setup ## generate docs/reference from the code
 	go test -trimpath $(INVARIANTS) ./test/docs -run TestReference -rewrite
 
+.PHONY: site
+site: ## build the manual as a static site in bin/site
+	@scripts/site.sh
+
 .PHONY: released
 released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
 	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record

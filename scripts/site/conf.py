@@ -1,0 +1,103 @@
+"""Sphinx's configuration for `make site`.
+
+The pages are written to be read on GitHub. MyST parses the same CommonMark, and the hooks below supply the rest:
+navigation, and links to files that are not pages.
+"""
+
+import functools
+import re
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+REPOSITORY = "https://github.com/arionkv/arion/blob/main/"
+INDEX = "docs/README"
+
+project = "Arion"
+extensions = ["myst_parser"]
+root_doc = "README"
+include_patterns = ["*.md", "docs/*.md", "docs/*/*.md"]
+exclude_patterns = [".*", "bin", "data", "**/node_modules"]
+myst_heading_anchors = 4
+smartquotes = False  # it would turn the two hyphens of a flag into a dash
+highlight_language = "none"
+suppress_warnings = ["misc.highlighting_failure"]  # some examples are fragments
+
+html_theme = "furo"
+html_title = "Arion"
+html_copy_source = False
+html_show_copyright = False
+html_use_index = False
+
+# The first alternative matches code, so that the second never matches inside it.
+LINK = re.compile(r"(?P<code>^```.*?^```|`[^`\n]*`)|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL | re.MULTILINE)
+
+
+def resolve(page: str, path: str) -> str:
+    """Returns the target of a relative link as a path from the root, and fails if it does not exist."""
+    target = ((ROOT / page).parent / path).resolve()
+    if not target.exists():
+        raise FileNotFoundError(f"{page}.md links to {path}, which does not exist")
+    return target.relative_to(ROOT).as_posix()
+
+
+def link_to_repository(page: str, text: str, pages: frozenset[str]) -> str:
+    """Makes the links to source files and directories point to the repository."""
+
+    def rewrite(link: re.Match[str]) -> str:
+        if link["code"]:
+            return link[0]
+        target = resolve(page, link["path"])
+        if target.removesuffix(".md") in pages or target.endswith((".png", ".svg")):
+            return link[0]
+        return f"]({REPOSITORY}{target}{link['anchor'] or ''})"
+
+    return LINK.sub(rewrite, text)
+
+
+def linked_pages(page: str, text: str) -> list[str]:
+    """Returns the pages that a text links to without an anchor, in their order."""
+    paths = (link["path"] for link in LINK.finditer(text) if link["path"] and not link["anchor"])
+    targets = (resolve(page, path) for path in paths if path.endswith(".md"))
+    return list(dict.fromkeys(target.removesuffix(".md") for target in targets))
+
+
+@functools.cache
+def navigation(pages: frozenset[str]) -> dict[str, dict[str, list[str]]]:
+    """Returns the menu as the captioned entries below each page. It follows the sections of the manual's index."""
+    _, *sections = (ROOT / f"{INDEX}.md").read_text().split("\n## ")
+    menu = {root_doc: {"": [INDEX]}}
+    listed = {root_doc, INDEX}
+    for section in sections:
+        entries = [page for page in linked_pages(INDEX, section) if page not in listed]
+        menu[root_doc][section.partition("\n")[0]] = entries
+        listed.update(entries)
+    for folder in ("docs/design/", "docs/formats/"):
+        menu[folder + "README"] = {"": sorted(page for page in pages - listed if page.startswith(folder))}
+    return menu
+
+
+def toctree(caption: str, entries: list[str]) -> str:
+    options = ":hidden:\n" + (f":caption: {caption}\n" if caption else "")
+    return "\n```{toctree}\n" + options + "\n" + "".join(f"/{entry}\n" for entry in entries) + "```\n"
+
+
+def prepare_page(app: Any, page: str, source: list[str]) -> None:
+    pages = frozenset(app.env.found_docs)
+    menu = navigation(pages)
+    source[0] = link_to_repository(page, source[0], pages)
+    source[0] += "".join(toctree(caption, entries) for caption, entries in menu.get(page, {}).items())
+    in_menu = any(page in entries for sections in menu.values() for entries in sections.values())
+    if not in_menu:  # such as the short pages that keep old addresses working
+        source[0] = "---\norphan: true\n---\n" + source[0]
+
+
+def write_entry_page(app: Any, error: Exception | None) -> None:
+    if error is None:
+        redirect = f'<!DOCTYPE html><title>Arion</title><meta http-equiv="refresh" content="0; url={root_doc}.html">\n'
+        (Path(app.outdir) / "index.html").write_text(redirect)
+
+
+def setup(app: Any) -> None:
+    app.connect("source-read", prepare_page)
+    app.connect("build-finished", write_entry_page)
