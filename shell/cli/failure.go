@@ -27,7 +27,7 @@ const (
 	ExitUsage       = 2   // usage error, nothing was sent
 	ExitUnreachable = 3   // meta or node not reached, or timeout: not applied
 	ExitNotFound    = 4   // not found, or the condition was not met
-	ExitRefused     = 5   // authentication or privilege
+	ExitRefused     = 5   // no authentication, privilege or confirmation, or a warning in strict mode
 	ExitBusy        = 6   // busy or throttled: safe to repeat
 	ExitInDoubt     = 7   // sent, no answer: may or may not have happened
 	ExitInterrupted = 130 // Ctrl-C

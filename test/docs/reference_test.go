@@ -100,6 +100,7 @@ func commands(t *testing.T, p *page) {
 		require.Zero(t, s.Run(t.Context(), words[0]))
 		help := out.String()
 		changes := strings.Contains(help, "\nchanges the cluster")
+		short = strings.ReplaceAll(short, "<", "&lt;") // or a placeholder would be read as HTML
 		if changes {
 			short += " †"
 		}
