@@ -81,7 +81,15 @@ type TLS struct {
 	Mode  string `mapstructure:"mode"`  // accept, send, require or only
 
 	AnonymousPortOffset int `mapstructure:"anonymous_port_offset"` // from the rpc port to that for callers without proof; 0 = they share it
+
+	MinVersion string `mapstructure:"min_version"` // oldest version of TLS that clients may use; empty = TLSVersion12
 }
+
+// The values of TLS.MinVersion. Servers always use TLS 1.3 with each other.
+const (
+	TLSVersion12 = "1.2"
+	TLSVersion13 = "1.3"
+)
 
 // The values of TLS.Mode are the steps by which a running cluster is secured. Each node may
 // be one step ahead of another.
@@ -190,7 +198,7 @@ func Default() *Config {
 			DiskLowWater:    512 * MB,
 			DirectGets:      true,
 		},
-		TLS: TLS{Mode: TLSRequire},
+		TLS: TLS{Mode: TLSRequire, MinVersion: TLSVersion12},
 		Log: Log{Level: "info", Format: "text"},
 	}
 }

@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestAtMostFortySixSettings(t *testing.T) {
-	require.LessOrEqual(t, len(Default().Settings()), 46)
+func TestAtMostFortySevenSettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 47)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.

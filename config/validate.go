@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -113,6 +114,7 @@ func (c *Config) validateGossip(p *Problems) {
 
 func (c *Config) validateTLS(p *Problems) {
 	p.oneOf("tls.mode", c.TLS.Mode, TLSAccept, TLSSend, TLSRequire, TLSOnly)
+	p.oneOf("tls.min_version", cmp.Or(c.TLS.MinVersion, TLSVersion12), TLSVersion12, TLSVersion13)
 	if offset := c.TLS.AnonymousPortOffset; offset != 0 {
 		_, port := c.AnonymousListen()
 		p.check(port >= 1 && port <= 65535, "tls.anonymous_port_offset", "%d leads from rpc.listen to no port between 1 and 65535", offset)

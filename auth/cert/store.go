@@ -22,6 +22,17 @@ const lookEvery = time.Second
 // Soon is how long before its end a certificate is worth a warning.
 const Soon = 30 * 24 * time.Hour
 
+// tls12Suites are the cipher suites of TLS 1.2 that have forward secrecy (ECDHE) and authenticated
+// encryption (AEAD), as all suites of TLS 1.3 do.
+var tls12Suites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+	tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
 // Store is the directory of one certificate. It reads the files again when they change.
 //
 // It does so when it is used, at most once per lookEvery, and has no goroutine. The TLS
@@ -45,6 +56,7 @@ type files struct {
 	gossip [][]byte
 	nodes  nodeNames
 	server *tls.Config // for anybody
+	tls12  *tls.Config // like server, but also accepts TLS 1.2
 	peer   *tls.Config // for nodes
 }
 
@@ -100,6 +112,8 @@ func read(dir string) (*files, error) {
 		return nil, err
 	}
 	f.server = f.serverConfig()
+	f.tls12 = f.server.Clone()
+	f.tls12.MinVersion, f.tls12.CipherSuites = tls.VersionTLS12, tls12Suites
 	f.peer = f.server.Clone()
 	f.peer.ClientAuth = tls.RequireAndVerifyClientCert
 	f.peer.VerifyConnection = func(cs tls.ConnectionState) error { return f.nodes.mustBeNode(cs.PeerCertificates) }
@@ -137,6 +151,14 @@ func (f *files) serverConfig() *tls.Config {
 // optional, but one that is presented must be signed by the authority.
 func (s *Store) Server() *tls.Config {
 	return s.serving(func(f *files) *tls.Config { return f.server })
+}
+
+// ServerWithTLS12 is like Server, but also accepts TLS 1.2, with ECDHE and AEAD cipher suites only.
+// Some clients of other protocols, such as those built on Aerospike's C client, have no TLS 1.3.
+func (s *Store) ServerWithTLS12() *tls.Config {
+	c := s.serving(func(f *files) *tls.Config { return f.tls12 })
+	c.MinVersion = tls.VersionTLS12
+	return c
 }
 
 // NodeServer returns a TLS configuration that accepts only peers with a valid node certificate.

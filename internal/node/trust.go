@@ -18,7 +18,8 @@ type Trust struct {
 	Certs *cert.Store // nil: nothing is encrypted
 	Mode  string      // of config.TLS
 
-	env env.Env // in which Pool dials
+	env       env.Env // in which Pool dials
+	onlyTLS13 bool    // Listener refuses TLS 1.2
 }
 
 // OpenTrust reads the certificate that the settings name.
@@ -35,7 +36,7 @@ func OpenTrust(c config.TLS) (Trust, error) {
 	case len(store.GossipKeys()) == 0:
 		return Trust{}, fmt.Errorf("tls.certs: %s lacks %s, the key that all nodes share: `arion cert node` puts it there", c.Certs, cert.GossipFile)
 	}
-	return Trust{Certs: store, Mode: c.Mode}, nil
+	return Trust{Certs: store, Mode: c.Mode, onlyTLS13: c.MinVersion == config.TLSVersion13}, nil
 }
 
 // In returns t with Pool dialling in e.
@@ -62,10 +63,13 @@ func (t Trust) Dialer() *tls.Config {
 
 // Listener ends TLS on the port for everybody; nil: nobody may begin with it.
 func (t Trust) Listener() *tls.Config {
-	if t.Certs == nil {
+	switch {
+	case t.Certs == nil:
 		return nil
+	case t.onlyTLS13:
+		return t.Certs.Server()
 	}
-	return t.Certs.Server()
+	return t.Certs.ServerWithTLS12()
 }
 
 // Pool makes connections to other servers that are used for a while only.

@@ -66,7 +66,13 @@ func virtual(t *testing.T, o cluster.Options, test func(*testing.T, *secured)) {
 func startBy(t testing.TB, o cluster.Options, run func(cluster.Options) *cluster.Cluster) *secured {
 	s := &secured{}
 	s.certs, s.authority = authority(t)
-	o.Change = func(name string, c *config.Config) { c.TLS.Certs = s.issue(t, name, true) }
+	further := o.Change
+	o.Change = func(name string, c *config.Config) {
+		c.TLS.Certs = s.issue(t, name, true)
+		if further != nil {
+			further(name, c)
+		}
+	}
 	s.Cluster = run(o)
 	return s
 }

@@ -97,7 +97,12 @@ type caller struct {
 }
 
 func callsOf(t *testing.T, s *secured, user string) []limitedCall {
-	c := caller{secured: s, t: t, tls: s.tlsOf(t, user)}
+	return callsOver(t, s, s.tlsOf(t, user))
+}
+
+// callsOver returns calls of every protocol, whose connections use the given TLS configuration.
+func callsOver(t *testing.T, s *secured, config *tls.Config) []limitedCall {
+	c := caller{secured: s, t: t, tls: config}
 	c.client = s.Connect(client.WithTLS(c.tls), client.WithRetry(client.RetryPolicy{MaxAttempts: 1}))
 	return slices.Concat(c.goCalls(), c.httpCalls(), c.redisCalls(), c.thriftCalls(), c.aerospikeCalls(), c.oxiaCalls())
 }

@@ -111,8 +111,9 @@ func (w *world) badHandshakes(t *testing.T) {
 	for _, name := range w.Names() {
 		raft, err := config.RaftAddressOf(w.Addr(name))
 		require.NoError(t, err)
-		for _, addr := range []string{w.Addr(name), raft} {
-			_, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS12})
+		for addr, tooOld := range map[string]uint16{w.Addr(name): tls.VersionTLS11, raft: tls.VersionTLS12} {
+			old := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tooOld}
+			_, err := tls.Dial("tcp", addr, old)
 			require.ErrorContains(t, err, "protocol version")
 			nc, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{expired}})
 			require.NoError(t, err) // the verdict comes after the client's last message
