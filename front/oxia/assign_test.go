@@ -135,7 +135,7 @@ func TestAssignmentsFollowTheMetas(t *testing.T) {
 func TestClientsAreToldApartByTheirAgents(t *testing.T) {
 	for agent, want := range map[string]audience{
 		"grpc-go/1.75.0":                      {},
-		"grpc-java-netty/1.72.0":              {},
+		"grpc-java-netty/1.72.0":              {java: true},
 		"grpc-node-js/1.13.4":                 {noRetry: true},
 		"shop grpc-python/1.74.0 grpc-c/49.0": {noRetry: true, python: true},
 	} {

@@ -20,13 +20,18 @@ type audience struct {
 	// noRetry clients never try a call again, those for Python and Node. Their gRPC libraries take a
 	// list of addresses in the place of one.
 	noRetry bool
+	// java waits for a first message on every stream of notifications, and reconnects after 30 s without one.
+	java bool
 }
 
 func audienceOf(ctx context.Context) audience {
 	agent := strings.Join(metadata.ValueFromIncomingContext(ctx, "user-agent"), " ")
 	method, _ := grpc.Method(ctx)
 	python := strings.Contains(agent, "grpc-python")
-	return audience{python: python, sdk: python && strings.Contains(method, olderName), noRetry: python || strings.Contains(agent, "grpc-node")}
+	return audience{
+		python: python, sdk: python && strings.Contains(method, olderName),
+		noRetry: python || strings.Contains(agent, "grpc-node"), java: strings.Contains(agent, "grpc-java"),
+	}
 }
 
 // servers are those to which a client is sent for a shard. It uses the first that accepts a

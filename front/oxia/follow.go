@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
@@ -85,22 +87,74 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 		r.shard = r.shard.behind()
 	}
 	r.endWithTenure()
-	after := uint64(max(q.GetStartOffsetExclusive(), 0))
-	if q.StartOffsetExclusive == nil {
-		if after, err = r.position(); err != nil {
-			return err
-		}
+	after, first, err := r.subscribe(q.StartOffsetExclusive)
+	if err != nil {
+		return err
 	}
-	// Clients wait for a first message. Python's does so from all shards, and also when it resumes.
-	if q.StartOffsetExclusive == nil || audienceOf(r.ctx).sdk {
-		if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Offset: int64(after), Timestamp: uint64(time.Now().UnixMilli())}); err != nil {
+	send := func(b *wire.NotificationBatch) error {
+		b.Shard = q.Shard
+		return stream.Send(b)
+	}
+	if first != nil {
+		if err := send(first); err != nil {
 			return err
 		}
 	}
 	return r.changes(after, func(b *wire.NotificationBatch) error {
-		b.Shard = q.Shard
-		return stream.Send(b)
+		if uint64(b.Offset) != after+1 { // offsets are consecutive
+			return errFellBehind
+		}
+		after++
+		return sendBatch(b, send)
 	})
+}
+
+// errFellBehind ends a stream whose next batch has expired. The client then resumes it, since only
+// the first message of a stream can report a gap.
+var errFellBehind = status.Error(codes.Unavailable, "notifications expired before they were sent; resume the stream")
+
+// subscribe returns the position after which a stream begins, and the empty batch that must be sent
+// first, if there is one. A nil offset means the present, and a negative one the oldest stored batch.
+//
+// If batches after the offset have expired, the empty batch has the timestamp 0 and the offset of the
+// last expired one. That is Oxia's signal for missed notifications.
+func (r *reader) subscribe(offset *int64) (after uint64, first *wire.NotificationBatch, err error) {
+	if offset == nil {
+		after, err = r.position()
+	} else {
+		after, err = r.skipExpired(uint64(max(*offset, 0)))
+	}
+	first = &wire.NotificationBatch{Offset: int64(after), Timestamp: uint64(time.Now().UnixMilli())}
+	switch client := audienceOf(r.ctx); {
+	case offset != nil && *offset >= 0 && first.Offset > *offset:
+		first.Timestamp = 0
+	case offset != nil && !client.sdk && !client.java: // only these wait for a first message when they resume
+		first = nil
+	}
+	return after, first, err
+}
+
+// skipExpired returns the position of the last expired batch that follows position after, or after
+// itself if none has expired.
+func (r *reader) skipExpired(after uint64) (uint64, error) {
+	// The position is read first, so that a batch which is written in between does not count as expired.
+	expired, err := r.position()
+	if err != nil || expired <= after {
+		return after, err
+	}
+	q := kv.Range{Span: r.changesAfter(after), Want: kv.Want{NoValues: true, MaxRows: 1}}
+	_, err = r.page(&q, func(k []byte, _ *kv.Record) error {
+		expired = numberOf(k) - 1
+		return nil
+	})
+	return expired, err
+}
+
+// changesAfter is the span of the notification batches that follow a position.
+func (r *reader) changesAfter(position uint64) kv.Span {
+	span := r.rows(key.RowChange)
+	span.Lower = key.AppendNumbered(nil, r.shard.slot(), key.RowChange, position+1)
+	return span
 }
 
 // endWithTenure makes follow end once the leadership has left this server, unless the client is Python's,
@@ -116,7 +170,7 @@ func (r *reader) endWithTenure() {
 // on the client.
 func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error) error {
 	rows := kv.Range{Want: kv.Want{MaxRows: messageRecords, MaxBytes: pageBytes / eventWeight}}
-	rows.Span = kv.Span{Lower: key.AppendNumbered(nil, r.shard.slot(), key.RowChange, after+1), Upper: key.RowEnd(r.shard.slot(), key.RowChange)}
+	rows.Span = r.changesAfter(after)
 	r.memory = newReservation(r.ctx, eventWeight)
 	return r.follow(func() error {
 		defer r.memory.release()
@@ -132,7 +186,7 @@ func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error)
 		}) {
 			for _, b := range found {
 				if err == nil {
-					err = sendBatch(b, send)
+					err = send(b)
 				}
 			}
 			if found = nil; err != nil {

@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -129,6 +130,70 @@ func TestNotificationsAreKeptForAnHour(t *testing.T) {
 	got := receive(t, c.at(wholePartition).subscribe(&offset))
 	require.Equal(t, []string{"new"}, keysOf(got))
 	require.Equal(t, last.ModifiedTimestamp, got.Timestamp)
+}
+
+func TestResumedSubscriberLearnsOfExpiredNotifications(t *testing.T) {
+	t.Parallel()
+	var skew atomic.Int64
+	n := serve(t, gatetest.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }})
+	c, java := n.dial("root"), n.dial("root", grpc.WithUserAgent("grpc-java-netty/1"))
+	for i, k := range []string{"1", "2", "3", "4", "5"} {
+		skew.Store(int64(max(i-2, 0)) * int64(40*time.Minute)) // the first three expire
+		c.write(puts(k))
+	}
+	for _, c := range []client{c, java, n.dialPython("root")} {
+		for _, offset := range []int64{0, 2} {
+			s := c.subscribe(&offset)
+			require.True(t, proto.Equal(&wire.NotificationBatch{Shard: c.shard, Offset: 3}, receive(t, s)), offset)
+			require.Equal(t, []string{"4"}, keysOf(receive(t, s)))
+		}
+	}
+
+	// Without a gap, only clients that wait for a first message get one.
+	require.Equal(t, []string{"4"}, keysOf(receive(t, c.subscribe(new(int64(3))))))
+	for _, offset := range []int64{3, 5} {
+		first := receive(t, java.subscribe(&offset))
+		require.Empty(t, first.Notifications)
+		require.Equal(t, offset, first.Offset)
+		require.NotZero(t, first.Timestamp)
+	}
+
+	skew.Store(int64(5 * time.Hour))
+	c.write(puts("6"))
+	s := c.subscribe(new(int64(4)))
+	require.True(t, proto.Equal(&wire.NotificationBatch{Shard: c.shard, Offset: 5}, receive(t, s)))
+	require.Equal(t, []string{"6"}, keysOf(receive(t, s)))
+
+	skew.Store(int64(10 * time.Hour)) // no batch is left
+	n.Await("the last batch to expire", func() bool { return receive(t, c.subscribe(new(int64(4)))).Offset == 6 })
+}
+
+// slowStream calls stall while it sends a batch.
+type slowStream struct {
+	grpc.ServerStream
+	ctx   context.Context
+	stall func(*wire.NotificationBatch)
+}
+
+func (s slowStream) Context() context.Context { return s.ctx }
+
+func (s slowStream) Send(b *wire.NotificationBatch) error {
+	s.stall(b)
+	return nil
+}
+
+func TestStreamEndsRatherThanSkipExpiredNotifications(t *testing.T) {
+	t.Parallel()
+	var skew atomic.Int64
+	n := serve(t, gatetest.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }})
+	c := n.dial("root")
+	stream := slowStream{ctx: serverContext(t, newMemory(64<<20)), stall: func(b *wire.NotificationBatch) {
+		require.Empty(t, b.Notifications)
+		c.write(puts("lost"))
+		skew.Store(int64(2 * time.Hour))
+		c.write(puts("later"))
+	}}
+	require.Equal(t, errFellBehind, n.service.GetNotifications(&wire.NotificationsRequest{Shard: c.shard}, stream))
 }
 
 func TestSubscribersBeyondTheWaitingOnesAreServedToo(t *testing.T) {

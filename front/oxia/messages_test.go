@@ -61,13 +61,18 @@ func (s *fragileStream[T]) Send(*T) error {
 	return nil
 }
 
+// serverContext returns the context for calling a handler directly, with all rights.
+func serverContext(t *testing.T, m *memory) context.Context {
+	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), asker{}, auth.Server), gatetest.Patience)
+	t.Cleanup(cancel)
+	return peer.NewContext(ctx, &peer.Peer{AuthInfo: &conn{account: m.open(nil)}})
+}
+
 // failEachSend fails each of the first sends of a call in turn, and requires that it ends there.
 func failEachSend[Q, T any](t *testing.T, sends int, call func(Q, grpc.ServerStreamingServer[T]) error, q Q) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), asker{}, auth.Server), gatetest.Patience)
-	defer cancel()
 	m := newMemory(64 << 20)
-	ctx = peer.NewContext(ctx, &peer.Peer{AuthInfo: &conn{account: m.open(nil)}})
+	ctx := serverContext(t, m)
 	for failAt := 1; failAt <= sends; failAt++ {
 		s := &fragileStream[T]{ctx: ctx, failAt: failAt}
 		require.ErrorIs(t, call(q, s), io.ErrClosedPipe, "send %d", failAt)

@@ -140,14 +140,15 @@ func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerSt
 			defer mu.Unlock()
 			mark.advance(i, s.clock.UnixMS(at))
 		}
+		send := func(b *wire.NotificationBatch) error {
+			mu.Lock()
+			defer mu.Unlock()
+			mark.advance(i, b.Timestamp)
+			b.Shard, b.Offset = q.Shard, mark.next()
+			return stream.Send(b)
+		}
 		group.Go(panics.AsError("oxia", func() error {
-			return r.changes(after[i], func(b *wire.NotificationBatch) error {
-				mu.Lock()
-				defer mu.Unlock()
-				mark.advance(i, b.Timestamp)
-				b.Shard, b.Offset = q.Shard, mark.next()
-				return stream.Send(b)
-			})
+			return r.changes(after[i], func(b *wire.NotificationBatch) error { return sendBatch(b, send) })
 		}))
 	}
 	return group.Wait()
