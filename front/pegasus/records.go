@@ -104,6 +104,7 @@ func (s *Records) Register(m *rpc.Mux) {
 
 func (s *Records) serve(req *rpc.Request, k *kind) {
 	if terms, ok := kvrpc.TermsOf(req); ok && (k.wide || !s.outdated(req)) {
+		supplyHash(req, k)
 		c, now := s.newCall(req, k), time.Now()
 		c.terms = terms
 		s.departure.note(req, now)
@@ -140,6 +141,7 @@ func (s *Records) gets(reqs []*rpc.Request) {
 	defer b.Answer()
 	for _, req := range reqs {
 		if terms, ok := kvrpc.TermsOf(req); ok && !s.outdated(req) {
+			supplyHash(req, &get)
 			c := s.newCall(req, &get)
 			c.terms = terms
 			b.Enter(&c.pass, c.request())

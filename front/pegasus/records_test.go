@@ -164,7 +164,10 @@ func TestPartitionsOfOneShardStayApart(t *testing.T) {
 		foreign, q := keys[1-p.PartitionIndex][0][:1], everything()
 		require.Empty(t, p.get(foreign, ""))
 		q.StartKey, q.StartInclusive = recordKey(foreign, ""), false
-		require.Equal(t, code.ParentPartitionMisused, p.call(frame.RPCGetScanner, q, nil))
+		later := s.dial("root") // p has sent no hashes, and so gets only the older error names
+		later.AppID, later.PartitionIndex = p.AppID, p.PartitionIndex
+		require.Equal(t, code.ParentPartitionMisused, later.call(frame.RPCGetScanner, q, nil))
+		require.Equal(t, code.ObjectNotFound, p.call(frame.RPCGetScanner, q, nil))
 	}
 	require.Zero(t, s.Sent.Load())
 }

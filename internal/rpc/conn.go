@@ -77,6 +77,7 @@ type conn struct {
 	holds      int64            // bytes of the server's budget for requests and output
 	taken      int64            // bytes of output that the peer's side has ever taken
 	hostPorts  atomic.Bool      // see Request.KnowsHostPorts
+	hashless   atomic.Bool      // see Request.SupplyHash
 	told       map[notice]int64 // when each notice was last due, see Request.Due; under mu
 	opened     time.Time
 	overdrawn  atomic.Bool // there was no memory for a reply, and the peer has read nothing since; or closed

@@ -36,6 +36,8 @@ type Request struct {
 	ended atomic.Bool
 	wrote bool // see ReplyWritten
 
+	hashless bool // see SupplyHash
+
 	deadline int64 // by the server's clock; 0 for none
 }
 
@@ -96,6 +98,9 @@ func (r *Request) Fail(c code.Code) { r.FailWith(c, nil) }
 // FailWith is Fail with a body, which only Arion's own client reads.
 func (r *Request) FailWith(c code.Code, m frame.Message) {
 	if r.claim() {
+		if r.hashless || (r.PartitionHash == 0 && r.conn.hashless.Load()) {
+			c = forHashless(c)
+		}
 		r.conn.answer(r, r.readable(c), m)
 	}
 }
@@ -119,6 +124,14 @@ func (r *Request) HostPorts() bool {
 // KnowsHostPorts makes HostPorts true for all that follows on this connection: the
 // request shows that its sender is young enough to read the fields.
 func (r *Request) KnowsHostPorts() { r.conn.hostPorts.Store(true) }
+
+// SupplyHash sets the partition hash that the sender has left at 0. That omission identifies Pegasus's
+// published Python client, which drops the connection on an error name that it does not know. Fail
+// therefore avoids such names, also in later requests of the connection that have no hash, such as scans.
+func (r *Request) SupplyHash(hash uint64) {
+	r.PartitionHash, r.hashless = hash, true
+	r.conn.hashless.Store(true)
+}
 
 // PortOffset is what to add to the rpc ports of the servers that this peer is sent to.
 func (r *Request) PortOffset() int {
@@ -201,5 +214,26 @@ func (r *Request) readable(c code.Code) code.Code {
 		return code.Busy
 	default:
 		return code.Unknown
+	}
+}
+
+// forHashless replaces a code that is newer than the client of SupplyHash. Only a misrouted request gets
+// a code that makes the client refresh its routes, since a refresh interrupts its other calls.
+func forHashless(c code.Code) code.Code {
+	switch {
+	case c <= code.ClusterAlreadyExist: // it knows all of these
+		return c
+	case c == code.DiskInsufficient:
+		return code.CapacityExceeded
+	}
+	switch c.Class() {
+	case code.ClassRetryElsewhere:
+		return code.ObjectNotFound
+	case code.ClassRetryHere:
+		return code.Busy
+	case code.ClassUnknownOutcome:
+		return code.Timeout
+	default:
+		return code.ServiceNotActive
 	}
 }
