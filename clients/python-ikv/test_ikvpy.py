@@ -126,7 +126,7 @@ class NamesOfIKV(unittest.TestCase):
     def test_failing_start_names_its_cause_with_console_logging(self) -> None:
         o = options()
         o._config.update(console=True, store_name="nosuch")
-        self.assertRaisesRegex(RuntimeError, "cannot follow nosuch: .*nosuch", create_new_reader(o).startup)
+        self.assertRaisesRegex(RuntimeError, "cannot follow nosuch: .*table create nosuch --ikv", create_new_reader(o).startup)
 
     def test_log_level(self) -> None:
         for level, logs_calls in (("TRACE", True), ("info", False)):

@@ -120,7 +120,7 @@ func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) er
 func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 	r, err := embedded.Open(ctx, o.metas, o.table, o.dir, embedded.Options{StartTimeout: o.startTimeout, Shared: o.stdin, Client: o.options, OnError: o.log.Errors(), OnProgress: o.log.Progress(o.table)})
 	if err != nil {
-		return err
+		return o.explain(err)
 	}
 	fmt.Fprintf(out, "READY %s in %s, complete up to %v ago\n", o.table, o.dir, r.Behind().Round(time.Millisecond))
 	<-ctx.Done()
@@ -187,9 +187,17 @@ func (o *followOptions) open(ctx context.Context) (*documents.Table, error) {
 	}
 	t, err := documents.Open(ctx, c, o.table)
 	if err != nil {
-		return nil, errors.Join(err, c.Close())
+		return nil, errors.Join(o.explain(err), c.Close())
 	}
 	return t, nil
+}
+
+// explain adds the remedy to the error for a missing store, if the caller is a package for IKV's programs.
+func (o *followOptions) explain(err error) error {
+	if o.stdin && errors.Is(err, client.ErrTableNotFound) {
+		return fmt.Errorf("%w; create the store with `arion table create %s --ikv FIELD`", err, o.table)
+	}
+	return err
 }
 
 func carryOut(ctx context.Context, t *documents.Table, line []byte) error {
