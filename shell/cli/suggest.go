@@ -14,6 +14,9 @@ func Suggestion(words []string) string {
 	if advice := AdviceFor(name); advice != "" {
 		return advice
 	}
+	if strings.HasPrefix(name, "--") {
+		return "a flag follows its command, and a comment begins with # or with -- and a space"
+	}
 	if below := Under(name); len(below) > 0 {
 		return name + " needs a verb: " + strings.Join(below, ", ")
 	}

@@ -24,8 +24,11 @@ func ChangeLead(words []string) int {
 
 var (
 	maybeTable = regexp.MustCompile(`^[^-\s]\S*$`)
-	// secondLine matches the end of a line before the word that may complete a lead.
-	secondLine = regexp.MustCompile(`(?i)^([ \t\r]*\n)[ \t]*(set|from)(\s|$)`)
+	// leadGap matches what may separate the words of a lead: comments and line ends.
+	leadGap = regexp.MustCompile(`^([ \t\r]*(` + comment + `|#[^\n]*)?(\n|$))+`)
+	// restOfUpdate matches a line that begins with the table of an update.
+	restOfUpdate = regexp.MustCompile(`(?i)^[ \t]*[^-\s;][^\s;]*([ \t\r]*((?m:$)|#|--+\s)|[ \t]+set(\s|$))`)
+	leadKeyword  = regexp.MustCompile(`(?i)^[ \t]*(set|from)(\s|$)`)
 
 	// fieldLine matches a line that begins with an assignment or a test.
 	fieldLine = regexp.MustCompile(`(?i)^[ \t]*\w+[ \t]+` +
@@ -35,25 +38,42 @@ var (
 	lastWhere  = regexp.MustCompile(`(?i)\swhere\s*$`)
 )
 
+// follows reports whether a word precedes the statement.
+func (r *statementReader) follows(word string) bool {
+	return strings.EqualFold(r.lead[max(len(r.lead)-len(word), 0):], word)
+}
+
+func (r *statementReader) isChange() bool { return r.follows("set") || r.follows("from") }
+
 // changeGoesOn reports whether the next line belongs to an update or delete, although it may resemble a command.
 // Fields have names such as count and version, and a forgotten comma before one must not cut off the filter.
 func (r *statementReader) changeGoesOn(next string) bool {
-	follows := func(word string) bool { return strings.EqualFold(r.lead[max(len(r.lead)-len(word), 0):], word) }
-	if r.last == "" || (!follows("set") && !follows("from")) {
+	if r.last == "" || !r.isChange() {
 		return false
 	}
-	assigning := follows("set") && !slices.ContainsFunc(Texts(r.words), anyWhere.MatchString)
+	assigning := r.follows("set") && !slices.ContainsFunc(Texts(r.words), anyWhere.MatchString)
 	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
 }
 
-// joinLead passes over the line end between "update TABLE" and "set", or between "delete" and "from".
+// leadEndings complete "update", "update TABLE" and "delete", none of which is a valid command alone.
+var leadEndings = []string{"t set", "set", "from"}
+
+// joinLead passes over the comments and line ends between the words of "update TABLE set" or "delete from".
 func (s *scanner) joinLead(words []Word) {
-	if len(words) > 2 {
+	completes := func(ending string) bool {
+		all := append(Texts(words), strings.Fields(ending)...)
+		return ChangeLead(all) == len(all)
+	}
+	if len(words) > 2 || !slices.ContainsFunc(leadEndings, completes) {
 		return
 	}
-	next := secondLine.FindStringSubmatch(s.text[s.at:])
-	if next != nil && ChangeLead(append(Texts(words), next[2])) == len(words)+1 {
-		s.at += len(next[1])
+	gap := leadGap.FindString(s.text[s.at:])
+	next := s.text[s.at+len(gap):]
+	keyword := leadKeyword.FindStringSubmatch(next)
+	if (keyword != nil && completes(keyword[1])) || (completes("t set") && restOfUpdate.MatchString(next)) {
+		s.at += len(gap)
+	} else {
+		s.at += len(strings.TrimSuffix(gap, "\n")) // the command ends here, but its comments are no arguments
 	}
 }
 
@@ -62,7 +82,8 @@ func (s *scanner) joinLead(words []Word) {
 func AwaitsClause(text string, last []Word) bool {
 	lead := ChangeLead(Texts(last))
 	if lead == 0 {
-		return len(last) <= 2 && !HasStatement(last) && (Continues(text, "set") || Continues(text, "from"))
+		continues := func(ending string) bool { return Continues(text, ending) }
+		return len(last) <= 2 && !HasStatement(last) && slices.ContainsFunc(leadEndings, continues)
 	}
 	rest := last[lead:]
 	for len(rest) > 0 && !rest[0].Literal && flagStart.MatchString(rest[0].Text) {

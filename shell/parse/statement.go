@@ -27,10 +27,13 @@ func BeginsStatement(words []string) bool {
 // longestLead is the most words for which BeginsStatement holds.
 const longestLead = 5
 
+// comment matches SQL's comment. It needs a space after its dashes, or a misplaced --dry-run would be ignored.
+const comment = `--+(?:[ \t\r][^\n]*|(?m:$))`
+
 var (
 	// statementEnd matches the end of a line or of the command, a comment or a flag.
-	statementEnd = regexp.MustCompile(`^([;\n]|--(\s|$)|(\s|\\\n)(#|--|-[a-zA-Z]))`)
-	sqlComment   = regexp.MustCompile(`^--([ \t\r][^\n]*|(?m:$))`)
+	statementEnd = regexp.MustCompile(`^([;\n]|--+(\s|$)|(\s|\\\n)(#|--|-[a-zA-Z]))`)
+	sqlComment   = regexp.MustCompile(`^` + comment)
 	flagStart    = regexp.MustCompile(`^-[-a-zA-Z]`)
 
 	// wrapped matches a statement in quotes, as on a command line, unless quotedColumn matches too.
@@ -41,10 +44,15 @@ var (
 
 	// A statement goes on after an openLine, and in a line that begins with a clause. No command ends or begins so.
 	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where))\s*$`)
-	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--(\s|$)|` +
+	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--+(\s|$)|` +
 		`(from|where|and|or|(group|order)\s+by|limit|offset|using|returning|join)\b)`)
 	// An emptyLine has at most a comment, and a clause may still follow it.
 	emptyLine = regexp.MustCompile(`^[ \t\r]*([#\n]|$)`)
+
+	// commentAboveColumns matches a comment after the word select, and a next line that begins the list of columns.
+	commentAboveColumns = regexp.MustCompile(`(?i)^--[ \t]+[^-'"\s][^\n]*\n(\s*--[^\n]*\n)*\s*(distinct\s+)?` +
+		`("[^"]*"|[^\s,;]+)[ \t\r]*(,|(?m:$)|\s(from|as)\b)`)
+	fromInLine = regexp.MustCompile(`(?i)^[^\n]*[ \t]from[ \t]+\S+[ \t\r]*(;|(?m:$)|[ \t](where|order|group|limit)\b)`)
 
 	// plainValue is what a variable may hold outside quotes, where anything else could change the statement's meaning.
 	plainValue = regexp.MustCompile(`^[\w.-]+$`)
@@ -110,9 +118,9 @@ func (r *statementReader) readAll() ([]Word, error) {
 
 // skipToWord passes over blanks, comments and the line ends within a statement. It reports whether a word follows.
 func (r *statementReader) skipToWord() bool {
-	for {
+	for atLineStart := false; ; atLineStart = true {
 		r.skipBlanks()
-		if r.last != "" && !r.valueDue { // before the statement, "--" only ends the flags
+		if !r.valueDue && (atLineStart || !r.dashesEndFlags()) {
 			r.at += len(sqlComment.FindString(r.text[r.at:]))
 		}
 		rest, atLineEnd := strings.CutPrefix(r.text[r.at:], "\n")
@@ -125,6 +133,16 @@ func (r *statementReader) skipToWord() bool {
 		}
 		r.at++
 	}
+}
+
+// dashesEndFlags reports whether a "--" at this place ends the flags, as in select -- 'a from t'. Otherwise it begins
+// a comment.
+func (r *statementReader) dashesEndFlags() bool {
+	rest := r.text[r.at:]
+	if r.last != "" || r.isChange() || strings.HasPrefix(rest, "---") {
+		return false
+	}
+	return !commentAboveColumns.MatchString(rest) || fromInLine.MatchString(rest)
 }
 
 func (r *statementReader) read() (word Word, err error) {
