@@ -2,7 +2,9 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -33,12 +35,12 @@ func ParameterFlags(f *pflag.FlagSet) {
 // which they were typed, and then call Done.
 type Parameters struct {
 	left []any
-	warn func([]string)
+	run  *Run
 }
 
 // Parameters reads the ParameterFlags. An --arg has no forms such as file:, so that any user's text is safe in it.
 func (c *Run) Parameters() (*Parameters, error) {
-	p := &Parameters{warn: c.PrintWarnings}
+	p := &Parameters{run: c}
 	for _, text := range c.FlagList("arg") {
 		p.left = append(p.left, text)
 	}
@@ -58,23 +60,23 @@ func (c *Run) Parameters() (*Parameters, error) {
 
 // Filter parses a filter. place names it in an error, as "--where" does.
 func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
-	return parseExpression(p, place, text, expr.ParseFilter)
+	return parseExpression(p, place, writtenExpression{text: text, isFilter: true}, expr.ParseFilter)
 }
 
 // SQLFilter is Filter for a select, where a name in double quotes is a field.
 func (p *Parameters) SQLFilter(place, text string) (*expr.Filter, error) {
-	return parseExpression(p, place, text, expr.ParseSQLFilter)
+	return parseExpression(p, place, writtenExpression{text: text, isFilter: true, isSQL: true}, expr.ParseSQLFilter)
 }
 
 // Update parses the actions of an update.
 func (p *Parameters) Update(place, text string) (*expr.Update, error) {
-	return parseExpression(p, place, text, expr.ParseUpdate)
+	return parseExpression(p, place, writtenExpression{text: text}, expr.ParseUpdate)
 }
 
 // WarnOfShifts warns of an update that names a position which an earlier action has moved.
 func (p *Parameters) WarnOfShifts(u *expr.Update) {
 	if u.ShiftedRemoval() {
-		p.warn([]string{"actions run in order, so the positions after a removed element have moved up; " +
+		p.run.PrintWarnings([]string{"actions run in order, so the positions after a removed element have moved up; " +
 			"to mean the original positions, name the highest position first"})
 	}
 }
@@ -82,7 +84,20 @@ func (p *Parameters) WarnOfShifts(u *expr.Update) {
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
 const SyntaxAdvice = "help query shows the forms of filters, and help update those of changes"
 
-func parseExpression[T any](p *Parameters, place, text string, parser func(string, ...any) (*T, error)) (*T, error) {
+// adviseOnSyntax recognises the doubled quote with which SQL writes a quote within a text.
+func adviseOnSyntax(err error) string {
+	e, ok := errors.AsType[*expr.SyntaxError](err)
+	if ok && e.Offset > 0 && strings.HasPrefix(e.Text[e.Offset-1:], "''") {
+		return `write a quote within a text as \', as in 'O\'Brien'`
+	}
+	return SyntaxAdvice
+}
+
+func parseExpression[T any](
+	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
+) (*T, error) {
+	p.run.expressions = append(p.run.expressions, written)
+	text := written.text
 	if text == "" { // as from a variable that is not set
 		return nil, Usagef(place + " is empty; give it an expression")
 	}
@@ -92,7 +107,7 @@ func parseExpression[T any](p *Parameters, place, text string, parser func(strin
 	}
 	parsed, err := parser(text, p.left[:n]...)
 	if p.left = p.left[n:]; err != nil {
-		return nil, &UsageError{Text: place + ": " + err.Error(), Try: SyntaxAdvice}
+		return nil, &UsageError{Text: place + ": " + err.Error(), Try: adviseOnSyntax(err)}
 	}
 	return parsed, nil
 }

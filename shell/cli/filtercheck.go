@@ -61,22 +61,29 @@ type filterCheck struct {
 	changes bool
 	doubts  []doubt
 	err     error // of the first read that has failed
+	// known has the paths of the sample, which is read once. It is empty if the sample has no record.
+	known   []string
+	sampled bool
 }
 
-// CheckRead warns if a filter spells a time in another way than the records do, or names a key without its $.
+func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
+
+// CheckRead warns if a filter spells a time in another way than the records do, names a key without its $, or has an
+// escape or a variable in single quotes.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
-	if c.Position != "" || c.Flags.Changed("cursor") { // the first page has had the warning
+	if c.continuesListing() { // the first page has had the warning
 		return
 	}
 	check := filterCheck{c: c, query: q}
 	check.missingDollars(ctx, check.terms())
 	check.times(ctx)
+	check.singleQuotes()
 	c.PrintWarnings(check.warnings())
 }
 
 // CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields and types that
-// no sampled record has. It returns a refusal if the filter evidently selects other records than were meant, and
-// in strict mode at any warning.
+// no sampled record has, and of spellings that mean something else in SQL. It returns a refusal if the filter
+// evidently selects other records than were meant, and in strict mode at any warning.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
 	if asWritten, err := c.takesFilterAsWritten(); asWritten || err != nil {
 		return cmp.Or(err, c.CheckStrict(nil))
@@ -90,6 +97,10 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	check.negatedTypes(ctx, updated)
 	check.times(ctx)
 	check.timelessBounds(ctx)
+	check.misspeltFields(ctx, updated)
+	check.singleQuotes()
+	check.fieldsAsTexts(ctx)
+	check.nullComparisons(ctx)
 	for _, d := range check.doubts {
 		if d.stops {
 			return &Refusal{
@@ -134,10 +145,13 @@ func (f *filterCheck) warnings() []string {
 
 // search returns some records within the query's keys that pass a filter, as far as a short search finds them.
 func (f *filterCheck) search(ctx context.Context, where string, limit int) []client.Match {
+	return f.searchPage(ctx, where, limit).Records
+}
+
+func (f *filterCheck) searchPage(ctx context.Context, where string, limit int) (page client.QueryPage) {
 	if f.err != nil {
-		return nil
+		return page
 	}
-	var page client.QueryPage
 	f.err = f.c.Brief(ctx, func(ctx context.Context) error {
 		t, err := f.c.Session.CurrentTable(ctx)
 		if err != nil {
@@ -149,7 +163,18 @@ func (f *filterCheck) search(ctx context.Context, where string, limit int) []cli
 		})
 		return err
 	})
-	return page.Records
+	return page
+}
+
+// knownPaths returns the paths that a sample of the records has.
+func (f *filterCheck) knownPaths(ctx context.Context) []string {
+	if !f.sampled {
+		f.sampled = true
+		if sample := f.search(ctx, "", checkedRecords); len(sample) > 0 {
+			f.known = pathsIn(sample)
+		}
+	}
+	return f.known
 }
 
 // valuesAt returns the decoded values at a path, from some records that pass a filter.
@@ -172,10 +197,9 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 	if len(terms) == 0 {
 		return
 	}
-	sample := f.search(ctx, "", checkedRecords)
-	known := pathsIn(sample)
+	known := f.knownPaths(ctx)
 	for _, term := range terms {
-		if len(sample) == 0 || slices.Contains(known, term.Path) {
+		if len(known) == 0 || slices.Contains(known, term.Path) {
 			continue
 		}
 		if found := f.search(ctx, "exists("+term.Path+")", 1); len(found) > 0 {

@@ -48,6 +48,8 @@ type Invocation struct {
 	// warned is for CheckStrict. doubts are those about the filter, which a confirmation repeats.
 	warned warningLog
 	doubts []doubt
+	// expressions are those that the command has parsed, for the checks of its filter.
+	expressions []writtenExpression
 }
 
 // Open starts the result. columns are the JSON names of a row's values; line

@@ -66,6 +66,9 @@ type Session struct {
 	// Ask reads an answer from the terminal on which a single command was typed. It is nil for scripts,
 	// and if any standard stream is redirected.
 	Ask func(prompt string) (string, error)
+	// AcceptAmbiguous, if set, decides whether a change runs although its arguments may mean something else.
+	// The warnings about them have been printed.
+	AcceptAmbiguous func(warnings []string) bool
 	// ScriptLine reads the next line of the running script. It is nil if none runs.
 	ScriptLine func() (string, error)
 	// Source runs a script file, and returns its status. It is nil outside scripts and the prompt.

@@ -70,7 +70,7 @@ func (c *Run) RefuseStrayWords() error {
 
 // SQLUpdate is Update for a statement, where a name in double quotes is a field.
 func (p *Parameters) SQLUpdate(place, text string) (*expr.Update, error) {
-	return parseExpression(p, place, text, expr.ParseSQLUpdate)
+	return parseExpression(p, place, writtenExpression{text: text, isSQL: true}, expr.ParseSQLUpdate)
 }
 
 var quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)

@@ -34,6 +34,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
 		c.PrintWarnings(warnings)
+		err = c.checkAmbiguity(v)
+	}
+	if err == nil {
 		if !c.HasChangeStatement() {
 			c.adoptTable(v)
 		}

@@ -158,3 +158,58 @@ func TestKeyWithoutItsDollarGetsAHint(t *testing.T) {
 		require.NotContains(t, s.ok(statement), "warning")
 	})
 }
+
+func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"id":1,"Age":3,"ship":"a","bill":"a","dir":"C:\\temp","email":"x","First name":"a",` +
+			`"Home":{"zip":1},"_rev":1,"paid":true,"status":"paid"}'`)
+		s.ok(`set h 2 '{"id":2}'`)
+		before := s.records("temp")
+		for line, warning := range map[string]string{
+			`update temp set age = 30 where id = 1`:               "the field age, but some have Age",
+			`update temp set first_name = 'b' where id = 1`:       `but some have $value["First name"]`,
+			`update temp set home.city = 'b' where id = 1`:        "the field home, but some have Home",
+			`update temp --set 'Home.ZIP = 2' --where 'id = 1'`:   "but some have Home.zip",
+			`update temp --remove age --where 'id = 1'`:           "but some have Age",
+			`delete from temp where "ship" <> "bill"`:             `write $value["bill"] for the field`,
+			`delete from temp where id > 0 and ship="First name"`: `"First name" is taken as a text`,
+			`update temp set "ship" = "bill" where id = 1`:        "an update cannot copy a field",
+			`delete from temp where dir <> 'C:\temp'`:             `\t in single quotes`,
+			`update temp set dir = 'C:\new' where id = 1`:         `write \\n for a backslash`,
+			`clear_data --where "dir not in ('C:\\backup')"`:      `\b in single quotes`,
+			`delete from temp where email != null`:                "write email is not null",
+			`delete from temp where "email"<>NULL`:                "write email is not null",
+			`delete temp --where 'not (email = null)'`:            "write email is not null",
+		} {
+			assert.Contains(t, s.ends(ExitRefused, line+" --yes --strict"), warning, line)
+			assert.Contains(t, s.ok(line+" --dry-run"), warning, line)
+			assert.NotContains(t, s.ok(line+" --dry-run --as_written"), "warning", line)
+		}
+		require.Equal(t, before, s.records("temp"))
+		for _, line := range []string{
+			`update temp set Age = 30, fresh = 1, rev = 2, home_zip = 3, value = 4 where id = 1`,
+			`update temp set age = 30, remove Age where id = 1`,
+			`update temp set ship = 'bill', email = null, note = "a\tb" where id = 1`,
+			`update temp set status = "paid" where status = "paid" or status = "open"`,
+			`delete from temp where ship <> $value["bill"]`, `delete temp --where 'ship <> "bill"'`,
+			`delete from temp where dir <> 'C:\\temp' and ship <> 'O\'Brien'`, `delete from temp where ship = 'a != null'`,
+			`delete from temp where email is not null`, `delete from temp where email = null`,
+			`delete from temp where exists(email) and email != null`, `delete from temp where id != null`,
+		} {
+			assert.NotContains(t, s.ok(line+" --dry-run --strict"), "warning", line)
+		}
+		s.rejects(map[string]string{`delete from temp where ship = 'O''Brien'`: `as \'`, "--title": "-- and a space"})
+	})
+}
+
+func TestQueryWithoutMatchNamesTheRightSpelling(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"Age":80}'`)
+		for _, line := range []string{
+			"select * where age > 70", "select count(*) where age > 70", "query --scan --count --where 'age > 70'",
+		} {
+			assert.Contains(t, s.ok(line), "but some have Age", line)
+		}
+		require.NotContains(t, s.ok("select * where Age > 90 or other = 1"), "warning")
+	})
+}

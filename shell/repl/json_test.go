@@ -38,8 +38,9 @@ func TestJSONOverSeveralLines(t *testing.T) {
 		require.Equal(t, "{\"a\":\n1}", y.value("k"))
 	})
 	atPrompt(t, "a bracket alone is a value", func(t *testing.T, y *typist) {
-		y.types("set a s {")
-		require.Contains(t, y.shown.String(), "warning: the last word")
+		y.types("set a s {", "y")
+		require.Contains(t, y.shown.String(), "warning: an open bracket")
+		y.s.AcceptAmbiguous = nil
 		require.Zero(t, y.runsFile("set b s [\n\nset c s {\n\"set\" d s }\n"))
 		require.Equal(t, "{[{}", y.value("a")+y.value("b")+y.value("c")+y.value("d"))
 	})

@@ -63,10 +63,17 @@ func (p *prompt) open() {
 func (p *prompt) attach() {
 	p.s.Interactive = true
 	p.s.Prompt, p.s.More = p, p.ask
+	p.s.AcceptAmbiguous = p.acceptAmbiguous
 	p.s.Secret = func(prompt string) (string, error) { // the editor holds what was typed ahead
 		return p.rl.ReadLine(lineedit.Request{Prompt: prompt, Secret: true})
 	}
 	allowSource(p.s)
+}
+
+func (p *prompt) acceptAmbiguous([]string) bool {
+	answer, err := p.ask("run the command as it is? [y/N] ")
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return err == nil && (answer == "y" || answer == "yes")
 }
 
 // History implements cli.Prompt.
@@ -120,7 +127,6 @@ func (p *prompt) run(ctx context.Context, text string) (understood bool) {
 		syntaxError(p.s, "syntax", text, err)
 		return false
 	}
-	warnOfBracket(p.s, commands)
 	ctx, stop := p.interruptible(ctx)
 	defer stop()
 	for p.s.Queued = commands; len(p.s.Queued) > 0; {

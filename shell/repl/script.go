@@ -100,7 +100,6 @@ func runScript(ctx context.Context, s *command.Session, o Options, r io.Reader) 
 			failed = cmp.Or(failed, status)
 		}
 		s.At = o.place(first)
-		warnOfBracket(s, commands)
 		for s.Queued = commands; len(s.Queued) > 0 && goesOn(); {
 			status = s.Run(ctx, s.Dequeue())
 			if s.Stops(status) {
@@ -282,19 +281,6 @@ func beginsCommand(line string) bool {
 		return false
 	}
 	return strings.HasPrefix(first, `\`) || command.Name(strings.Fields(first)) != ""
-}
-
-// warnOfBracket tells whoever has begun JSON with a bracket alone that the command does not wait for the rest.
-func warnOfBracket(s *command.Session, commands [][]parse.Word) {
-	if len(commands) == 0 {
-		return
-	}
-	words := commands[len(commands)-1]
-	last := words[len(words)-1]
-	if !last.Literal && last.Text != "" && strings.Trim(last.Text, "{[") == "" && s.Printer.People() {
-		s.PrintWarnings([]string{"the last word is taken as the text " + last.Text +
-			`; JSON goes on in the next line if it begins as in {"name": or with a single quote`})
-	}
 }
 
 // syntaxError shows the line with a caret under the mistake.

@@ -73,3 +73,47 @@ func TestOnlyOpenChangesWaitForTheNextLine(t *testing.T) {
 		assert.Equal(t, want, parse.AwaitsClause(line, commands[0]), line)
 	}
 }
+
+func TestCommentsAndLineEndsWithinTheLead(t *testing.T) {
+	for _, update := range []string{
+		"UPDATE\n  temp\nSET n = 0\nWHERE n = 1", "update\ntemp set n = 0 where n = 1",
+		"update -- a\n temp -- b\n\n-- c\n# d\nset -- e\n-- f\n n = 0\n-----\nwhere n = 1;",
+		"-----\n--- title ---\nupdate temp set\n-- n = 5,\nn = 0 where n = 1 -----",
+	} {
+		for _, whole := range []bool{false, true} {
+			script := threeRecords + update + "\ndelete -- g\n\nfrom -- h\ntemp where n = 0 --yes"
+			exit, records, errs := play(t, Options{Whole: whole}, strings.NewReader(script))
+			assert.Equal(t, command.ExitOK, exit, "%q: %s", update, errs)
+			assert.Equal(t, 2, records, "%q", update)
+		}
+	}
+}
+
+func TestCommentAfterSelect(t *testing.T) {
+	for _, text := range []string{
+		"select\n-- status,\nn from temp", "select -- status,\n n from temp", "select -- a b\n-- c\nn\nfrom temp",
+		"select -- taken from the orders\n n from temp",
+		"select -- n from temp", "select -- n from temp\nversion", "select -- 'n from temp'\nversion",
+		"select -- n\nfrom temp",
+	} {
+		atPrompt(t, text, func(t *testing.T, y *typist) {
+			y.types(`set k s {"status":"open","n":4711}`, text)
+			require.Zero(t, y.runsFile(text), y.shown.String())
+			require.Equal(t, 2, strings.Count(y.shown.String(), "4711"), y.shown.String())
+			require.NotContains(t, y.shown.String(), "open")
+		})
+	}
+}
+
+func TestVariableInSingleQuotesStopsAStrictChange(t *testing.T) {
+	for line, left := range map[string]int{
+		`delete from temp where r <> '${w}'`: 2, `delete temp --where 'r <> "${w}"'`: 2,
+		`delete from temp where r <> "${w}"`: 1, `delete from temp where r <> ? --arg=${w}`: 1,
+		`delete from temp where r <> '\x24{w}'`: 0, `delete from temp where r <> '${other}'`: 0,
+	} {
+		script := `multi_set k a {"r":"eu"} b {"r":"us"}` + "\n" + line + " --yes --strict"
+		_, records, errs := play(t, Options{Variables: map[string]string{"w": "eu"}}, strings.NewReader(script))
+		assert.Equal(t, left, records, line)
+		assert.Equal(t, left == 2, strings.Contains(errs, "${w} is not replaced in single quotes"), "%s: %s", line, errs)
+	}
+}

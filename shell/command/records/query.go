@@ -166,6 +166,9 @@ func countQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query
 	if err != nil {
 		return err
 	}
+	if n == 0 {
+		c.ExplainNoMatch(ctx, q)
+	}
 	p := c.Properties()
 	p.Add("count", n)
 	return p.Done()
@@ -208,6 +211,8 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		if page.Cursor == "" || limit > 0 && shown == limit || c.PageFull(shown) {
 			if shown > 0 {
 				warnOfAbsent(c, absent)
+			} else {
+				c.ExplainNoMatch(ctx, q)
 			}
 			return endQuery(c, &page, shown, examined)
 		}

@@ -120,10 +120,13 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	}
 	r.openColumns(c)
 	sources := slices.Concat(r.GroupBy, r.Aggregates)
-	skipped := map[string]int64{}
+	skipped, matched := map[string]int64{}, false
 	absent := slices.Clone(sources)
 	for _, group := range result.Rows {
 		values := slices.Concat(group.Keys, group.Values)
+		for _, value := range values {
+			matched = matched || !slices.Contains([]string{"", "0", "null"}, string(value))
+		}
 		var cells []any
 		for _, col := range r.columns {
 			cells = append(cells, render.JSONCell(values[slices.Index(sources, col.source)]))
@@ -139,6 +142,9 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	}
 	if len(result.Rows) > 0 && result.Examined > 0 {
 		warnOfAbsent(c, absent)
+	}
+	if !matched {
+		c.ExplainNoMatch(ctx, r.Query)
 	}
 	warnings := r.doubtsOnElements()
 	for _, aggregate := range r.Aggregates {

@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// Any word can be a key or a value, so unquoted JSON, a trailing comment or SQL's SET can form a valid command that
+// writes the wrong records. Such a command may also be intended. It keeps its meaning and gets a warning, and a person
+// must confirm it. Quotes make a word unambiguous.
+
+// checkAmbiguity warns of ambiguous arguments. It returns a refusal if Session.AcceptAmbiguous rejects the change.
+func (c *Run) checkAmbiguity(v *Verb) error {
+	warnings := c.ambiguities(v)
+	c.PrintWarnings(warnings)
+	s := c.Session
+	if len(warnings) == 0 || !v.changesData() || s.AcceptAmbiguous == nil || s.Yes || c.FlagOn("dry_run") {
+		return nil
+	}
+	if s.AcceptAmbiguous(warnings) {
+		return nil
+	}
+	return &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": not confirmed, nothing was sent"}
+}
+
+func (c *Run) ambiguities(v *Verb) []string {
+	if (!v.changesData() && v.Model == "") || c.HasChangeStatement() {
+		return nil
+	}
+	var words []parse.Word
+	for _, arg := range c.Args {
+		words = append(words, parse.WordOf(arg))
+	}
+	// On a command line, the system's shell has removed the quotes that would show which words are meant literally.
+	hasQuotes := c.Session.Interactive || c.Session.ScriptLine != nil
+	var warnings []string
+	if hasQuotes {
+		warnings = append(warnings, trailingComment(words, c.Flags.ArgsLenAtDash(), v.Min))
+	}
+	if v.Writes {
+		warnings = append(warnings, splitJSON(words))
+	}
+	if v.Writes && hasQuotes {
+		warnings = append(warnings, openJSON(slices.Concat(words, c.flagWords("set_value"))))
+	}
+	if c.Verb == "set" {
+		warnings = append(warnings, sqlSet(words))
+	}
+	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
+}
+
+func (c *Run) flagWords(name string) []parse.Word {
+	if !c.Flags.Changed(name) {
+		return nil
+	}
+	return []parse.Word{parse.WordOf(c.Flags.Lookup(name).Value.String())}
+}
+
+func isBare(w parse.Word) bool { return !w.Literal }
+
+// trailingComment looks for a comment of SQL or C after a command's required arguments. dash is the number of
+// arguments before "--", or -1.
+func trailingComment(words []parse.Word, dash, required int) string {
+	warning := func(mark, otherwise string) string {
+		return "the words after " + mark + " are taken as arguments, not as a comment; " +
+			"begin a comment with #, or " + otherwise + " if they are arguments"
+	}
+	if dash >= required && slices.ContainsFunc(words[dash:], isBare) {
+		if first := words[dash].Text; first == "-" || !strings.HasPrefix(first, "-") {
+			return warning("--", "leave out the --")
+		}
+	}
+	for i := required; i < len(words)-1; i++ {
+		closed := slices.ContainsFunc(words[i+1:], func(w parse.Word) bool { return strings.HasSuffix(w.Text, "*/") })
+		switch w := words[i]; {
+		case isBare(w) && w.Text == "//":
+			return warning("//", "put the // in quotes")
+		case isBare(w) && strings.HasPrefix(w.Text, "/*") && closed:
+			return warning("/*", "put them in quotes")
+		}
+	}
+	return ""
+}
+
+// opensBracket reports whether a bare word begins with a bracket that it does not close.
+func opensBracket(w parse.Word) bool {
+	if w.Literal || strings.IndexAny(w.Text, "{[") != 0 || strings.ContainsAny(w.Text, " \t\r\n") {
+		return false
+	}
+	depth, _ := parse.Nesting(w.Text)
+	return depth > 0
+}
+
+func closesBracket(w parse.Word) bool {
+	depth, _ := parse.Nesting(w.Text)
+	return depth < 0
+}
+
+// splitJSON looks for a value that its spaces have split into several arguments.
+func splitJSON(words []parse.Word) string {
+	first := slices.IndexFunc(words, opensBracket)
+	if first < 0 || !slices.ContainsFunc(words[first+1:], closesBracket) {
+		return ""
+	}
+	return "the words in brackets are taken as separate arguments, not as one JSON value; " +
+		"put the whole value in single quotes, or write " + Quoted(words[first].Text) + " for a separate argument"
+}
+
+// openJSON looks for the first line of a JSON value, which the command has not waited to complete.
+func openJSON(words []parse.Word) string {
+	first := slices.IndexFunc(words, opensBracket)
+	if first < 0 || splitJSON(words) != "" {
+		return ""
+	}
+	text := words[first].Text
+	if err := json.NewDecoder(strings.NewReader(text)).Decode(new(any)); !errors.Is(err, io.ErrUnexpectedEOF) {
+		return ""
+	}
+	return "an open bracket is taken as text, not as the start of a JSON value; " +
+		"put JSON of several lines in single quotes, or write " + Quoted(text) + " for the text"
+}
+
+// sqlAssignment matches the arguments of SQL's SET. The word "to" alone is no evidence, as in "set mail1 to bob".
+var sqlAssignment = regexp.MustCompile(`(?i)^(\S+ [-+:]?= |(session|local|global) \S+ (:?=|to) |` +
+	`((search_path|client_\w+|timezone|datestyle|\w+_timeout) to|time zone) |transaction read (only|write)$)`)
+
+func sqlSet(words []parse.Word) string {
+	masked := Mapped(words, func(w parse.Word) string {
+		if w.Literal {
+			return "'"
+		}
+		return w.Text
+	})
+	if !sqlAssignment.MatchString(strings.Join(masked, " ")) {
+		return ""
+	}
+	return "set writes a record, and is not SQL's SET; " +
+		"leave the line out, or put the sort key and the value in quotes if the record is meant"
+}

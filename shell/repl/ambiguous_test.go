@@ -1,0 +1,79 @@
+package repl
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/command"
+)
+
+const twoRecords = "multi_set h 1 one 2 two"
+
+func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
+	for line, warning := range map[string]string{
+		`multi_set h 1 { "id": 1 } 2 { "id": 2 }`: "not as one JSON value",
+		`multi_set h 1 [1, 2, 3]`:                 "not as one JSON value",
+		`multi_set h 1 [ "a" ]`:                   "not as one JSON value",
+		`multi_set h 1 { id: 1, x: [] y: }`:       "not as one JSON value",
+		`batch_set h 1 [1, 2, 3, 4]`:              "not as one JSON value",
+		`multi_del h [1, 2, 1 ]`:                  "not as one JSON value",
+		`set h 1 {`:                               "an open bracket",
+		`set h 1 [1,`:                             "an open bracket",
+		`check_and_set h -c 1 -t exist -s 1 -v {`: "an open bracket",
+		`multi_del h 1 -- keep 2`:                 "after -- are taken as arguments",
+		`transaction del h 1 -- del h 2`:          "after -- are taken as arguments",
+		`batch_del h 1 -- "not" h`:                "after -- are taken as arguments",
+		`multi_set h 1 v -- new value`:            "after -- are taken as arguments",
+		`multi_del h 1 // keep 2`:                 "after // are taken as arguments",
+		`multi_del h 1 /* keep 2 */`:              "after /* are taken as arguments",
+		`set autocommit = 0;`:                     "SQL's SET",
+		`SET @n := 1`:                             "SQL's SET",
+		`SET search_path TO public`:               "SQL's SET",
+		`set session sql_safe_updates = 1`:        "SQL's SET",
+		`set time zone 'UTC'`:                     "SQL's SET",
+	} {
+		var ofScript string
+		atPrompt(t, "script "+line, func(t *testing.T, y *typist) {
+			y.s.Interactive, y.s.AcceptAmbiguous = false, nil
+			require.Equal(t, command.ExitOK, y.runsFile(twoRecords+"\n"+line), y.shown.String())
+			require.Contains(t, y.shown.String(), warning)
+			require.Equal(t, 1, strings.Count(y.shown.String(), "warning:"), y.shown.String())
+			ofScript = y.stored()
+		})
+		atPrompt(t, "prompt "+line, func(t *testing.T, y *typist) {
+			y.types(twoRecords)
+			before := y.stored()
+			y.types(line+";set next s v", "", line, "n", line, "y^C")
+			require.Equal(t, before, y.stored())
+			y.types(line, "y")
+			require.Equal(t, ofScript, y.stored())
+			require.NotEqual(t, before, ofScript)
+		})
+	}
+}
+
+func TestUnambiguousWriteRunsWithoutAQuestion(t *testing.T) {
+	atPrompt(t, "each line", func(t *testing.T, y *typist) {
+		for _, line := range []string{
+			`multi_set h 1 {"id": 1} 2 [1,2] 3 '[1, 2]' 4 {} 5 []`, `set h 1 { "id": 1 }`, `set h 1 [1, 2]`,
+			`multi_set h 1 "[1," 2, 3]`, `set h 1 "{"`, `set {user}:1 [a [2024-01,2024-02)`, `set h 1 }`,
+			`multi_del h 1 # keep 2`, `multi_del h 1 -- -x 2`, `multi_del -- h 1`, `multi_del h -- 1 2`, `set h 1 -- v`,
+			`multi_del h 1 "--" 2`, `multi_del h 1 -- "2"`, `multi_del h 1 --`, `multi_del h // 2`, `multi_del h 1 /* 2`,
+			`set a "=" 0`, `set = a b`, `set a b =`, `set mail1 to bob`, `set session id 5`, `multi_set a = 0`,
+		} {
+			y.shown.Reset()
+			y.types(line)
+			require.NotRegexp(t, "warning|error", y.shown.String(), line)
+		}
+	})
+}
+
+func TestAmbiguousReadOnlyWarns(t *testing.T) {
+	atPrompt(t, "a comment", func(t *testing.T, y *typist) {
+		y.types(twoRecords, "multi_get h 1 -- not 2")
+		require.Contains(t, y.shown.String(), "after -- are taken as arguments")
+		require.Contains(t, y.shown.String(), "two")
+	})
+}
