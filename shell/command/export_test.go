@@ -126,7 +126,7 @@ func TestExportWarnsOfAnEndingThatItDoesNotKnow(t *testing.T) {
 		s.ok("set k s v")
 		require.Contains(t, s.ok("export x.ods"), "the file holds JSON Lines")
 		require.Contains(t, s.read("x.ods"), `{"hash_key":`)
-		for _, rest := range []string{"x", "x.JSON.gz", "x.txt --format csv"} {
+		for _, rest := range []string{"x", "x.JSONL.gz", "x.txt --format csv"} {
 			require.NotContains(t, s.ok("export "+rest), "JSON Lines")
 		}
 	})

@@ -206,7 +206,11 @@ func (a *advice) String() string {
 
 // warning ends with the advice if that is for this column alone, or with the cell that prevents a conversion.
 func (a *advice) warning(c *surveyedColumn, problem string) string {
-	text := fmt.Sprintf("the column %.60q %s %s", c.name, problem, c.firstText)
+	example := c.firstText
+	if problem == quotedNumbers {
+		example = c.firstFormatted
+	}
+	text := fmt.Sprintf("the column %.60q %s %s", c.name, problem, example)
 	converts := slices.Contains(a.columns, c)
 	makesNumbers := func(v *conversion) bool { return v.kind == typeNumber }
 	switch {
@@ -215,7 +219,7 @@ func (a *advice) warning(c *surveyedColumn, problem string) string {
 	case !converts && c.codes.found() && slices.ContainsFunc(c.conversions, makesNumbers) && a.survey.canName(c):
 		return fmt.Sprintf("%s; it seems to hold codes, which %s keeps; if they are amounts, give the type number",
 			text, typesFlag(typeItem(c.name, typeText)))
-	case !converts && c.obstacle != "" && c.obstacle != c.firstText:
+	case !converts && c.obstacle != "" && c.obstacle != example:
 		return text + ", and " + c.obstacle
 	}
 	return text

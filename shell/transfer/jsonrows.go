@@ -20,6 +20,8 @@ type jsonRows struct {
 	members memberReader
 	columns map[string]*column // by name; emptied when full, for files in which names are data
 	row     row
+	// begun is set after the first document. isFrame says that this is the only one so far, and looks like a data frame.
+	begun, isFrame bool
 }
 
 // maxName bounds the name of a member, which can become a sort key.
@@ -38,6 +40,9 @@ func (r *jsonRows) atEnd() error {
 
 func (r *jsonRows) next() (*row, error) {
 	if err := r.jsonFramer.next(); err != nil {
+		if r.isFrame && errors.Is(err, io.EOF) {
+			r.warnings.add(0, wholeFrameWarning)
+		}
 		return nil, err
 	}
 	if r.doubtAt > 0 {
@@ -51,6 +56,8 @@ func (r *jsonRows) next() (*row, error) {
 	if err == nil {
 		err = r.members.each(r.text, r.add)
 	}
+	r.isFrame = !r.begun && r.array == 0 && r.row.looksLikeFrame(r.typed.m.KeyPrefix == "")
+	r.begun = true
 	if err == nil {
 		err = r.makePlain()
 	}

@@ -229,6 +229,7 @@ func (r *fieldRows) next() (*row, error) {
 		}
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
+			r.m.warnOfUnnamedIndex(r.columns[i])
 		}
 		r.row.cells = append(r.row.cells, cell{column: r.columns[i], text: f.JSON, binary: f.Binary})
 		r.row.text = append(append(append(append(r.row.text, f.Name...), '='), f.JSON...), ' ')

@@ -18,6 +18,7 @@ type mapper struct {
 	Options
 	format   Format
 	warnings warnings
+	notices  warnings // see NoticesOf
 	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
 	semicolons bool
 	// decimalCommas says that a cell has had one. doubtfulPoints are the columns with a number such as 1.234.

@@ -152,8 +152,8 @@ func (m *mapper) warnOfDataAsHeader(line int64) {
 		"and --header confirms it", line, adviceOnNoHeader))
 }
 
-// looksLikeData reports whether row i has numbers or dates, and no name above a column of those. Beside a name,
-// years and dates count only if their column has more of them.
+// looksLikeData reports whether row i has numbers, dates or a text that recurs in its column, and no name above a
+// column of numbers or dates. Beside a name, years and dates count only if their column has more of them.
 func (o outline) looksLikeData(i int) bool {
 	r := o[i]
 	if r.cell(0) == "" || o.headsValues(i) { // R and pandas leave the first name empty
@@ -162,11 +162,19 @@ func (o outline) looksLikeData(i int) bool {
 	hasName := slices.ContainsFunc(r.cells, func(text string) bool { return text != "" && !isValue(text) })
 	for at, text := range r.cells {
 		isHeading := hasName && isPeriod(text) && !o[i+1:].columnHasOnly(at, isPeriod)
-		if isValue(text) && shapeOf(text) != "" && !isHeading {
+		if (isValue(text) && shapeOf(text) != "" && !isHeading) || o.recursBelow(i, at) {
 			return true
 		}
 	}
 	return false
+}
+
+// recursBelow reports whether a cell of row i recurs in its column, other than in a repetition of the whole row.
+func (o outline) recursBelow(i, at int) bool {
+	text := o[i].cell(at)
+	return text != "" && slices.ContainsFunc(o[i+1:], func(r outlineRow) bool {
+		return r.cell(at) == text && !slices.Equal(r.cells, o[i].cells)
+	})
 }
 
 // longestShaped bounds the cells whose shapes are compared.

@@ -50,6 +50,9 @@ type column struct {
 	// doubtfulPoint is the line of its first number such as 1.234. decimalPoints says that it has had one such as 1.5.
 	doubtfulPoint int64
 	decimalPoints bool
+	// timeNoted says that its times have been reported. timeChecks counts the cells examined for that.
+	timeNoted  bool
+	timeChecks int64
 	// codes is nil unless its numbers are inferred under --decimal_comma.
 	codes *codeSigns
 }

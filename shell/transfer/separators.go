@@ -35,7 +35,11 @@ func (m *mapper) notePoint(r *row, c *cell, text string) {
 func (m *mapper) warningsOfPoints() []string {
 	var all warnings
 	for _, c := range m.doubtfulPoints {
-		if !m.semicolons && (!m.decimalCommas || c.decimalPoints) {
+		suggested := m.semicolons || m.decimalCommas
+		if c.decimalPoints { // a number such as 1.5 in the same column outweighs either sign alone
+			suggested = m.semicolons && m.decimalCommas
+		}
+		if !suggested {
 			continue
 		}
 		flags := "--decimal_comma"

@@ -39,6 +39,7 @@ type Types struct {
 	// Auto asks for the types of the columns that are not named. They are taken from Inferred.
 	Auto     bool
 	Inferred InferredTypes
+	allText  bool
 	names    []string
 	given    map[string]cellType // by folded name
 }
@@ -49,7 +50,6 @@ type InferredTypes map[string]cellType
 // ParseTypes reads the items of --types: auto, text, or COLUMN=TYPE.
 func ParseTypes(items []string) (Types, error) {
 	t := Types{given: map[string]cellType{}}
-	allText := false
 	for _, item := range items {
 		at := strings.LastIndexAny(item, "=:")
 		word := strings.ToLower(strings.TrimSpace(item[at+1:]))
@@ -58,7 +58,7 @@ func ParseTypes(items []string) (Types, error) {
 		case at < 0 && word == "auto":
 			t.Auto = true
 		case at < 0 && kind == typeText:
-			allText = true
+			t.allText = true
 		case name == "" || kind == "":
 			return t, fmt.Errorf("--types has %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json", item)
 		case t.given[fold(name)] == kind: // two warnings may advise the same item
@@ -69,7 +69,7 @@ func ParseTypes(items []string) (Types, error) {
 			t.given[fold(name)] = kind
 		}
 	}
-	if t.Auto && allText {
+	if t.Auto && t.allText {
 		return t, errors.New("--types has both auto and text; write COLUMN=text for a single column")
 	}
 	return t, nil
@@ -91,11 +91,14 @@ func typesFlag(items ...string) string {
 
 // appendField appends the JSON that a cell becomes in a document.
 func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
-	kind := m.Types.given[c.folded]
-	switch {
-	case r.isNull(c):
+	if r.isNull(c) {
 		return append(out, "null"...), nil
-	case r.json && kind == "":
+	}
+	kind := m.Types.given[c.folded]
+	if kind == "" {
+		m.noteTimes(r, c)
+	}
+	if r.json && kind == "" {
 		m.Survey.observe(m, r, c)
 		return jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
 	}

@@ -41,7 +41,8 @@ type surveyedColumn struct {
 	counts map[cellType]int64
 	// formatted counts the texts that people would call numbers, and dates those that are dates but do not sort.
 	formatted, dates int64
-	firstText        string // with its line
+	// firstText and firstFormatted are examples, with their lines.
+	firstText, firstFormatted string
 	// pointed says that it has a number such as 1.234, which is inferred as text under --decimal_comma.
 	pointed bool
 	// headers counts the files whose header has it, of which lastHeader is the latest.
@@ -157,6 +158,9 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 	switch {
 	case len(content) > longestNumber:
 	case formattedNumber.Match(content), c.json && fraction.Match(content):
+		if c.formatted == 0 {
+			c.firstFormatted = describeCell(r, content)
+		}
 		c.formatted++
 	case sortedDate.Match(content):
 		c.sortedDates++

@@ -216,9 +216,18 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 // endingWarnings reports a file such as x.ods, which gets JSON Lines because its ending names no format.
 func endingWarnings(c *cli.Run) []string {
 	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
-		return nil
+		return plainJSONWarnings(c)
 	}
 	return []string{"the file holds JSON Lines, because export knows no format with its ending; spreadsheets open .xlsx, and --format names the format"}
+}
+
+// plainJSONWarnings reports a file that gets JSON Lines although its name promises a single JSON value.
+func plainJSONWarnings(c *cli.Run) []string {
+	if textfile.Ending(c.Text(0)) != ".json" || !strings.EqualFold(cmp.Or(c.FlagText("format"), "json"), "json") {
+		return nil
+	}
+	return []string{"the file holds JSON Lines, which readers of a single JSON value refuse; " +
+		"read it line by line, as with lines=True in pandas, and name it .jsonl to end this warning"}
 }
 
 // exportStream writes nothing but records to standard output. The summary goes to standard error.

@@ -100,6 +100,7 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
 		e.warnings = append(e.warnings, "the file holds JSON Lines in spite of its ending: no other format keeps the types of bins")
 	}
+	e.warnings = append(e.warnings, plainJSONWarnings(c)...)
 	return exportScan(c, e)
 }
 

@@ -52,6 +52,7 @@ type importer struct {
 	census       keyCensus // only if the plan rejects rows because of their keys
 	warnings     []string  // besides those of the readers
 	fileWarnings []string  // of the readers
+	notices      []string  // of the readers; they do not stop a strict import
 	causes       []string  // of the first rejects
 
 	spooled map[string]string // the temporary copies of pipes, by the pipes' names

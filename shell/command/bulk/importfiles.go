@@ -36,7 +36,7 @@ func inputFiles(args []string) (files []string, err error) {
 	for _, arg := range args {
 		info, err := os.Stat(arg)
 		if err == nil && info.IsDir() {
-			return nil, cli.Usagef(arg + " is a directory; name its files, as in " + filepath.Join(arg, "*.json.gz"))
+			return nil, refuseDirectory(arg)
 		}
 		matches := []string{arg}
 		if err != nil { // the prompt does not expand patterns, nor does Windows
@@ -186,6 +186,11 @@ func (m *importer) keepWarnings() {
 	if m.in == nil {
 		return
 	}
+	for _, text := range transfer.NoticesOf(m.in) {
+		if !slices.Contains(m.notices, text) && len(m.notices) < maxFileWarnings {
+			m.notices = append(m.notices, text)
+		}
+	}
 	for _, text := range m.in.Warnings() {
 		known := slices.ContainsFunc(m.fileWarnings, func(kept string) bool { return kept == text || strings.HasSuffix(kept, ": "+text) })
 		switch {
@@ -200,7 +205,7 @@ func (m *importer) keepWarnings() {
 
 func (m *importer) allWarnings() []string {
 	m.keepWarnings()
-	return slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.causes)
+	return slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.notices, m.causes)
 }
 
 // loadState reads the resume file of an interrupted run.

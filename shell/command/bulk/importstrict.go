@@ -32,8 +32,8 @@ func (m *importer) rehearse(ctx context.Context, resumes bool) error {
 	return err
 }
 
-// doubts returns the warnings that stop a strict import, once it has read all files. An empty file and the table's
-// rules for expiry are not among them, since they involve no guess.
+// doubts returns the warnings that stop a strict import, once it has read all files. An empty file, the table's
+// rules for expiry and the readers' notices are not among them, since they involve no guess.
 func (m *importer) doubts() []string {
 	m.keepWarnings()
 	all := slices.Concat(m.warnings, m.planWarnings(), m.fileWarnings, m.repeats.warnings())

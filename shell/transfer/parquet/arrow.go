@@ -14,6 +14,7 @@ const arrowSchemaKey = "ARROW:schema"
 // arrowType is what Arrow's schema says of a leaf.
 type arrowType struct {
 	unit time.Duration // 0 = it is no duration
+	bits int64         // of an integer; otherwise 0
 	// extension names the type that a program has defined for the leaf, or for a field above it.
 	extension, parameters []byte
 }
@@ -29,6 +30,8 @@ const (
 	entryKey      = 0
 	entryValue    = 1
 	durationUnit  = 0
+	integerBits   = 0
+	kindInteger   = 2
 	kindDuration  = 18
 )
 
@@ -111,7 +114,7 @@ func (s *arrowSchema) addLeaves(fields int64, parent arrowType, depth int) bool 
 
 // typeOf returns the type of a field, which keeps its parent's extension unless it has its own.
 func (s *arrowSchema) typeOf(field int64, t arrowType) arrowType {
-	t.unit = s.unitOf(field)
+	t.unit, t.bits = s.unitOf(field), s.bitsOf(field)
 	entries := s.follow(s.field(field, fieldMetadata))
 	for i := int64(0); entries != 0 && i < s.number(entries, 4) && s.visits <= len(s.data); i++ {
 		s.visits++
@@ -138,8 +141,23 @@ func (s *arrowSchema) text(table, number int64) []byte {
 	return rest[:min(size, longest, int64(len(rest)))]
 }
 
+func (s *arrowSchema) hasKind(field, kind int64) bool {
+	at := s.field(field, fieldTypeKind)
+	return at != 0 && s.number(at, 1) == kind
+}
+
+func (s *arrowSchema) bitsOf(field int64) int64 {
+	if !s.hasKind(field, kindInteger) {
+		return 0
+	}
+	if at := s.field(s.follow(s.field(field, fieldType)), integerBits); at != 0 {
+		return s.number(at, 4)
+	}
+	return 0
+}
+
 func (s *arrowSchema) unitOf(field int64) time.Duration {
-	if kind := s.field(field, fieldTypeKind); kind == 0 || s.number(kind, 1) != kindDuration {
+	if !s.hasKind(field, kindDuration) {
 		return 0
 	}
 	at := s.field(s.follow(s.field(field, fieldType)), durationUnit)

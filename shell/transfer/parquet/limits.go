@@ -65,6 +65,9 @@ func checkFooter(input *io.SectionReader) ([]format.SchemaElement, error) {
 type pageBudget struct {
 	input  *io.SectionReader
 	codecs codecs
+	// padded says that pages end with spare bytes. For each such page of byte arrays, the library prints a message
+	// to standard error that cannot be turned off.
+	padded bool
 
 	memory, copies, files int64
 }
@@ -83,11 +86,16 @@ func (b *pageBudget) add(leaf *node, chunk *format.ColumnChunk) (spooled *spoole
 	if err != nil {
 		return nil, err
 	}
-	if size.canSpool && size.dictionary+size.largest >= spoolFrom {
+	canStream := first.codec == nil || streamers[first.codec.CompressionCodec()] != nil
+	if size.canSpool && canStream && size.dictionary+size.largest >= spoolFrom {
 		const perValue = 12 // the place of each value of the dictionary, or its length
 		spooled = &spooledColumn{page: first, pages: pages}
 		b.files, b.memory = b.files+size.dictionary+size.largest, b.memory+perValue*size.listed
 	} else {
+		if size.canSpool && b.padded {
+			inMemory := spoolFile{inMemory: true}
+			spooled = &spooledColumn{page: first, pages: pages, dictionaryFile: inMemory, pageFile: inMemory}
+		}
 		if size.hasDeltas && size.largest <= maxPageMemory {
 			size, err = measure(first, pages, (*page).memory)
 		}

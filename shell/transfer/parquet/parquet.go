@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	parquetgo "github.com/parquet-go/parquet-go"
 
@@ -86,7 +88,7 @@ func (r *reader) metadata(key string) string {
 	return value
 }
 
-func (r *reader) Warnings() []string { return r.warnings }
+func (r *reader) Warnings() []string { return slices.Concat(r.warnings, r.nonFiniteWarnings()) }
 
 func (r *reader) Next() ([]transfer.Field, error) {
 	fields, err := r.next()
@@ -137,6 +139,7 @@ func (r *reader) nextGroup() error {
 		return nil
 	}
 	budget := pageBudget{input: r.input, codecs: r.codecs}
+	budget.padded = strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 	for _, field := range r.fields {
 		for _, leaf := range field.leaves {
 			spooled, err := budget.add(leaf, &metadata.Columns[leaf.column])

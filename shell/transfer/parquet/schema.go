@@ -34,6 +34,8 @@ type node struct {
 	cursor *cursor
 	write  valueWriter
 	binary bool
+	// nonFinite says that NaN or an infinity has been read.
+	nonFinite bool
 }
 
 func (n *node) is(r format.FieldRepetitionType) bool { return n.RepetitionType.V == r }
@@ -241,8 +243,11 @@ func (a *assembly) leaf(n *node) error {
 	if v == nil {
 		return err
 	}
+	from := len(a.out)
 	if a.out, err = n.write(a.out, v); err != nil {
 		a.fault = fmt.Errorf("%.60s: %w", n.Name, err)
+	} else if a.out[from] == '"' && n.isFloat() {
+		n.nonFinite = true
 	}
 	return nil
 }

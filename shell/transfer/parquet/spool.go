@@ -20,11 +20,11 @@ import (
 // of megabytes. The library holds a page in memory up to three times. Such a column is therefore spooled: each page
 // is unpacked into a temporary file (unpack.go), from which one value is read at a time.
 
-// canSpool reports whether a spooledColumn can read a page.
+// canSpool reports whether a spooledColumn can decode a page once it is unpacked.
 func (p *page) canSpool() bool {
 	_, encoding := p.content()
 	v1 := &p.header.DataPageHeader.V
-	return p.leaf.Type.V == format.ByteArray && (p.codec == nil || streamers[p.codec.CompressionCodec()] != nil) &&
+	return p.leaf.Type.V == format.ByteArray &&
 		(encoding == format.Plain || encoding == format.DeltaLengthByteArray || isIndexed(encoding)) &&
 		(p.header.Type != format.DataPage ||
 			(p.leaf.repetition == 0 || v1.RepetitionLevelEncoding == format.RLE) && (p.leaf.definition == 0 || v1.DefinitionLevelEncoding == format.RLE))

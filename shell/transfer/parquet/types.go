@@ -3,6 +3,7 @@ package parquet
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/parquet-go/parquet-go/deprecated"
@@ -34,7 +35,7 @@ func markFutureTypes(schema []format.SchemaElement, footer []byte) error {
 	return nil
 }
 
-// applyArrowTypes gives durations and periods their writers.
+// applyArrowTypes gives durations and periods their writers, and marks the types that have none.
 func applyArrowTypes(leaves []*node, schema string) {
 	// A program that rewrites a file may keep a schema that no longer fits it. The columns are readable without.
 	types, err := arrowTypes(schema)
@@ -53,6 +54,9 @@ func applyArrowTypes(leaves []*node, schema string) {
 		case name == "", name == "arrow.json", name == "arrow.parquet.variant", name == "arrow.uuid" && !leaf.binary:
 		default:
 			leaf.unknown = name
+		}
+		if t.bits > 64 && leaf.binary { // Polars's Int128 and UInt128
+			leaf.unknown = fmt.Sprintf("an integer of %d bits", t.bits)
 		}
 		if t.unit != 0 {
 			write = durationWriter(t.unit)
@@ -131,4 +135,21 @@ func (r *reader) warnOfUnknownTypes() {
 				"convert it to text first, or leave it out with --ignore_columns", field.Name, name))
 		}
 	}
+}
+
+// isFloat reports whether a leaf holds floating-point numbers.
+func (n *node) isFloat() bool {
+	_, isHalf := n.LogicalType.Value.(*format.Float16Type)
+	return n.Type.V == format.Float || n.Type.V == format.Double || (isHalf && !n.binary)
+}
+
+// nonFiniteWarnings names the columns in which NaN or an infinity has been read so far.
+func (r *reader) nonFiniteWarnings() (all []string) {
+	for _, field := range r.fields {
+		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.nonFinite }) {
+			all = append(all, fmt.Sprintf("the column %.60q has NaN or an infinity, which JSON lacks and which is read as "+
+				"text; replace it with null first if it stands for a missing value", field.Name))
+		}
+	}
+	return all
 }

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"testing"
 
 	parquetgo "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress"
 	"github.com/parquet-go/parquet-go/variant"
 	"github.com/stretchr/testify/require"
 
@@ -125,5 +127,87 @@ func TestOlderLZ4WithAndWithoutFrames(t *testing.T) {
 		require.Equal(t, want, string(got))
 		_, err = decodeOlderLZ4(make([]byte, len(want)-1), []byte(page))
 		require.Error(t, err)
+	}
+}
+
+// warningsAfter returns the warnings of a file that has been read to its end.
+func warningsAfter(t *testing.T, file []byte, o transfer.Options) string {
+	r, err := transfer.NewReader("", bytes.NewReader(file), o)
+	require.NoError(t, err)
+	for err == nil {
+		_, err = r.Next()
+	}
+	require.ErrorIs(t, err, io.EOF)
+	warnings := strings.Join(r.Warnings(), " | ")
+	require.NoError(t, r.(io.Closer).Close())
+	return warnings
+}
+
+func TestNonFiniteNumbersAreReported(t *testing.T) {
+	type row struct {
+		ID   int       `parquet:"id"`
+		X    float64   `parquet:"x"`
+		List []float32 `parquet:"list,list"`
+		Text string    `parquet:"text"`
+	}
+	finite := row{ID: 1, X: 1e300, List: []float32{0}, Text: "NaN"}
+	require.Empty(t, warningsAfter(t, write(t, []row{finite}), documents))
+	file := write(t, []row{finite, {ID: 2, X: math.NaN()}})
+	require.Regexp(t, `^the column "x" has NaN or an infinity[^|]*$`, warningsAfter(t, file, documents))
+	file = write(t, []row{{List: []float32{1, float32(math.Inf(-1))}}, finite})
+	require.Regexp(t, `^the column "list" has NaN or an infinity[^|]*$`, warningsAfter(t, file, documents))
+}
+
+func TestUnnamedIndexOfPandasIsReported(t *testing.T) {
+	const index = "__index_level_0__"
+	type row struct {
+		ID    int `parquet:"id"`
+		Index int `parquet:"__index_level_0__"`
+	}
+	file := write(t, []row{{1, 0}, {2, 2}})
+	require.Contains(t, warningsAfter(t, file, documents), "--ignore_columns "+index)
+	require.Empty(t, warningsAfter(t, file, transfer.Options{HashKey: "id", Document: true, Ignore: []string{index}}))
+	require.Empty(t, warningsAfter(t, file, transfer.Options{HashKey: index, Document: true}))
+}
+
+// wideSchema is Polars's schema of id (Int64), big (Int128), u (UInt128) and l (a list of Int128).
+const wideSchema = "" +
+	"/////zsBAAAEAAAA8v///xQAAAAEAAEAAAAKAAsACAAKAAQA+P///wwAAAAIAAgAAAAEAAQAAADIAAAAmAAAAGQAAAAEAAAANP///1AAAABE" +
+	"AAAACAAAAAEVAAABAAAABAAAAFD///8gAAAAEAAAAAgAAAABAgAAAAAAAEj///+AAAAAAQAAAAQAAABpdGVtAAAAAPz///8EAAQAAQAAAGwA" +
+	"AACQ////JAAAABAAAAAIAAAAAQIAAAAAAAD2////gAAAAAAABgAIAAQAAQAAAHUAAADA////IAAAABAAAAAIAAAAAQIAAAAAAAC4////gAAA" +
+	"AAEAAAADAAAAYmlnAOz///84AAAAIAAAABgAAAABAgAAEAASAAQAEAARAAgAAAAMAAAAAAD0////QAAAAAEAAAAIAAkABAAIAAIAAABpZAA="
+
+func TestWideIntegersAreReported(t *testing.T) {
+	type row struct {
+		ID   int64      `parquet:"id"`
+		Big  [16]byte   `parquet:"big"`
+		U    [16]byte   `parquet:"u"`
+		List [][16]byte `parquet:"l,list"`
+	}
+	file := write(t, []row{{}}, parquetgo.KeyValueMetadata(arrowSchemaKey, wideSchema))
+	require.Equal(t, 3, strings.Count(warningsOf(t, file), "not understood (an integer of 128 bits)"))
+	require.Empty(t, warningsOf(t, write(t, []row{{}})))
+}
+
+// The library prints a message for each padded page that it reads, so it must not get those of fastparquet.
+func TestTextsOfFastparquetBypassTheLibrary(t *testing.T) {
+	type row struct {
+		ID   string  `parquet:"id,plain"`
+		Note *string `parquet:"note,optional,dict"`
+	}
+	for _, codec := range []compress.Codec{&parquetgo.Uncompressed, &parquetgo.Snappy, &parquetgo.Lz4Raw} {
+		file := write(t, []row{{"a", new("x")}, {"b", nil}}, parquetgo.Compression(codec),
+			parquetgo.DataPageVersion(1), parquetgo.CreatedBy("fastparquet-python", "1", "0"))
+		require.Equal(t, []string{`{"id":"a","note":"x"}`, `{"id":"b","note":null}`}, read(file, documents))
+
+		rows, err := Open(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), func(string) bool { return false })
+		require.NoError(t, err)
+		_, err = rows.Next()
+		require.NoError(t, err)
+		for _, field := range rows.(*reader).fields {
+			require.Nil(t, field.cursor.pages)
+			require.Nil(t, field.cursor.spooled.pageFile.file)
+		}
+		require.NoError(t, rows.Close())
 	}
 }

@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,12 +19,19 @@ import (
 )
 
 // spoolFile is a temporary file that holds one unpacked page. It is created when it is first needed.
-type spoolFile struct{ file *os.File }
+type spoolFile struct {
+	file *os.File
+	// inMemory does without the file, for pages that are within the limit of memory.
+	inMemory bool
+}
 
 // unpack returns the content of a page, which may have up to size bytes. It is valid until the next call.
 func (f *spoolFile) unpack(codec compress.Codec, packed *io.SectionReader, size int64) (_ *io.SectionReader, err error) {
 	if codec == nil || packed.Size() == 0 {
 		return packed, nil
+	}
+	if f.inMemory {
+		return unpackInMemory(codec, packed, size)
 	}
 	if f.file == nil {
 		if f.file, err = os.CreateTemp("", "arion-page-*"); err != nil {
@@ -39,6 +47,18 @@ func (f *spoolFile) unpack(codec compress.Codec, packed *io.SectionReader, size 
 		return nil, corrupt(err)
 	}
 	return io.NewSectionReader(f.file, 0, out.written), nil
+}
+
+func unpackInMemory(codec compress.Codec, packed *io.SectionReader, size int64) (*io.SectionReader, error) {
+	data := make([]byte, packed.Size())
+	_, err := io.ReadFull(tail(packed, 0), data)
+	if err == nil {
+		data, err = codec.Decode(make([]byte, max(0, size)), data)
+	}
+	if err != nil {
+		return nil, corrupt(err)
+	}
+	return io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), nil
 }
 
 func (f *spoolFile) remove() error {
