@@ -62,7 +62,7 @@ function App() {
       ${cluster && error && html`<${Problem} text=${'Not up to date: ' + error} />`}
       ${cluster ? html`<${Page} key=${visit} cluster=${cluster} place=${rest} query=${query} />` : html`<${Loading} error=${error} />`}
     </main>
-    <${Dialogs} />`;
+    <div><${Dialogs} /></div>`; // without a parent of its own, each poll would reinsert an open dialog and end its modality
 }
 
 render(html`<${App} />`, document.body);
