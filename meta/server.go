@@ -341,6 +341,7 @@ func (s *Server) serve(loops context.Context, deps Deps, front Front) {
 	front(d, mux, pages)
 	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
 	s.loop.Go(func() { d.DriveLoads(loops) })
+	s.loop.Go(func() { d.RefreshNames(loops) })
 	s.loop.Go(func() { nodes.InviteNodes(loops) })
 	s.rpc = s.node.Port(mux, pages)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()

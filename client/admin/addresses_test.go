@@ -40,3 +40,10 @@ func TestFailedListingIsNoUnknownNode(t *testing.T) {
 		require.Equal(t, "typed:1", n.Name)
 	})
 }
+
+func TestCommandsNeedNoLookupOfTheLeadersName(t *testing.T) {
+	require.Equal(t, "10.0.0.2:1", firstMeta("meta1:1", "10.0.0.2:1"))
+	require.Equal(t, "meta1:1", firstMeta("meta1:1", "service:1"))
+	require.Equal(t, "10.0.0.1:1", firstMeta("10.0.0.1:1", "10.0.0.2:1"))
+	require.Empty(t, firstMeta("", "10.0.0.2:1"))
+}

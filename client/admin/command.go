@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -159,12 +160,24 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	}
 	// After any other error there are no facts, which leaves the servers known at first.
 	var servers []string
-	for _, addr := range slices.Concat([]string{facts.Get("primary_meta_server")}, known, strings.Split(facts.Get("meta_servers"), ",")) {
+	first := firstMeta(facts.Get("primary_meta_server"), a.c.KnownMetaServers()[0])
+	for _, addr := range slices.Concat([]string{first}, known, strings.Split(facts.Get("meta_servers"), ",")) {
 		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
 			servers = append(servers, addr)
 		}
 	}
 	return servers, nil
+}
+
+// firstMeta returns the leader, unless that would need a DNS lookup although the server that has just answered needs
+// none. That server forwards commands to the leader.
+func firstMeta(leader, answered string) string {
+	_, leaderErr := netip.ParseAddrPort(leader)
+	_, answeredErr := netip.ParseAddrPort(answered)
+	if leader != "" && leaderErr != nil && answeredErr == nil {
+		return answered
+	}
+	return leader
 }
 
 // converted returns the entries of a reply as a type of this package.

@@ -104,7 +104,7 @@ func (s *service) answerProbe([]byte) []byte {
 }
 
 func (p *probes) refusesConnections(ctx context.Context, address string) bool {
-	c, err := p.env.Dial(ctx, "tcp", address)
+	c, err := p.env.DialPeer(ctx, "tcp", address)
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}

@@ -10,6 +10,8 @@ import (
 	mathrand "math/rand/v2"
 	"net"
 	"time"
+
+	"github.com/arionkv/arion/internal/resolver"
 )
 
 // Env is the environment of one server. A nil field stands for the real thing, so the zero Env is
@@ -62,11 +64,20 @@ func (e Env) Dial(ctx context.Context, network, address string) (net.Conn, error
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// DialTimeout is net.DialTimeout.
+// DialPeer is Dial for a server of the same cluster. While the name service is slow or fails, it uses the last known
+// addresses of the host.
+func (e Env) DialPeer(ctx context.Context, network, address string) (net.Conn, error) {
+	if e.Network != nil {
+		return e.Network.Dial(ctx, network, address)
+	}
+	return resolver.Shared.Dial(ctx, network, address, 0)
+}
+
+// DialTimeout is DialPeer with a timeout.
 func (e Env) DialTimeout(network, address string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return e.Dial(ctx, network, address)
+	return e.DialPeer(ctx, network, address)
 }
 
 // Now reads the machine's monotonic clock. Compare the result only with others of Now or Running.

@@ -161,7 +161,7 @@ func (g *Gossip) member(n *memberlist.Node, alive bool) {
 	if !alive {
 		g.reports.forget(endpoint.NodeID, endpoint.Boot)
 	}
-	if !g.members.put(endpoint, alive) {
+	if !g.members.put(endpoint, n.Address(), alive) {
 		return
 	}
 	g.metrics.members.Set(float64(g.members.count()))

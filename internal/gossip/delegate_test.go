@@ -110,7 +110,7 @@ func TestWhoMayBeAMember(t *testing.T) {
 		require.ErrorIs(t, admit(n), errMalformed)
 	}
 	for id := range int64(maxOrigins) {
-		g.members.put(&arion.NodeEndpoint{NodeID: id + 1}, true)
+		g.members.put(&arion.NodeEndpoint{NodeID: id + 1}, "", true)
 	}
 	require.Error(t, admit(peerNode(maxOrigins+1, 1)))
 	require.NoError(t, admit(peerNode(7, 2)), "a restart needs no room")

@@ -25,6 +25,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -39,6 +40,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/resolver"
 	"github.com/arionkv/arion/internal/retry"
 )
 
@@ -208,9 +210,7 @@ func (g *Gossip) config() (*memberlist.Config, error) {
 	return conf, nil
 }
 
-// hostPort splits an address and resolves its host, since memberlist takes only IP addresses. It
-// may block on DNS.
-func hostPort(addr string) (string, int, error) {
+func splitHostPort(addr string) (string, uint16, error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
 		return "", 0, fmt.Errorf("gossip address %q: %w", addr, err)
@@ -219,8 +219,15 @@ func hostPort(addr string) (string, int, error) {
 	if err != nil {
 		return "", 0, fmt.Errorf("gossip address %q: %w", addr, err)
 	}
+	return host, uint16(port), nil
+}
+
+// hostPort splits this node's own address and resolves its host, since memberlist takes only IP addresses. It
+// may block on DNS.
+func hostPort(addr string) (string, int, error) {
+	host, port, err := splitHostPort(addr)
 	if host == "" {
-		return "", int(port), nil
+		return "", int(port), err
 	}
 	ips, err := net.LookupHost(host) // returns an IP address as it is
 	if err != nil || len(ips) == 0 {
@@ -241,7 +248,7 @@ func (g *Gossip) setEndpoint(e *arion.NodeEndpoint) error {
 
 // learnPort tells the others the port that the system picked, when none was given.
 func (g *Gossip) learnPort() error {
-	if _, port, _ := hostPort(g.opts.BindAddr); port != 0 {
+	if _, port, _ := splitHostPort(g.opts.BindAddr); port != 0 {
 		return nil
 	}
 	e := *g.opts.Endpoint
@@ -269,7 +276,7 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 			if _, busy := joining.LoadOrStore(seed, nil); !busy {
 				g.done.Go(func() {
 					defer joining.Delete(seed)
-					g.join(seed)
+					g.join(ctx, seed)
 				})
 			}
 		}
@@ -277,30 +284,46 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 	}
 }
 
-func (g *Gossip) join(seed string) {
-	if _, err := g.list.Join([]string{seed}); err != nil {
+func (g *Gossip) join(ctx context.Context, seed string) {
+	addrs, err := resolveSeed(ctx, seed)
+	if err == nil && !g.members.addresses()[addrs[0]] {
+		_, err = g.list.Join(addrs)
+	}
+	if err != nil {
 		g.metrics.failedJoins.Inc()
 		g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
 	}
 }
 
-// absentSeeds returns the seeds at which no live member is known. Names are resolved each time, and
-// one that does not resolve is left for the next round.
+// resolveSeed returns the numeric addresses of a seed. memberlist would resolve a name itself, but without a cache or a
+// deadline.
+func resolveSeed(ctx context.Context, seed string) ([]string, error) {
+	host, port, err := splitHostPort(seed)
+	if err != nil {
+		return nil, err
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []string{netip.AddrPortFrom(ip, port).String()}, nil
+	}
+	answer := resolver.Shared.Prompt(ctx, "ip", host)
+	if len(answer.IPs) == 0 {
+		return nil, answer.Err
+	}
+	addrs := make([]string, len(answer.IPs))
+	for i, ip := range answer.IPs {
+		addrs[i] = netip.AddrPortFrom(ip, port).String()
+	}
+	return addrs, nil
+}
+
+// absentSeeds returns the seeds that are not the address of a live member. It resolves no names, so join checks again.
 func (g *Gossip) absentSeeds() []string {
-	there := g.members.addresses()
-	var out []string
-	seeds := g.opts.Seeds
+	seeds := slices.Clone(g.opts.Seeds)
 	if g.opts.MoreSeeds != nil {
-		seeds = slices.Compact(slices.Sorted(slices.Values(slices.Concat(seeds, g.opts.MoreSeeds()))))
+		seeds = slices.Compact(slices.Sorted(slices.Values(append(seeds, g.opts.MoreSeeds()...))))
 	}
-	for _, seed := range seeds {
-		host, port, err := hostPort(seed)
-		if err != nil || there[seed] || there[net.JoinHostPort(host, strconv.Itoa(port))] {
-			continue
-		}
-		out = append(out, seed)
-	}
-	return out
+	there := g.members.addresses()
+	return slices.DeleteFunc(seeds, func(seed string) bool { return there[seed] })
 }
 
 // Members returns every node heard of, this one included, the alive ones first.

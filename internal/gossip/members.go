@@ -19,15 +19,20 @@ func memberName(nodeID, boot int64) string { return fmt.Sprintf("%016x.%d", node
 // the delayed death of an old process does not mark its successor as dead.
 type members struct {
 	mu   sync.RWMutex
-	byID map[int64]Member
+	byID map[int64]member
+}
+
+type member struct {
+	Member
+	addr string // the IP address and port at which memberlist reaches it; the endpoint may have a host name
 }
 
 // put takes a change and reports whether it says something new about the node.
-func (m *members) put(e *arion.NodeEndpoint, alive bool) bool {
+func (m *members) put(e *arion.NodeEndpoint, addr string, alive bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.byID == nil {
-		m.byID = map[int64]Member{}
+		m.byID = map[int64]member{}
 	}
 	old, known := m.byID[e.NodeID]
 	if known && old.Endpoint.Boot > e.Boot {
@@ -36,7 +41,7 @@ func (m *members) put(e *arion.NodeEndpoint, alive bool) bool {
 	if !known && (!alive || len(m.byID) >= maxOrigins) {
 		return false
 	}
-	m.byID[e.NodeID] = Member{Endpoint: e, Alive: alive}
+	m.byID[e.NodeID] = member{Member{Endpoint: e, Alive: alive}, addr}
 	return true
 }
 
@@ -55,7 +60,7 @@ func (m *members) room(nodeID int64) bool {
 	if _, known := m.byID[nodeID]; known || len(m.byID) < maxOrigins {
 		return true
 	}
-	maps.DeleteFunc(m.byID, func(_ int64, v Member) bool { return !v.Alive })
+	maps.DeleteFunc(m.byID, func(_ int64, v member) bool { return !v.Alive })
 	return len(m.byID) < maxOrigins
 }
 
@@ -64,7 +69,10 @@ func (m *members) room(nodeID int64) bool {
 func (m *members) all() []Member {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	out := slices.Collect(maps.Values(m.byID))
+	var out []Member
+	for _, v := range m.byID {
+		out = append(out, v.Member)
+	}
 	slices.SortFunc(out, func(a, b Member) int {
 		if a.Alive != b.Alive {
 			if a.Alive {
@@ -93,22 +101,27 @@ func (m *members) count() int {
 // metas are the gossip addresses of the meta servers that seem alive. memberlist's own list will not do: it hands out
 // pointers to nodes that it goes on changing.
 func (m *members) metas() []memberlist.Address {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
 	var out []memberlist.Address
-	for _, v := range m.all() {
+	for _, v := range m.byID {
 		if v.Alive && v.Endpoint.Role == arion.NodeRole_META {
 			name := memberName(v.Endpoint.NodeID, v.Endpoint.Boot)
-			out = append(out, memberlist.Address{Addr: v.Endpoint.GossipAddress, Name: name})
+			out = append(out, memberlist.Address{Addr: v.addr, Name: name})
 		}
 	}
+	slices.SortFunc(out, func(a, b memberlist.Address) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
-// addresses are the gossip addresses of all members that seem alive.
+// addresses are the gossip addresses of all members that seem alive, both as advertised and in numeric form.
 func (m *members) addresses() map[string]bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
 	out := map[string]bool{}
-	for _, v := range m.all() {
+	for _, v := range m.byID {
 		if v.Alive {
-			out[v.Endpoint.GossipAddress] = true
+			out[v.Endpoint.GossipAddress], out[v.addr] = true, true
 		}
 	}
 	return out

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strconv"
 	"sync"
 	"time"
@@ -109,11 +110,11 @@ func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
 	return own, port, nil
 }
 
-// WriteTo implements memberlist.Transport.
+// WriteTo implements memberlist.Transport. It takes only numeric addresses, so that no packet waits for DNS.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
-	to, err := net.ResolveUDPAddr("udp", addr)
+	to, err := netip.ParseAddrPort(addr)
 	if err == nil {
-		_, err = t.udp.WriteTo(b, to)
+		_, err = t.udp.WriteTo(b, net.UDPAddrFromAddrPort(to))
 	}
 	return time.Now(), err
 }

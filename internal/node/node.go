@@ -161,7 +161,9 @@ func (n *Node) learntSeeds() func() []string {
 
 // Pool makes the connections to other servers.
 func (n *Node) Pool() *rpc.Pool {
-	return rpc.NewPool(rpc.PoolOptions{TLS: n.Trust.Dialer(), Dial: n.Env.Dial, Log: n.log("pool"), Registerer: n.Registerer()})
+	return rpc.NewPool(rpc.PoolOptions{
+		TLS: n.Trust.Dialer(), Dial: n.Env.DialPeer, Log: n.log("pool"), Registerer: n.Registerer(),
+	})
 }
 
 // Port makes what serves the server's port.

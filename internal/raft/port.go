@@ -192,7 +192,7 @@ func (t *port) dial(ctx context.Context, address string, kind byte) (net.Conn, e
 	o := &t.host.o
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	raw, err := o.Env.Dial(ctx, "tcp", address)
+	raw, err := o.Env.DialPeer(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

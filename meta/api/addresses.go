@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/resolve"
 )
 
 // IPv4 returns the numeric form of a server's address, in which Pegasus's protocol lists it. The result is invalid if
@@ -15,6 +18,13 @@ func (s *Service) IPv4(address string) netip.AddrPort {
 	return s.Resolver.IPv4(address)
 }
 
+// RefreshNames keeps the addresses of the nodes' host names current until ctx ends.
+func (s *Service) RefreshNames(ctx context.Context) {
+	for wait.Sleep(ctx, resolve.RefreshInterval) {
+		s.Resolver.RefreshNodes(s.Group.State())
+	}
+}
+
 // NodeKnownAs is FindNode that also takes any other form of a node's address, such as the IP address of a node that
 // advertises a name. A dead node is still listed at its last IP address, so a living node at that address wins.
 func (s *Service) NodeKnownAs(state *catalog.State, name string) (*catalog.Node, error) {
@@ -22,7 +32,7 @@ func (s *Service) NodeKnownAs(state *catalog.State, name string) (*catalog.Node,
 	if err == nil {
 		return n, nil
 	}
-	wanted := s.IPv4(name)
+	wanted := s.Resolver.Alias(name)
 	if !wanted.IsValid() {
 		return nil, err
 	}

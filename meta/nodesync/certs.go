@@ -67,7 +67,7 @@ func (s *Server) certAt(ctx context.Context, addr string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout/2)
 	defer cancel()
-	plain, err := s.o.Env.Dial(ctx, "tcp", addr)
+	plain, err := s.o.Env.DialPeer(ctx, "tcp", addr)
 	if err != nil {
 		return ""
 	}

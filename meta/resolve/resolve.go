@@ -10,62 +10,100 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/resolver"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
 const (
-	lookupTimeout = time.Second
-	// CachedFor is how long an answer is used.
+	// CachedFor is the age at which an answer is refreshed.
 	CachedFor = 30 * time.Second
-	// A server that has just started may have a new address, and the name service may keep telling the former one for
-	// a while. For movingTime, the answers for its name are therefore refreshed after cachedWhileMoving.
-	// That happens in the background, or a slow name service would hold up every reply.
-	movingTime        = time.Minute
-	cachedWhileMoving = 500 * time.Millisecond
-	// maxNames bounds the cache, since names also come from requests.
-	maxNames = 2 * catalog.MaxNodes
+	// A server that has just started may have a new address, and the name service may keep returning the old one for
+	// a while. For movingTime, its name is therefore refreshed every RefreshInterval.
+	movingTime = time.Minute
+	// RefreshInterval is how often RefreshNodes should be called.
+	RefreshInterval = 500 * time.Millisecond
+	// aliasTimeout bounds the lookup of a name that an operator has typed.
+	aliasTimeout = time.Second
 )
 
-// Resolver caches its answers, because one routing reply needs an address for every replica. The zero value is ready,
-// and is safe for concurrent use. The lock is not held during a lookup, so concurrent requests may repeat it.
+// Resolver decides when the names of nodes are looked up. The zero value is ready, and is safe for concurrent use.
 type Resolver struct {
-	// DNS replaces the system's resolver, unless it is nil.
-	DNS func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	resolver.Cache
 
 	mu    sync.Mutex
-	names map[string]name
-	index uint64          // of the catalog that boots describes
-	boots map[int64]int64 // by node id
+	index uint64               // of the catalog that boots and hosts describe
+	boots map[int64]int64      // by node id
+	hosts map[string]time.Time // the nodes' host names, each with the end of its movingTime
 }
 
-// name is what is known of a host name.
-type name struct {
-	ip          netip.Addr
-	expires     time.Time
-	movingUntil time.Time
-}
-
-// NoteStarts drops the cached answers for the nodes that have started since the last call.
+// NoteStarts begins to refresh the names of the nodes that have started since the last call.
 func (r *Resolver) NoteStarts(state *catalog.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if state.Index == r.index {
 		return
 	}
-	boots := map[int64]int64{}
+	boots, hosts := map[int64]int64{}, map[string]time.Time{}
 	for _, n := range state.Nodes() {
 		boots[n.ID] = n.Boot
-		boot, known := r.boots[n.ID]
-		if !known || boot != n.Boot {
-			host, _, _ := net.SplitHostPort(n.RPCAddress)
-			r.storeLocked(host, name{ip: r.names[host].ip, movingUntil: time.Now().Add(movingTime)})
+		host, _, _ := net.SplitHostPort(n.RPCAddress)
+		if _, err := netip.ParseAddr(host); err == nil || host == "" || n.State == catalog.NodeReplaced {
+			continue
+		}
+		if _, seen := hosts[host]; !seen {
+			hosts[host] = r.hosts[host]
+		}
+		if boot, known := r.boots[n.ID]; !known || boot != n.Boot {
+			hosts[host] = time.Now().Add(movingTime)
+			r.Refresh("ip4", host, 0)
 		}
 	}
-	r.index, r.boots = state.Index, boots
+	r.index = state.Index
+	r.boots, r.hosts = boots, hosts
 }
 
-// IPv4 resolves "host:port", and may block for a second. The result is invalid if the host has no IPv4 address.
+// RefreshNodes starts the lookups that are due, so that the first request after a quiet time gets current addresses.
+func (r *Resolver) RefreshNodes(state *catalog.State) {
+	r.NoteStarts(state)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for host := range r.hosts {
+		r.Refresh("ip4", host, r.maxAgeLocked(host))
+	}
+}
+
+func (r *Resolver) maxAgeLocked(host string) time.Duration {
+	if time.Now().Before(r.hosts[host]) {
+		return RefreshInterval * 4 / 5 // an answer is a little younger than the interval at the next call
+	}
+	return CachedFor
+}
+
+// IPv4 returns the last known numeric form of a server's "host:port". Only the first lookup of a name blocks, for up
+// to a second. The result is invalid if the host has no IPv4 address.
 func (r *Resolver) IPv4(address string) netip.AddrPort {
+	return numeric(address, func(host string) []netip.Addr {
+		r.mu.Lock()
+		maxAge := r.maxAgeLocked(host)
+		r.mu.Unlock()
+		return r.Cached("ip4", host, maxAge)
+	})
+}
+
+// Alias is IPv4 for an address that an operator has typed. It always queries the name service, because nothing
+// refreshes such a name, and an old answer could select the wrong node.
+func (r *Resolver) Alias(address string) netip.AddrPort {
+	return numeric(address, func(host string) []netip.Addr {
+		ctx, cancel := context.WithTimeout(context.Background(), aliasTimeout)
+		defer cancel()
+		if answer := r.Lookup(ctx, "ip4", host); answer.Err == nil {
+			return answer.IPs
+		}
+		return nil
+	})
+}
+
+func numeric(address string, lookup func(host string) []netip.Addr) netip.AddrPort {
 	host, portText, _ := net.SplitHostPort(address) // both are empty for what is no address
 	port, err := strconv.ParseUint(portText, 10, 16)
 	if err != nil || host == "" {
@@ -73,60 +111,12 @@ func (r *Resolver) IPv4(address string) netip.AddrPort {
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
-		ip = r.lookup(host)
+		if ips := lookup(host); len(ips) > 0 {
+			ip = ips[0]
+		}
 	}
 	if !ip.Unmap().Is4() {
 		return netip.AddrPort{}
 	}
 	return netip.AddrPortFrom(ip.Unmap(), uint16(port))
-}
-
-// lookup resolves host through the cache. On failure it returns the last known address, or the zero Addr.
-func (r *Resolver) lookup(host string) netip.Addr {
-	r.mu.Lock()
-	now, known := time.Now(), r.names[host]
-	if !known.expires.IsZero() && now.After(known.expires) && now.Before(known.movingUntil) {
-		known.expires = now.Add(lookupTimeout) // so that one refresh runs at a time
-		r.names[host] = known
-		go r.ask(host, known)
-	}
-	r.mu.Unlock()
-	if now.Before(known.expires) {
-		return known.ip
-	}
-	return r.ask(host, known)
-}
-
-// ask calls the name service, and caches its answer.
-func (r *Resolver) ask(host string, known name) netip.Addr {
-	dns := r.DNS
-	if dns == nil {
-		dns = net.DefaultResolver.LookupNetIP
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-	defer cancel()
-	ips, err := dns(ctx, "ip4", host)
-	found := err == nil && len(ips) > 0
-	if !found && ctx.Err() == nil { // only silence is remembered: it costs time, for each shard of an answer
-		return known.ip
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := time.Now()
-	known.movingUntil, known.expires = r.names[host].movingUntil, now.Add(CachedFor)
-	if found {
-		known.ip = ips[0]
-	}
-	if now.Before(known.movingUntil) {
-		known.expires = now.Add(cachedWhileMoving)
-	}
-	r.storeLocked(host, known)
-	return known.ip
-}
-
-func (r *Resolver) storeLocked(host string, known name) {
-	if r.names == nil || len(r.names) > maxNames {
-		r.names = map[string]name{}
-	}
-	r.names[host] = known
 }

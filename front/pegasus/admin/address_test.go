@@ -141,6 +141,8 @@ func TestRestartedNodeIsResolvedAgain(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Equal(t, at(1), l.packed("node1:9001"), "the name of a running node is cached")
 		l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: "node1:9001", Boot: 9}})
+		l.Resolver.RefreshNodes(l.Catalog)
+		synctest.Wait()
 		require.Equal(t, at(2), l.packed("node1:9001"))
 
 		l.resolveAllTo(3)

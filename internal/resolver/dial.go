@@ -1,0 +1,126 @@
+package resolver
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+)
+
+const (
+	// promptAnswer is the time in which a healthy name service answers; see Prompt.
+	promptAnswer = 100 * time.Millisecond
+	// nextAddressAfter is how long an address may stay silent before the next one is tried too, as in RFC 8305.
+	nextAddressAfter = 250 * time.Millisecond
+	// verifyInterval is the pause between lookups for a connection to an address that may be out of date.
+	verifyInterval = time.Second
+)
+
+// Prompt is Lookup for a caller that is about to connect, and can use the last known addresses. Those may belong to
+// another server by now, so a healthy name service gets promptAnswer to confirm them. A name service that was slower
+// the last time is not waited for at all.
+func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
+	e, state := c.refresh(query{network, host}, 0, failureTTL)
+	if len(state.IPs) > 0 {
+		deadline := state.started
+		if state.took <= promptAnswer {
+			deadline = deadline.Add(promptAnswer)
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	return c.await(ctx, e, state.running, host)
+}
+
+// Dial is net.Dialer.DialContext with the addresses that Prompt returns. It tries them as Race does, beginning at the
+// index first. If the name service has not confirmed them, the connection is closed as soon as a later answer lacks
+// its address.
+func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
+	var dialer net.Dialer
+	host, port, err := net.SplitHostPort(address)
+	if _, notIP := netip.ParseAddr(host); err != nil || network != "tcp" || host == "" || notIP == nil {
+		return dialer.DialContext(ctx, network, address)
+	}
+	answer := c.Prompt(ctx, "ip", host)
+	if len(answer.IPs) == 0 {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: answer.Err}
+	}
+	conn, ip, err := Race(ctx, answer.IPs, first, func(ctx context.Context, ip netip.Addr) (net.Conn, error) {
+		return dialer.DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
+	})
+	if tcp, ok := conn.(*net.TCPConn); ok && answer.Err != nil {
+		go c.verify(tcp, host, ip)
+	}
+	return conn, err
+}
+
+// verify closes conn if the next successful lookup of host lacks ip. Otherwise a connection to a server that has taken
+// over the address could last forever. verify also ends when conn has been closed.
+func (c *Cache) verify(conn *net.TCPConn, host string, ip netip.Addr) {
+	for ; isOpen(conn); time.Sleep(verifyInterval) {
+		answer := c.Lookup(context.Background(), "ip", host)
+		if answer.Err != nil {
+			continue
+		}
+		if !slices.Contains(answer.IPs, ip) {
+			_ = conn.Close() // its owner gets an error from the next read or write
+		}
+		return
+	}
+}
+
+func isOpen(conn syscall.Conn) bool {
+	raw, err := conn.SyscallConn()
+	return err == nil && raw.Control(func(uintptr) {}) == nil
+}
+
+// Race connects to one of several addresses. It begins at the index first, modulo their number, and starts the next
+// attempt when one fails or after nextAddressAfter. It returns the first connection that is made and its address, or
+// else the first error. All attempts have ended when it returns.
+func Race[A any](
+	ctx context.Context, addrs []A, first uint, connect func(context.Context, A) (net.Conn, error),
+) (net.Conn, A, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type attempt struct {
+		addr A
+		conn net.Conn
+		err  error
+	}
+	var winner attempt
+	var firstErr error
+	results := make(chan attempt)
+	for started, running := 0, 0; running > 0 || (winner.conn == nil && started < len(addrs)); {
+		if winner.conn == nil && started < len(addrs) {
+			addr := addrs[(first+uint(started))%uint(len(addrs))]
+			started++
+			running++
+			go func() {
+				conn, err := connect(ctx, addr)
+				results <- attempt{addr, conn, err}
+			}()
+		}
+		select {
+		case <-time.After(nextAddressAfter):
+		case a := <-results:
+			running--
+			switch {
+			case a.err != nil:
+				firstErr = cmp.Or(firstErr, a.err)
+			case winner.conn == nil:
+				winner = a
+				cancel()
+			default:
+				_ = a.conn.Close() // nothing was sent on it
+			}
+		}
+	}
+	if winner.conn == nil {
+		return nil, winner.addr, firstErr
+	}
+	return winner.conn, winner.addr, nil
+}
