@@ -72,6 +72,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.refusals()
 		d.uncertified()
 		d.nodes()
+		d.loopbackNames()
 		d.zones()
 		d.hampered()
 		d.drains()

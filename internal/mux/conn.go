@@ -102,6 +102,8 @@ type Conn struct {
 	lastRead atomic.Int64 // wheel.Time
 	cluster  atomic.Int64 // that the server has named, or 0
 
+	dialled atomic.Pointer[string] // the node's address or its name; nil while dialling
+
 	mu        sync.Mutex
 	bulks     bulks  // frames that are not copied into wbuf
 	wbuf      []byte // appended and not yet handed to the kernel
@@ -331,7 +333,7 @@ func (c *Conn) Forget(seq int32) (sent bool) {
 func (c *Conn) run() {
 	p := c.node.pool
 	start := time.Now()
-	nc, err := p.dial(c.node.addr)
+	nc, err := p.dial(c)
 	p.opts.onConnect(c.node.addr, time.Since(start), err)
 	if err != nil {
 		c.fail(fmt.Errorf("connect: %w", err), 1)

@@ -31,6 +31,10 @@ type Node struct {
 	openUntil wheel.Time
 	probe     *Conn
 	foreign   error // ErrOpen with its cause, if the last connection has ended with ErrOtherCluster
+
+	// See fallback.go.
+	name      string // the advertised address, if it differs from addr
+	reachable bool   // a connection to addr has been made since name was set
 }
 
 func newNode(p *Pool, addr string) *Node {

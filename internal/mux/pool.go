@@ -166,8 +166,9 @@ const greetTimeout = 10 * time.Second
 
 // dial connects and greets on behalf of a Conn. Many requests may wait for it, so it runs under
 // the pool's context and not that of any caller.
-func (p *Pool) dial(addr string) (net.Conn, error) {
-	nc, err := p.Dial(p.ctx, addr)
+func (p *Pool) dial(c *Conn) (net.Conn, error) {
+	nc, addr, err := c.node.dial(p.ctx)
+	c.dialled.Store(&addr)
 	if err != nil || p.opts.Greet == nil {
 		return nc, err
 	}
@@ -184,6 +185,14 @@ func (p *Pool) dial(addr string) (net.Conn, error) {
 // Dial opens a connection with the pool's dialer and TLS settings, without calling Options.Greet.
 // The caller owns it; closing the pool does not close it.
 func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if n, known := p.nodes.Load(addr); known {
+		nc, _, err := n.(*Node).dial(ctx)
+		return nc, err
+	}
+	return p.dialAddress(ctx, addr)
+}
+
+func (p *Pool) dialAddress(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.DialTimeout)
 	defer cancel()
 	dial := p.opts.Dial

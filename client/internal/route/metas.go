@@ -96,6 +96,7 @@ func (m *Metas) Call(ctx context.Context, rpc string, arg, result frame.Message,
 		if err := wire.Decode(body, result); err != nil {
 			return verdict{err: Unanswered(err), retry: repeatable}
 		}
+		m.noteNames(result)
 		err := outcome()
 		return verdict{err: err, retry: notLeading(code.Of(err))}
 	}
@@ -124,6 +125,7 @@ func (m *Metas) query(ctx context.Context, request *admin.QueryCfgRequest) (*adm
 	if err != nil {
 		return nil, err
 	}
+	m.noteNames(got)
 	m.noteLeaders(got)
 	return got, nil
 }

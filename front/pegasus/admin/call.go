@@ -89,7 +89,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		if !req.Reroutes {
 			showRouteIDs(s.Group.State, r)
 		}
-		wantsNames := req.Reroutes && m.name == frame.RPCListNodes // Arion's tools match them with the catalog's
+		wantsNames := req.Reroutes && needsHostPorts(r)
 		if !req.HostPorts() && !wantsNames {
 			stripHostPorts(r)
 		}

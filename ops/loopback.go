@@ -1,0 +1,22 @@
+package ops
+
+import (
+	"fmt"
+	"strings"
+)
+
+// loopbackNames reports nodes whose advertised host name resolves to a loopback address on the leading meta server.
+// Pegasus's clients receive only that address, so they cannot reach the node from another machine.
+func (d *doctor) loopbackNames() {
+	for _, n := range d.now.Nodes {
+		host, _, _ := strings.Cut(strings.ToLower(n.Advertised()), ":")
+		local := host == "localhost" || strings.HasSuffix(host, ".localhost") // these promise nothing else
+		if n.Advertised() == n.Addr || local || !strings.HasPrefix(n.Addr, "127.") {
+			continue
+		}
+		d.find(Warning, "node "+n.Advertised(),
+			"its host name resolves to a loopback address, so Pegasus's clients on other machines cannot reach it",
+			fmt.Sprintf("the leading meta server resolves %s to %s", n.Advertised(), n.Addr),
+			fmt.Sprintf("give %s its network address in /etc/hosts on the meta servers, or remove its line there", host))
+	}
+}
