@@ -167,8 +167,15 @@ func runRollingRestart(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return cli.Plan{}, err
 		}
+		if c.Flags.Changed("node") {
+			only, err := cli.FindNode(ctx, a, c.FlagText("node"))
+			if err != nil {
+				return cli.Plan{}, err
+			}
+			all = []admin.NamedNode{only.NamedNode}
+		}
 		for _, n := range all {
-			if n.Alive && (!c.Flags.Changed("node") || n.Has(c.FlagText("node"))) {
+			if n.Alive {
 				nodes = append(nodes, n.Name)
 			}
 		}

@@ -15,15 +15,16 @@ func diskVerbs() []cli.Verb {
 		{
 			Use: "node add_disk <node> <directory>", Short: "add an empty directory of a node as a disk for replicas; TAG:DIR also gives it a name",
 			Example: "node add_disk 127.0.0.1:34801 /mnt/ssd2/arion --dry-run\nnode add_disk 127.0.0.1:34801 fast:/mnt/ssd2/arion --dry-run",
-			Min:     2, Max: 2, Run: runAddDisk, Changes: true, Related: []string{"node disk", "node remove_disk"},
+			Min:     2, Max: 2, Run: onNode(runAddDisk), Changes: true, Related: []string{"node disk", "node remove_disk"},
 		}, {
 			Use: "node remove_disk <node> <disk>", Short: "move all replicas off a disk of a node, and wait for that",
 			Example: "node remove_disk 127.0.0.1:34801 data --dry-run\nnode remove_disk 127.0.0.1:34801 data --give-up --dry-run",
-			Min:     2, Max: 2, Flags: removeDiskFlags, Run: runRemoveDisk, Changes: true, Related: []string{"node disk", "node add_disk"},
+			Min:     2, Max: 2, Flags: removeDiskFlags, Run: onNode(runRemoveDisk), Changes: true,
+			Related: []string{"node disk", "node add_disk"},
 		}, {
 			Use: "node move_to_disk <node> <shard> <disk>", Short: "move a node's replica of a shard to another of its disks, and wait for that",
 			Example: "node move_to_disk 127.0.0.1:34801 temp.0 data --dry-run\nnode move_to_disk 127.0.0.1:34801 temp.0 data --dry-run -o json",
-			Min:     3, Max: 3, Run: runMoveToDisk, Changes: true, Related: []string{"node disk"},
+			Min:     3, Max: 3, Run: onNode(runMoveToDisk), Changes: true, Related: []string{"node disk"},
 		},
 	}
 }
@@ -32,11 +33,26 @@ func removeDiskFlags(f *pflag.FlagSet) {
 	f.Bool("give-up", false, "if the disk has failed, give its replicas up, so that they are replaced at once; scripts need --yes with it")
 }
 
-func runAddDisk(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0), Check: dryRun{c}.addDisk,
+// onNode returns the run function of a command whose first argument is a node, which it resolves first.
+func onNode(run func(context.Context, *cli.Run, cli.Node) error) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		var node cli.Node
+		err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+			node, _ = cli.FindNode(ctx, a, c.Text(0)) // the node can be reached as typed while the meta servers are down
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return run(ctx, c, node)
+	}
+}
+
+func runAddDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
+	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0), Check: diskCheck{dryRun{c}, node}.addDisk,
 		Unchecked: "whether the directory exists on the node and is empty, and whether the tag is free"}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
-		tag, err := a.AddDisk(ctx, c.Text(0), c.Text(1))
+		tag, err := a.AddDisk(ctx, node.Target(), c.Text(1))
 		if err != nil {
 			return err
 		}
@@ -44,30 +60,32 @@ func runAddDisk(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-func runRemoveDisk(ctx context.Context, c *cli.Run) error {
+func runRemoveDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up"),
-		Check: dryRun{c}.removeDisk, Unchecked: "whether the other disks can take its replicas"}
+		Check: diskCheck{dryRun{c}, node}.removeDisk, Unchecked: "whether the other disks can take its replicas"}
 	if p.Lost {
 		p.Radius = "if it has failed, they are given up"
 	}
 	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
-		if err := a.RemoveDisk(ctx, c.Text(0), c.Text(1), p.Lost); err != nil {
+		if err := a.RemoveDisk(ctx, node.Target(), c.Text(1), p.Lost); err != nil {
 			return err
 		}
 		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" is removed and may be unmounted", "disk", c.Text(1)))
 	})
 }
 
-func runMoveToDisk(ctx context.Context, c *cli.Run) error {
+func runMoveToDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 	var s admin.Shard
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		s, err = a.Shard(ctx, c.Text(1))
 		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2),
-			Check:     func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error { return dryRun{c}.moveToDisk(ctx, a, &s) },
+			Check: func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+				return diskCheck{dryRun{c}, node}.moveToDisk(ctx, a, &s)
+			},
 			Unchecked: "whether the disk has room for it"}, err
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		if err := a.MoveToDisk(ctx, c.Text(0), s, c.Text(2)); err != nil {
+		if err := a.MoveToDisk(ctx, node.Target(), s, c.Text(2)); err != nil {
 			return err
 		}
 		return c.Done(cli.SummaryWith("the replica of "+c.Text(1)+" is on disk "+c.Text(2), "disk", c.Text(2)))

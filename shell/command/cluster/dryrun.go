@@ -18,19 +18,20 @@ type dryRun struct{ *cli.Run }
 // nodeCheck judges a change of the server that the command names. all includes that server.
 type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
 
-// node finds the server that the first argument names by its address or id, and passes it to then, unless that is nil.
-func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, then nodeCheck) error {
+// node finds the server whose id is the first argument, or else the one that advertises addr. It passes that server to
+// then, unless then is nil.
+func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr string, then nodeCheck) error {
 	all, err := a.Servers(ctx)
-	if err != nil {
-		return err
-	}
-	found, err := a.FindNode(ctx, d.Text(0))
 	if err != nil {
 		return err
 	}
 	var named *admin.Server
 	for _, s := range all {
-		if s.ID == d.Text(0) || (s.Addr == found.Name && (named == nil || s.State != "replaced")) {
+		if s.ID == d.Text(0) {
+			named = &s
+			break
+		}
+		if s.Addr == addr && (named == nil || s.State != "replaced") {
 			named = &s
 		}
 	}
@@ -112,9 +113,15 @@ func (d dryRun) removeMeta(ctx context.Context, a *admin.Admin, p *cli.Plan) err
 	return err
 }
 
-// disk returns the disk with a tag on the node of the first argument, and counts the node's other disks for replicas.
-func (d dryRun) disk(ctx context.Context, a *admin.Admin, tag string) (found admin.Disk, others int, err error) {
-	nodes, err := a.Disks(ctx, d.Text(0))
+// diskCheck is dryRun for the commands that change the disks of a node.
+type diskCheck struct {
+	dryRun
+	node cli.Node
+}
+
+// disk returns the disk with a tag on the node, and counts the node's other disks for replicas.
+func (d diskCheck) disk(ctx context.Context, a *admin.Admin, tag string) (found admin.Disk, others int, err error) {
+	nodes, err := a.Disks(ctx, d.node.Name)
 	if err != nil {
 		return found, 0, err
 	}
@@ -126,12 +133,12 @@ func (d dryRun) disk(ctx context.Context, a *admin.Admin, tag string) (found adm
 	return disks[i], len(disks) - 1, nil
 }
 
-func (d dryRun) addDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
-	_, err := a.Disks(ctx, d.Text(0))
+func (d diskCheck) addDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+	_, err := a.Disks(ctx, d.node.Name)
 	return err
 }
 
-func (d dryRun) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+func (d diskCheck) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
 	disk, others, err := d.disk(ctx, a, d.Text(1))
 	switch {
 	case err != nil:
@@ -144,17 +151,13 @@ func (d dryRun) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) err
 	return nil
 }
 
-func (d dryRun) moveToDisk(ctx context.Context, a *admin.Admin, s *admin.Shard) error {
-	node, err := a.FindNode(ctx, d.Text(0))
-	if err != nil {
-		return err
-	}
+func (d diskCheck) moveToDisk(ctx context.Context, a *admin.Admin, s *admin.Shard) error {
 	switch disk, _, err := d.disk(ctx, a, d.Text(2)); {
 	case err != nil:
 		return err
 	case disk.State == ops.DiskFailed || disk.State == ops.DiskRemoving:
 		return d.WouldFail("disk "+disk.Tag+" takes no replicas: its state is "+disk.State, "node disk "+d.Text(0)+" shows its disks")
-	case s.Leader != node.Name && !slices.Contains(s.Followers, node.Name):
+	case s.Leader != d.node.Name && !slices.Contains(s.Followers, d.node.Name):
 		return d.WouldFail(d.Text(0)+" has no replica of "+d.Text(1), "node disk "+d.Text(0)+" --shards shows its replicas")
 	}
 	return nil

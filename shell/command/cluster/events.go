@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
@@ -24,19 +26,14 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	if err != nil {
 		return err
 	}
-	c.Columns("time", "level", "kind", "subject", "event", "by")
-	subject, shown := c.Optional(0, ""), 0
-	node := admin.NamedNode{Node: admin.Node{Addr: subject}, Name: subject}
-	if strings.Contains(subject, ":") {
-		node, err = a.FindNode(ctx, subject)
-		if err != nil {
+	if subject := c.Optional(0, ""); subject != "" {
+		if events, err = eventsOf(ctx, a, events, subject); err != nil {
 			return err
 		}
 	}
+	c.Columns("time", "level", "kind", "subject", "event", "by")
+	shown := 0
 	for _, e := range events {
-		if !concerns(e, node.Name) && !concerns(e, node.Addr) {
-			continue
-		}
 		level := "info"
 		if e.Warning {
 			level = "warning"
@@ -47,6 +44,31 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		}
 	}
 	return c.Done(render.Summary{})
+}
+
+// eventsOf selects the events of a table or a server. A server that is unknown and has no events is an error.
+func eventsOf(ctx context.Context, a *admin.Admin, events []ops.Event, subject string) ([]ops.Event, error) {
+	names, unknown := []string{subject}, false
+	if strings.Contains(subject, ":") || cli.IsNodeID(subject) {
+		node, err := cli.FindNode(ctx, a, subject)
+		if err != nil {
+			return nil, err
+		}
+		names, unknown = append(names, node.Name, node.Addr), node.Unknown
+	}
+	events = slices.DeleteFunc(events, func(e ops.Event) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return concerns(e, name) })
+	})
+	if len(events) > 0 || !unknown || slices.Contains(a.MetaServers(ctx), subject) {
+		return events, nil
+	}
+	if _, err := a.GetTable(ctx, subject); err == nil { // the name of a table may contain a colon
+		return nil, nil
+	}
+	return nil, &admin.Failure{
+		Kind: client.ErrNotFound, What: fmt.Sprintf("no node has the address or id %q, and no event mentions it", subject),
+		Advice: "node list shows the addresses",
+	}
 }
 
 // concerns reports whether an event is about subject. An address is also looked for in the text, as

@@ -72,6 +72,10 @@ func runJobList(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 
 func runJobShow(ctx context.Context, c *cli.Run, kind, object string) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		object, err := jobObject(ctx, a, kind, object)
+		if err != nil {
+			return err
+		}
 		j, err := a.Job(ctx, kind, object)
 		if err != nil {
 			return err
@@ -81,6 +85,15 @@ func runJobShow(ctx context.Context, c *cli.Run, kind, object string) error {
 		}
 		return showJobs(ctx, c, a, *j)
 	})
+}
+
+// jobObject returns the object as job list names it, which for a drain is the advertised address of the node.
+func jobObject(ctx context.Context, a *admin.Admin, kind, object string) (string, error) {
+	if kind != admin.JobDrain {
+		return object, nil
+	}
+	node, err := cli.FindNode(ctx, a, object)
+	return node.Name, err
 }
 
 // noJob ends the result with the answer that there is no such job. It does not stop a script.
@@ -93,6 +106,13 @@ func runJobWait(ctx context.Context, c *cli.Run, kind, object string) error {
 	return c.AdministerFor(ctx, cli.JobWait, func(ctx context.Context, a *admin.Admin) error {
 		if kind == admin.JobSplit {
 			return awaitSplit(ctx, c, a, object)
+		}
+		err := c.Brief(ctx, func(ctx context.Context) (err error) {
+			object, err = jobObject(ctx, a, kind, object)
+			return err
+		})
+		if err != nil {
+			return err
 		}
 		if err := a.WaitJob(ctx, kind, object); errors.Is(err, admin.ErrNoJob) {
 			return noJob(c)

@@ -175,7 +175,13 @@ func drainFlags(f *pflag.FlagSet) {
 func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check nodeCheck, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		p := cli.Plan{Act: act + " " + c.Text(0)}
-		p.Check = func(ctx context.Context, a *admin.Admin, p *cli.Plan) error { return dryRun{c}.node(ctx, a, p, check) }
+		node, err := cli.FindNode(ctx, a, c.Text(0))
+		if err != nil {
+			return p, err
+		}
+		p.Check = func(ctx context.Context, a *admin.Admin, p *cli.Plan) error {
+			return dryRun{c}.node(ctx, a, p, node.Name, check)
+		}
 		if asking {
 			p.Object = c.Text(0)
 		}
@@ -184,7 +190,7 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 			return p, err
 		}
 		for _, n := range nodes {
-			if n.Has(c.Text(0)) && n.Err == nil {
+			if n.Advertised() == node.Name && n.Err == nil {
 				p.Radius = fmt.Sprintf("%s, %d as leader", plural.Count(len(n.Replicas), "replica"), ops.Leaders(n.Replicas))
 			}
 		}
@@ -264,6 +270,13 @@ func runDisks(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	only, err := c.ArgumentOrFlag(0, "node")
 	if err != nil {
 		return err
+	}
+	if only != "" {
+		node, err := cli.FindNode(ctx, a, only)
+		if err != nil {
+			return err
+		}
+		only = node.Name
 	}
 	if c.FlagOn("shards") {
 		return showDiskReplicas(ctx, c, a, only)

@@ -98,21 +98,17 @@ func (l location) has(addr string) bool {
 	return l.Leader == addr || slices.Contains(l.Followers, addr)
 }
 
-// findNode looks up the other form of an address, unless the location has the address as it was typed.
-func (l location) findNode(ctx context.Context, a *admin.Admin, addr string) (admin.NamedNode, error) {
-	if l.has(addr) {
-		return admin.NamedNode{Node: admin.Node{Addr: addr}, Name: addr}, nil
+// nodeAddr returns the address by which the location lists the node that an argument names: shards are listed by name,
+// and partitions by IP address. An argument that the location lists needs no lookup.
+func (l location) nodeAddr(ctx context.Context, a *admin.Admin, typed string) (string, error) {
+	if l.has(typed) {
+		return typed, nil
 	}
-	return a.FindNode(ctx, addr)
-}
-
-// spell returns the form of a node's address that the location has: shards are listed by name, and partitions by IP
-// address.
-func (l location) spell(n admin.NamedNode) string {
+	n, err := cli.FindNode(ctx, a, typed)
 	if l.has(n.Addr) {
-		return n.Addr
+		return n.Addr, err
 	}
-	return n.Name
+	return n.Name, err
 }
 
 func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (location, error) {
@@ -165,30 +161,18 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	from, to := c.FlagText("from"), c.FlagText("to")
-	move := []admin.Step{{Kind: admin.StepUnlead, Target: from, Node: from}, {Kind: admin.StepLead, Target: to, Node: to}}
-	var steps []admin.Step
 	kind := c.FlagText("type")
-	switch kind {
-	case "move_pri":
-		steps = move
-	case "copy_pri":
-		steps = append([]admin.Step{{Kind: admin.StepCopy, Target: from, Node: to}}, move...)
-	case "copy_sec":
-		steps = []admin.Step{{Kind: admin.StepCopy, Node: to}, {Kind: admin.StepRemove, Node: from}}
-	default:
+	if !slices.Contains([]string{"move_pri", "copy_pri", "copy_sec"}, kind) {
 		return cli.Usagef(fmt.Sprintf("--type is %q; the choices are move_pri, copy_pri and copy_sec", kind))
 	}
 	find := func(ctx context.Context, a *admin.Admin) (location, error) {
 		at, err := placeOfPartition(ctx, a, c.FlagText("gpid"))
-		if err != nil {
-			return at, err
+		if err == nil {
+			from, err = at.nodeAddr(ctx, a, from)
 		}
-		source, err := at.findNode(ctx, a, from)
-		if err != nil {
-			return at, err
+		if err == nil {
+			to, err = at.nodeAddr(ctx, a, to)
 		}
-		target, err := at.findNode(ctx, a, to)
-		from, to = source.Addr, target.Addr // only for the checks; the steps keep what was typed
 		return at, err
 	}
 	return proposeSteps(ctx, c, find, kind+" of %s from "+from+" on "+to, func(p location) ([]admin.Step, error) {
@@ -201,8 +185,21 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		case kind == "move_pri" && !slices.Contains(p.Followers, to):
 			return nil, cli.Usagef(to + " has no replica of it to lead with, or one that has not caught up; followers are " + strings.Join(p.Followers, ", "))
 		}
-		return steps, nil
+		return balanceSteps(kind, from, to), nil
 	})
+}
+
+func balanceSteps(kind, from, to string) []admin.Step {
+	move := []admin.Step{
+		{Kind: admin.StepUnlead, Target: from, Node: from}, {Kind: admin.StepLead, Target: to, Node: to},
+	}
+	switch kind {
+	case "copy_pri":
+		return append([]admin.Step{{Kind: admin.StepCopy, Target: from, Node: to}}, move...)
+	case "copy_sec":
+		return []admin.Step{{Kind: admin.StepCopy, Node: to}, {Kind: admin.StepRemove, Node: from}}
+	}
+	return move
 }
 
 // StepKinds maps Pegasus's proposal types to the steps they ask for.
@@ -237,6 +234,15 @@ func runPropose(ctx context.Context, c *cli.Run) error {
 	step := admin.Step{Kind: kind, Target: c.FlagText("target"), Node: c.FlagText("node")}
 	p := cli.Plan{Act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		for _, typed := range []*string{&step.Target, &step.Node} {
+			if cli.IsNodeID(*typed) { // a proposal can carry only addresses, which the meta servers resolve
+				n, err := cli.FindNode(ctx, a, *typed)
+				if err != nil {
+					return err
+				}
+				*typed = n.Name
+			}
+		}
 		if err := a.Propose(ctx, id, c.FlagOn("force"), step); err != nil {
 			return err
 		}

@@ -85,8 +85,7 @@ func changeShard(what string, change func(admin.Placement, string) ([]admin.Step
 			if err != nil {
 				return at, err
 			}
-			found, err := at.findNode(ctx, a, c.Text(1))
-			node = at.spell(found)
+			node, err = at.nodeAddr(ctx, a, c.Text(1))
 			return at, err
 		}
 		steps := func(at location) ([]admin.Step, error) { return change(at.Placement, node) }

@@ -70,6 +70,9 @@ func runHotkey(ctx context.Context, c *cli.Run) error {
 			addr = p.Leader
 		}
 		key, err := a.DetectHotkey(ctx, addr, id, kind == "write", what)
+		if resolved, ok := otherAddress(ctx, a, addr, err); ok {
+			key, err = a.DetectHotkey(ctx, resolved, id, kind == "write", what)
+		}
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -77,6 +78,16 @@ func isListed(ctx context.Context, a *admin.Admin, addr string) bool {
 	nodes, err := a.NamedNodes(ctx)
 	isNode := slices.ContainsFunc(nodes, func(n admin.NamedNode) bool { return n.Has(addr) })
 	return err != nil || isNode || slices.Contains(a.MetaServers(ctx), addr)
+}
+
+// otherAddress returns the address of the node that typed names, if failure says that typed itself is nothing that this
+// machine can dial. Typed addresses are tried first, because they must work without the meta servers.
+func otherAddress(ctx context.Context, a *admin.Admin, typed string, failure error) (string, bool) {
+	if !errors.As(failure, new(*net.DNSError)) && (failure == nil || !cli.IsNodeID(typed)) {
+		return "", false
+	}
+	node, _ := cli.FindNode(ctx, a, typed) // without an answer, the first failure stands
+	return node.Target(), node.Target() != typed
 }
 
 // askOtherCluster runs a command on a server that the session's client refuses, such as one whose catalog was lost.
@@ -163,7 +174,13 @@ func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command strin
 	}
 	answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
 	for i, s := range servers {
-		if s.role == userSpecified && errors.Is(answers[i].Err, client.ErrOtherCluster) && !isListed(ctx, a, s.addr) {
+		if s.role != userSpecified {
+			continue
+		}
+		if resolved, ok := otherAddress(ctx, a, s.addr, answers[i].Err); ok {
+			again := a.Broadcast(ctx, []string{resolved}, command, args...)[0]
+			answers[i].Text, answers[i].Err = again.Text, again.Err
+		} else if errors.Is(answers[i].Err, client.ErrOtherCluster) && !isListed(ctx, a, s.addr) {
 			answers[i].Text, answers[i].Err = askOtherCluster(ctx, c, s.addr, command, args)
 		}
 	}

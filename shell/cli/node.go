@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"regexp"
+	"slices"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops/metacmd"
+)
+
+// Node is the replica server that an argument of a command names.
+type Node struct {
+	admin.NamedNode
+	// Unknown says that the meta servers know no such node.
+	Unknown bool
+
+	typed string
+}
+
+// Target returns the address to send a request to: the argument if it is one of the node's own addresses, and otherwise
+// the address that the meta servers list.
+func (n Node) Target() string {
+	if n.Has(n.typed) {
+		return n.typed
+	}
+	return n.Addr
+}
+
+var nodeID = regexp.MustCompile(`^[0-9a-f]{16}$`)
+
+// IsNodeID reports whether text has the form of a node's id.
+func IsNodeID(text string) bool { return nodeID.MatchString(text) }
+
+// FindNode resolves an argument that names a replica server. It accepts what the meta servers accept: the advertised
+// address, the IP address, any other name that they resolve to that IP address, and the node's id.
+//
+// If no node is found, the caller may not list the nodes, or there is an error, both addresses of the result are the
+// argument itself. The command can then fail in its usual way.
+func FindNode(ctx context.Context, a *admin.Admin, typed string) (Node, error) {
+	node := Node{NamedNode: admin.NamedNode{Node: admin.Node{Addr: typed}, Name: typed}, typed: typed}
+	nodes, err := a.NamedNodes(ctx)
+	if errors.Is(err, client.ErrDenied) {
+		return node, nil
+	} else if err != nil {
+		return node, err
+	}
+	matches := slices.DeleteFunc(slices.Clone(nodes), func(n admin.NamedNode) bool { return !n.Has(typed) })
+	if len(matches) == 0 && !isPlainIP(typed) {
+		name, err := advertisedAddress(ctx, a, typed)
+		if err != nil {
+			return node, err
+		}
+		matches = slices.DeleteFunc(nodes, func(n admin.NamedNode) bool { return n.Name != name })
+	}
+	if len(matches) == 1 {
+		node.NamedNode = matches[0]
+	}
+	node.Unknown = len(matches) == 0
+	return node, nil
+}
+
+// isPlainIP reports whether addr is an IPv4 address and a port as the list of nodes would print them.
+func isPlainIP(addr string) bool {
+	parsed, err := netip.ParseAddrPort(addr)
+	return err == nil && parsed.Addr().Is4() && parsed.String() == addr
+}
+
+// advertisedAddress has the meta servers resolve an argument, and returns "" if they know no such node. The status of a
+// drain is the one read-only command that does this in every release, whether or not the node is being drained.
+func advertisedAddress(ctx context.Context, a *admin.Admin, typed string) (string, error) {
+	status, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, typed)
+	switch {
+	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrNotSupported):
+		return "", nil
+	case errors.Is(err, client.ErrServer): // older meta servers send no code with a refusal
+		return "", nil
+	case err != nil || len(status) != 1:
+		return "", err
+	}
+	return status[0].Addr, nil
+}
