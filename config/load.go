@@ -146,7 +146,7 @@ func requireUnit(from, to reflect.Type, data any) (any, error) {
 func checkEnvNames(environ []string) error {
 	known, sections := envNames()
 	var problems Problems
-	for _, entry := range environ {
+	for _, entry := range withoutServiceLinks(environ) {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, ok := strings.CutPrefix(name, envPrefix+"_")
 		// ARION_META alone is a setting of the shell, like ARION_TABLE.

@@ -36,7 +36,7 @@ spec:
     spec:
       serviceAccountName: {{ include "arion.name" $ }}
       automountServiceAccountToken: false
-      enableServiceLinks: false # their variables would be taken for misspelt settings
+      enableServiceLinks: false # releases before 1.2 take their variables for misspelt settings
       terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # after that wait, up to 40 for the drain and the rest for the stop
       {{- include "arion.podAccess" $ | nindent 6 }}
       {{- include "arion.placement" $this | nindent 6 }}
