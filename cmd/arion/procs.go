@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"runtime"
+
+	"github.com/arionkv/arion/internal/machine"
 )
 
 // A sync of the raft log and a call into RocksDB hold one of Go's processors until the
@@ -14,10 +16,14 @@ const procsPerCore = 2
 // addProcs multiplies GOMAXPROCS by procsPerCore, unless the environment sets it. It must be called
 // once per process, however many servers that has.
 //
-// A throttled process keeps Go's choice, which follows its CPU quota. More threads would use the
+// A throttled process gets only as many as its CPU quota allows. More threads would use the
 // quota up early in each period, and the kernel would stop them all for the rest of it.
 func addProcs(throttled bool) {
-	if os.Getenv("GOMAXPROCS") == "" && !throttled {
+	switch {
+	case os.Getenv("GOMAXPROCS") != "":
+	case !throttled:
 		runtime.GOMAXPROCS(procsPerCore * runtime.GOMAXPROCS(0))
+	case runtime.GOMAXPROCS(0) > machine.Processors(): // the quota is a parent cgroup's, which Go does not read
+		runtime.GOMAXPROCS(machine.Processors())
 	}
 }

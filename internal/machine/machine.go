@@ -3,6 +3,8 @@
 package machine
 
 import (
+	"io/fs"
+	"math"
 	"os"
 	"runtime"
 
@@ -11,7 +13,16 @@ import (
 
 // processors is read before main can change GOMAXPROCS. Go has derived that from the CPU affinity
 // and the quota of the cgroup, v1 or v2, unless the environment has set it.
-var processors = min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+var processors = withinQuota(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), os.DirFS("/"), os.Getenv("GOMAXPROCS"))
+
+// withinQuota applies the CPU quotas of the parent cgroups, such as a systemd slice, which Go does not read. It follows
+// Go's rules for the process's own cgroup.
+func withinQuota(count int, root fs.FS, gomaxprocs string) int {
+	if gomaxprocs != "" {
+		return count
+	}
+	return int(min(float64(count), max(math.Ceil(cpuQuota(root)), 2)))
+}
 
 // Processors returns the number of processors that the process could keep busy when it started.
 // A CPU quota is rounded up, and counts as at least two if the machine has two.

@@ -22,3 +22,25 @@ func TestQuotaIsTheLowestOfEitherVersion(t *testing.T) {
 	write("v1/pod/cpu.cfs_quota_us", "3000")
 	require.Equal(t, 0.15, cpuQuota(root))
 }
+
+func TestQuotaOfAParentCgroupLimitsTheProcessors(t *testing.T) {
+	for _, c := range []struct {
+		quota, gomaxprocs string
+		machine, want     int
+	}{
+		{"max", "", 16, 16},
+		{"250000", "", 16, 3},
+		{"50000", "", 16, 2},
+		{"50000", "", 1, 1},
+		{"3200000", "", 16, 16},
+		{"250000", "8", 8, 8},
+	} {
+		root := fstest.MapFS{
+			"proc/self/cgroup":                  {Data: []byte("0::/db.slice/arion.service\n")},
+			"proc/self/mountinfo":               {Data: []byte("3 0 0:3 / /v2 rw - cgroup2 none rw\n")},
+			"v2/db.slice/cpu.max":               {Data: []byte(c.quota + " 100000\n")},
+			"v2/db.slice/arion.service/cpu.max": {Data: []byte("max 100000\n")},
+		}
+		require.Equal(t, c.want, withinQuota(c.machine, root, c.gomaxprocs), "%+v", c)
+	}
+}
