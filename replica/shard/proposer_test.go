@@ -220,6 +220,10 @@ func TestWriteThatCouldNotBeStoredHasAnUnknownOutcome(t *testing.T) {
 	})
 }
 
+func TestEntryThatIsTooLargeNamesTheSettings(t *testing.T) {
+	require.ErrorContains(t, proposeError(raft.ErrTooLarge), "raft.max_in_mem_log, which is 5% of node.memory")
+}
+
 func TestProposalsThatRaftRefuses(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		for refusal, want := range map[error]error{

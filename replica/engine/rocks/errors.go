@@ -50,7 +50,17 @@ func take(op, dir string, r C.arion_result) error {
 	}
 	defer C.free(unsafe.Pointer(r.err))
 	text := C.GoString(r.err)
-	return fmt.Errorf("%s %s: %w: %s", op, dir, markOf(int32(r.code), text), text)
+	return fmt.Errorf("%s %s: %w: %s", op, dir, markOf(int32(r.code), text), explain(text))
+}
+
+// explain adds a likely cause to RocksDB's message. Newer versions can record a key type in the manifest that versions
+// up to 9.0 reject as corruption.
+func explain(text string) string {
+	if !strings.Contains(text, "new-file4 entry") {
+		return text
+	}
+	return text + " (the files may be intact, but written by a newer RocksDB than this program's; " +
+		"open them with the packaged program, or with a build that has the newer RocksDB)"
 }
 
 func (s *store) take(op string, r C.arion_result) error { return s.classify(take(op, s.dir, r)) }

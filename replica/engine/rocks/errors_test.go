@@ -45,3 +45,9 @@ func TestBackgroundErrorSurfaces(t *testing.T) {
 	require.Error(t, e.Close())
 	require.NoError(t, e.Close())
 }
+
+func TestManifestOfANewerRocksDBIsExplained(t *testing.T) {
+	const newer, damaged = "Corruption: VersionEdit: new-file4 entry", "Corruption: block checksum mismatch"
+	require.Contains(t, explain(newer), newer+" (the files may be intact, but written by a newer RocksDB")
+	require.Equal(t, damaged, explain(damaged))
+}
