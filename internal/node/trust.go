@@ -74,10 +74,10 @@ func (t Trust) Listener() *tls.Config {
 
 // Pool makes connections to other servers that are used for a while only.
 func (t Trust) Pool() *rpc.Pool {
-	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.Dial})
+	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.DialPeer})
 }
 
 // PoolWithin is Pool for calls that must reach no server of another cluster; see rpc.PoolOptions.Cluster.
 func (t Trust) PoolWithin(cluster func() int64) *rpc.Pool {
-	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.Dial, Cluster: cluster})
+	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.DialPeer, Cluster: cluster})
 }
