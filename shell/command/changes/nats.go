@@ -3,15 +3,18 @@ package changes
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net/http"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -28,6 +31,10 @@ type natsSink struct {
 	js        jetstream.JetStream
 	subject   string
 	omitLarge bool
+	// endless is set for a feed without --count. It waits for a server that is unreachable or busy, however long
+	// that takes, and reports the wait through say.
+	endless bool
+	say     func(format string, args ...any)
 
 	waits  []*natsMessage  // not acknowledged yet, the oldest first
 	busy   map[string]bool // their hash keys
@@ -44,6 +51,7 @@ type natsMessage struct {
 	id      string
 	line    []byte
 	ack     jetstream.PubAckFuture
+	sentAt  time.Time
 	omitted bool // line lacks the value
 	repeat  bool // the message before it was the same
 }
@@ -55,19 +63,24 @@ const (
 	// A message is sent natsAttempts times, natsPause apart, which outlasts an election in NATS.
 	natsAttempts = 6
 	natsPause    = 2 * time.Second
+	// natsPoll is how often a feed that waits for its connection checks it.
+	natsPoll = 100 * time.Millisecond
 	// freshHashes bounds natsSink.fresh. Keys that share a hash cost a needless duplicate at worst.
 	freshHashes = 1 << 20
 	// natsTooLarge is JetStream's error for a message beyond the max_msg_size of a stream.
 	natsTooLarge jetstream.ErrorCode = 10054
 )
 
-// put publishes a change without waiting for it, but may wait for earlier ones. The message ID
-// consists of the fields that identify a change in the feed, so a repetition has the same one.
-//
-// A wipe or drop from before a split arrives once for each new shard. Those parts differ only in
-// their slots, and the stream must keep them all.
+// messageID is the same each time that a change is published to a subject. It includes the subject because a stream
+// detects duplicates across all its subjects. Its length is bounded because JetStream limits the size of headers.
+func messageID(subject string, c *client.Change) string {
+	digest := sha256.Sum256([]byte(subject))
+	return fmt.Sprintf("%s-%x", c.ID(), digest[:8])
+}
+
+// put publishes a change without waiting for it, but may wait for earlier ones.
 func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error {
-	m := &natsMessage{change: *c, line: line, id: fmt.Sprintf("%x-%x-%d-%x-%x-%x", c.Group, c.Version, c.Place, c.Key, c.Slots.From, c.Slots.To)}
+	m := &natsMessage{change: *c, line: line, id: messageID(s.subject, c)}
 	m.repeat, s.lastID = m.id == s.lastID, m.id
 	if s.busy == nil {
 		s.busy, s.fresh = map[string]bool{}, map[uint32]struct{}{}
@@ -77,7 +90,7 @@ func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error
 			return err
 		}
 	}
-	if err := s.send(m); err != nil {
+	if err := s.send(ctx, m); err != nil {
 		return err
 	}
 	if s.waits, s.busy[string(c.HashKey)] = append(s.waits, m), true; m.isRule() {
@@ -90,11 +103,27 @@ func (m *natsMessage) isRule() bool {
 	return m.change.Kind == client.ChangeWipe || m.change.Kind == client.ChangeDrop
 }
 
-func (s *natsSink) send(m *natsMessage) (err error) {
+// awaitConnection blocks an endless feed while the library reconnects, or until ctx ends.
+func (s *natsSink) awaitConnection(ctx context.Context) {
+	if !s.endless || !s.conn.IsReconnecting() {
+		return
+	}
+	s.say("lost the connection to NATS; waiting for the server to return")
+	for s.conn.IsReconnecting() && ctx.Err() == nil {
+		wait.Sleep(ctx, natsPoll)
+	}
+	if s.conn.IsConnected() {
+		s.say("reconnected to NATS")
+	}
+}
+
+func (s *natsSink) send(ctx context.Context, m *natsMessage) (err error) {
+	s.awaitConnection(ctx)
+	m.sentAt = time.Now()
 	m.ack, err = s.js.PublishAsync(s.subject, m.line, jetstream.WithMsgID(m.id))
 	switch {
 	case errors.Is(err, nats.ErrMaxPayload):
-		return s.sendWithoutValue(m, fmt.Sprintf("the server's max_payload of %d bytes", s.conn.MaxPayload()))
+		return s.sendWithoutValue(ctx, m, fmt.Sprintf("the server's max_payload of %d bytes", s.conn.MaxPayload()))
 	case err != nil:
 		return fmt.Errorf("publish: %w", err)
 	}
@@ -102,7 +131,7 @@ func (s *natsSink) send(m *natsMessage) (err error) {
 }
 
 // sendWithoutValue deals with a message that exceeds a limit.
-func (s *natsSink) sendWithoutValue(m *natsMessage, limit string) (err error) {
+func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit string) (err error) {
 	if !s.omitLarge || m.omitted {
 		return &cli.Refusal{Code: "TOO_LARGE", Exit: cli.ExitFailed,
 			What: fmt.Sprintf("the change of hash key %.64q, sort key %.64q makes a message of %d bytes, beyond %s", m.change.HashKey, m.change.SortKey, len(m.line), limit),
@@ -112,7 +141,7 @@ func (s *natsSink) sendWithoutValue(m *natsMessage, limit string) (err error) {
 		return err
 	}
 	m.omitted = true
-	return s.send(m)
+	return s.send(ctx, m)
 }
 
 // settleOldest waits until the stream has the oldest message, and sends it again if need be. It
@@ -129,12 +158,16 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 			return nil
 		case err == nil:
 			m.id, m.repeat = m.id+"-"+rand.Text(), true
-			err = s.send(m)
+			err = s.send(ctx, m)
 		case refused && api.ErrorCode == natsTooLarge:
-			err = s.sendWithoutValue(m, "the stream's max_msg_size")
-		case attempt < natsAttempts && ctx.Err() == nil && mayHeal(err):
-			time.Sleep(natsPause)
-			err = s.send(m)
+			err = s.sendWithoutValue(ctx, m, "the stream's max_msg_size")
+		case ctx.Err() == nil && ((attempt < natsAttempts && mayHeal(err)) || (s.endless && isBusy(err))):
+			if attempt == natsAttempts {
+				s.say("NATS keeps rejecting messages because it is busy; still retrying")
+			}
+			// A whole window can fail at once, so the pause counts from the sending.
+			time.Sleep(time.Until(m.sentAt.Add(natsPause)))
+			err = s.send(ctx, m)
 		default:
 			err = fmt.Errorf("the stream for subject %s has not taken a change: %w", s.subject, err)
 		}
@@ -157,10 +190,16 @@ func (m *natsMessage) await() (*jetstream.PubAck, error) {
 	}
 }
 
-// mayHeal reports whether an error is one of those that an election or a restart causes.
+// isBusy reports whether the server has rejected a message because its backlog is full.
+func isBusy(err error) bool {
+	api, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && api.Code == http.StatusTooManyRequests
+}
+
+// mayHeal reports whether an error can be the result of an election, a restart or overload.
 func mayHeal(err error) bool {
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
-		return api.Code >= 500 || api.Code == 409 // 409: the first attempt is still being stored
+		return api.Code >= 500 || isBusy(err) || api.Code == 409 // 409: the first attempt is still being stored
 	}
 	return errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, jetstream.ErrAsyncPublishTimeout) ||
 		errors.Is(err, nats.ErrDisconnected) || errors.Is(err, context.DeadlineExceeded)

@@ -70,6 +70,7 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 		return nil, err
 	}
 	out.omitLarge = c.FlagOn("omit_large")
+	out.endless, out.say = c.FlagInt("count") == 0, c.Say
 	return out, nil
 }
 
@@ -84,7 +85,10 @@ func openNATS(to string, options ...nats.Option) (*natsSink, error) {
 	if subject == "" {
 		return nil, cli.Usagef("--to names no subject: nats://HOST:PORT/SUBJECT")
 	}
-	conn, err := nats.Connect(u.String(), append(options, nats.Name("arion changes"), nats.Timeout(natsTimeout))...)
+	// Frequent pings detect a dead connection before a message has used up its attempts.
+	options = append(options, nats.Name("arion changes"), nats.Timeout(natsTimeout), nats.PingInterval(natsTimeout),
+		nats.MaxReconnects(-1))
+	conn, err := nats.Connect(u.String(), options...)
 	if err != nil {
 		return nil, fmt.Errorf("%s://%s: %w", u.Scheme, u.Host, err)
 	}
