@@ -1,5 +1,7 @@
 # Alerts for Prometheus. Their runbook is docs/operating/alerts.md, which has a section for each.
 # They expect the servers of a cluster, metas and replicas, under the job "arion".
+# One Prometheus can watch several clusters if their targets differ in the label arion_cluster, cluster or namespace.
+# Every aggregation must therefore keep those labels, and no join may match on the instance alone.
 groups:
   - name: arion
     rules:
@@ -13,7 +15,10 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-does-not-answer-prometheus
       - alert: ArionNoMetaLeader
         expr: >-
-          sum(arion_meta_leader) == 0 or absent(arion_meta_leader)
+          sum by (job, namespace, cluster, arion_cluster) (arion_meta_leader) == 0
+          or (group by (job, namespace, cluster, arion_cluster) (up{job="arion"})
+          unless on (namespace, cluster, arion_cluster) arion_meta_leader)
+          or (absent(arion_meta_leader) unless on () up{job="arion"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -28,7 +33,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#acknowledged-writes-may-be-lost
       - alert: ArionShardWithoutLeader
         expr: >-
-          arion_meta_shards{health="no_leader"} * on (instance) group_left () arion_meta_leader > 0
+          arion_meta_shards{health="no_leader"} * ignoring (health) group_left () arion_meta_leader > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -52,7 +57,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-replica-cannot-catch-up
       - alert: ArionOverloaded
         expr: >-
-          sum by (table) (rate(arion_replica_rejected_total{cause=~"overload|deadline"}[1m])) > 1
+          sum by (job, namespace, cluster, arion_cluster, table) (rate(arion_replica_rejected_total{cause=~"overload|deadline"}[1m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -84,7 +89,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-zone-is-at-risk
       - alert: ArionReplicasMissing
         expr: >-
-          arion_meta_shards{health="partial"} * on (instance) group_left () arion_meta_leader > 0
+          arion_meta_shards{health="partial"} * ignoring (health) group_left () arion_meta_leader > 0
         for: 20m
         labels: {severity: warning}
         annotations:
@@ -100,7 +105,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-differ
       - alert: ArionNodeDead
         expr: >-
-          arion_meta_nodes{alive="false"} * on (instance) group_left () arion_meta_leader > 0
+          arion_meta_nodes{alive="false"} * ignoring (alive) group_left () arion_meta_leader > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -124,7 +129,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-has-failed
       - alert: ArionSlowDisk
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le) (rate(arion_raft_log_sync_seconds_bucket[5m]))) > 0.1
+          histogram_quantile(0.99, sum by (job, namespace, cluster, arion_cluster, instance, le) (rate(arion_raft_log_sync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -180,7 +185,8 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-clock-is-wrong
       - alert: ArionErrors
         expr: >-
-          sum by (instance) (rate(arion_rpc_requests_total{code!="ERR_OK", name=~"RPC_RRDB_.*"}[5m])) / sum by (instance) (rate(arion_rpc_requests_total{name=~"RPC_RRDB_.*"}[5m])) > 0.05
+          sum by (job, namespace, cluster, arion_cluster, instance) (rate(arion_rpc_requests_total{code!="ERR_OK", name=~"RPC_RRDB_.*"}[5m]))
+          / sum by (job, namespace, cluster, arion_cluster, instance) (rate(arion_rpc_requests_total{name=~"RPC_RRDB_.*"}[5m])) > 0.05
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -204,7 +210,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-request-has-met-a-bug
       - alert: ArionBackupFailed
         expr: >-
-          arion_meta_backup_plans{state="failed"} * on (instance) group_left () arion_meta_leader > 0
+          arion_meta_backup_plans{state="failed"} * ignoring (state) group_left () arion_meta_leader > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -212,7 +218,7 @@ groups:
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
       - alert: ArionBackupOverdue
         expr: >-
-          arion_meta_backup_plans{state="overdue"} * on (instance) group_left () arion_meta_leader > 0
+          arion_meta_backup_plans{state="overdue"} * ignoring (state) group_left () arion_meta_leader > 0
         for: 5m
         labels: {severity: critical}
         annotations:

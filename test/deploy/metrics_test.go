@@ -27,6 +27,9 @@ const (
 	alerts    = "../../deploy/prometheus/alerts.yml"
 	dashboard = "../../deploy/grafana/arion.json"
 	runbook   = "../../docs/operating/alerts.md"
+
+	// clusterLabel comes from the scrape configuration, not from the servers.
+	clusterLabel = "arion_cluster"
 )
 
 var (
@@ -42,13 +45,13 @@ func TestMetricsExist(t *testing.T) {
 		names := metricName.FindAllString(text, -1)
 		require.NotEmpty(t, names, file)
 		for _, name := range names {
-			if known[name] == nil {
+			if known[name] == nil && name != clusterLabel {
 				t.Errorf("%s asks for %s, which no server measures", file, name)
 			}
 		}
 		for _, s := range selector.FindAllStringSubmatch(text, -1) {
 			for _, l := range label.FindAllStringSubmatch(s[2], -1) {
-				if labels := known[s[1]]; labels != nil && !labels[l[1]] && l[1] != "job" {
+				if labels := known[s[1]]; labels != nil && !labels[l[1]] && l[1] != "job" && l[1] != clusterLabel {
 					t.Errorf("%s asks for %s by %s, a label that it does not have", file, s[1], l[1])
 				}
 			}

@@ -25,7 +25,7 @@ func TestDashboardAgainstPrometheus(t *testing.T) {
 	}
 	c := usedCluster(t)
 	addr := startPrometheus(t, c)
-	variables := strings.NewReplacer("$table", ".*", "$__rate_interval", "1m")
+	variables := strings.NewReplacer("$table", ".*", "$arion_cluster", ".*", "$__rate_interval", "1m")
 	for query := range strings.Lines(variables.Replace(queries(t))) {
 		if !metricName.MatchString(query) || strings.HasPrefix(query, "label_values(") {
 			continue // variables, which Grafana evaluates itself

@@ -37,6 +37,10 @@ type object struct {
 		Groups      []struct{ Rules []struct{ Alert string } }
 		Ingress     []struct{ Ports []struct{ Port int } }
 		Endpoints   []struct {
+			Relabelings []struct {
+				Label       string `yaml:"targetLabel"`
+				Replacement string
+			}
 			Scheme string
 			TLS    struct {
 				ServerName string `yaml:"serverName"`

@@ -15,6 +15,10 @@ spec:
       relabelings:
         - {action: replace, targetLabel: job, replacement: arion}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+        # This label separates the clusters of one Prometheus.
+        - action: replace
+          targetLabel: arion_cluster
+          replacement: {{ printf "%s/%s" .Release.Namespace (include "arion.name" .) | quote }}
       {{- with .Values.tls.secret }}
       scheme: https
       tlsConfig:
