@@ -27,6 +27,9 @@ type Duplication struct {
 	Into uint64 `json:"into,omitempty"`
 	// Metas are the meta servers that the other cluster has named, if To lacks some of them.
 	Metas string `json:"metas,omitempty"`
+	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, for
+	// Apache Pegasus, and from a server before release 1.2.
+	ClusterID int64 `json:"cluster_id,omitempty"`
 }
 
 // DuplicationSummary is how far a table is.
@@ -64,7 +67,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if sum.BehindMS = max(sum.BehindMS, d.BehindMS); d.State != DuplicationFollows {
 			sum.State = d.State
 		}
-		sum.Error = cmp.Or(sum.Error, d.Error)
+		sum.Error, sum.ClusterID = cmp.Or(sum.Error, d.Error), cmp.Or(sum.ClusterID, d.ClusterID)
 		sum.Whole = told[d.ID] == key.SlotCount && coverAll(ranges[d.ID])
 		all[d.ID] = sum
 	}

@@ -306,6 +306,9 @@ type DuplicationStatus struct {
 	// Name and Filter are as in the Destination.
 	Name   string
 	Filter []byte
+	// ClusterID identifies the cluster that receives the changes, as its Client.ClusterID does. It is 0 if no shard
+	// has reported it.
+	ClusterID int64
 }
 
 // Duplications joins the duplications of a table, or for "" of all, with what the shard leaders report.
@@ -336,7 +339,11 @@ func (a *Admin) Duplications(ctx context.Context, table string) (all []Duplicati
 }
 
 func statusOf(table string, to Destination, sum ops.DuplicationSummary) DuplicationStatus {
-	s := DuplicationStatus{table, to.Table, to.Metas, string(sum.State), sum.Shards, time.Duration(sum.BehindMS) * time.Millisecond, sum.Error, to.Name, to.Filter}
+	s := DuplicationStatus{
+		Table: table, As: to.Table, Metas: to.Metas, State: string(sum.State), Shards: sum.Shards,
+		Behind: time.Duration(sum.BehindMS) * time.Millisecond, Trouble: sum.Error,
+		Name: to.Name, Filter: to.Filter, ClusterID: sum.ClusterID,
+	}
 	if to.Paused {
 		s.State = string(ops.DuplicationPaused)
 	} else if sum.Shards == 0 {

@@ -32,9 +32,9 @@ func TestCertificateIsConfined(t *testing.T) {
 func TestClientIsNotSharedBetweenCertificates(t *testing.T) {
 	r := New(jobs.New(jobs.Options{}), time.Now, t.TempDir(), obs.Discard())
 	to := setting.Duplication{Metas: []string{"other:1"}, Certs: "admin"}
-	r.clients[cluster(&to)] = new(link)
+	r.endpoints[endpointKey(&to)] = new(endpoint)
 
 	to.Certs = "missing"
-	_, err := r.table(t.Context(), &to, metaGroup{})
+	_, _, err := r.table(t.Context(), &to, metaGroup{})
 	require.ErrorContains(t, err, "missing")
 }

@@ -103,20 +103,21 @@ type Runner struct {
 	certs   string
 	now     func() time.Time
 	log     *logrus.Entry
-	connect func(ctx context.Context, d *setting.Duplication, learnt metaGroup) (remote, error)
+	connect func(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error)
 
 	level atomic.Int32 // see SetReleaseLevel
 
 	jobs *jobs.Group[id, *sending]
-	done sync.WaitGroup // the goroutines of links
+	done sync.WaitGroup // the goroutines of endpoints and links
 
-	mu      sync.Mutex
-	clients map[string]*link // by cluster
+	mu        sync.Mutex
+	endpoints map[string]*endpoint // by endpointKey
 }
 
 // New makes a Runner. now is the node's clock, certs the directory with certificates for other clusters.
 func New(s *jobs.Scheduler, now func() time.Time, certs string, log *logrus.Entry) *Runner {
-	r := &Runner{certs: certs, now: now, log: log, jobs: jobs.NewGroup[id, *sending](s, jobs.Duplicate), clients: map[string]*link{}}
+	r := &Runner{certs: certs, now: now, log: log, jobs: jobs.NewGroup[id, *sending](s, jobs.Duplicate)}
+	r.endpoints = map[string]*endpoint{}
 	r.connect = r.table
 	return r
 }
@@ -130,7 +131,7 @@ func (r *Runner) Tick(targets []Target) {
 	wanted, clusters := map[id]bool{}, map[string]bool{}
 	for _, t := range targets {
 		i := t.id()
-		wanted[i], clusters[cluster(&t.To)] = true, true
+		wanted[i], clusters[endpointKey(&t.To)] = true, true
 		s := &sending{Target: t, runner: r, status: ops.Duplication{
 			Table: t.Table, Shard: t.Shard, ID: t.To.ID, To: strings.Join(t.To.Metas, ","), As: t.To.Table, State: ops.DuplicationStarts,
 			UntilMS: uint64(r.now().UnixMilli()),
@@ -142,10 +143,11 @@ func (r *Runner) Tick(targets []Target) {
 	r.jobs.Keep(func(i id, _ *sending, _ bool) bool { return wanted[i] })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for name, c := range r.clients {
+	for name, e := range r.endpoints {
+		e.closeIdle()
 		if !clusters[name] {
-			delete(r.clients, name)
-			c.end()
+			delete(r.endpoints, name)
+			e.end()
 		}
 	}
 }
@@ -206,10 +208,6 @@ func (r *Runner) Needs(of Source, clusters int) time.Duration {
 	return min(r.now().Sub(time.UnixMilli(int64(oldest)))+noteMargin, maxBehind)
 }
 
-// cluster returns the key of a shared client. It includes the certificate, which determines what
-// the client may do.
-func cluster(d *setting.Duplication) string { return strings.Join(d.Metas, ",") + " " + d.Certs }
-
 // certificate resolves the certificate name in a table's setting to a directory under below. Paths
 // that lead elsewhere and server certificates are refused, or a table's owner could write to other
 // tables with a server's rights.
@@ -223,42 +221,6 @@ func certificate(below, name string) (dir string, err error) {
 		err = fmt.Errorf("%s holds the certificate of a server; `arion cert client` makes one for a duplication", dir)
 	}
 	return dir, err
-}
-
-// table returns the destination table, connecting on first use. All senders to one cluster with the
-// same certificate share a client. learnt are meta servers to try besides those of d.
-func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt metaGroup) (remote, error) {
-	name := cluster(d)
-	r.mu.Lock()
-	l := r.clients[name]
-	r.mu.Unlock()
-	if l != nil {
-		return l.table(d.Table), nil
-	}
-	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.dial)}
-	options = append(options, client.WithKnownCluster(learnt.cluster, learnt.metas))
-	if d.Certs != "" {
-		dir, err := certificate(r.certs, d.Certs)
-		if err != nil {
-			return nil, err
-		}
-		options = append(options, client.WithCertificate(dir))
-	}
-	c, err := client.Open(ctx, learnt.trusted(d.Metas), options...)
-	if err != nil {
-		return nil, err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if ctx.Err() != nil || r.clients[name] != nil { // ended, or another shard was faster
-		_ = c.Close()
-	} else {
-		r.clients[name] = newLink(r, c, d.ToPegasus())
-	}
-	if l = r.clients[name]; l == nil {
-		return nil, context.Cause(ctx)
-	}
-	return l.table(d.Table), nil
 }
 
 const (
@@ -343,11 +305,14 @@ func (s *sending) step(ctx context.Context) error {
 	if err := s.loadFilter(); err != nil {
 		return err
 	}
-	to, err := s.runner.connect(ctx, &s.To, s.learnt())
+	to, receiver, err := s.runner.connect(ctx, &s.To, s.learnt())
 	if err != nil {
 		return err
 	}
-	s.to = to
+	if receiver.cluster != s.receiver.cluster { // probe the table of the new cluster before using it
+		s.places, s.probedAt = nil, time.Time{}
+	}
+	s.to, s.receiver = to, receiver
 	if err := s.keepMetas(ctx); err != nil {
 		return err
 	}

@@ -63,11 +63,19 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 		w := &world{runner: New(jobs.New(jobs.Options{}), time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
 		w.slots = key.AllSlots
 		w.target = Target{Number: 7, To: to, Source: w}
-		w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return w, nil }
+		w.connectWith(func() (remote, error) { return w, nil })
 		defer w.runner.Close()
 		defer w.lock()()
 		test(t, w)
 	})
+}
+
+// connectWith replaces the connection to a cluster that reports no id.
+func (w *world) connectWith(connect func() (remote, error)) {
+	w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, metaGroup, error) {
+		to, err := connect()
+		return to, metaGroup{}, err
+	}
 }
 
 func (w *world) lock() (unlock func()) {

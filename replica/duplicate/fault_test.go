@@ -30,7 +30,7 @@ type tapped struct {
 func (w *world) tap() *tapped {
 	p := &tapped{world: w, applied: make(chan struct{}, 1)}
 	w.target.Source = p
-	w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return p, p.at("connect") }
+	w.connectWith(func() (remote, error) { return p, p.at("connect") })
 	return p
 }
 

@@ -1,26 +1,18 @@
 package duplicate
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"time"
-
-	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/kv/setting"
 )
 
-// The other cluster may replace its meta servers. A running client follows that by itself. For the
-// next one, after a restart or on another leader, each sender keeps their addresses in its cursor.
+// The other cluster may replace its meta servers. A running client follows that by itself. For the next one, after
+// a restart or on another leader, each sender stores the cluster's id and addresses in its cursor.
 
-// metasEvery is how often the other cluster is asked for its meta servers.
-const metasEvery = 3 * time.Second
-
-// metaGroup has the meta servers that a cluster has named. The zero value means that they are not known.
+// metaGroup identifies a receiving cluster. The zero value means that the cluster is unknown.
 type metaGroup struct {
 	cluster int64
-	metas   []string
+	metas   []string // as the cluster has named them; nil until it has
+	left    int64    // the cluster that this one has replaced as the destination, or 0
 }
 
 // trusted returns the addresses that decide which cluster is meant. Those that were learnt may have passed to
@@ -32,65 +24,24 @@ func (g metaGroup) trusted(given []string) []string {
 	return slices.Concat(g.metas, without(given, g.metas))
 }
 
-// link is the connection to another cluster.
-type link struct {
-	// table hides the client's types. Otherwise every package that can reach a Runner would compile their generic
-	// methods again.
-	table func(name string) remote
-	end   context.CancelFunc // closes it
-	group metaGroup          // as the cluster has told last; guarded by Runner.mu
-}
-
-// newLink takes over c. It is no method of Runner, for the reason that link.table gives.
-func newLink(r *Runner, c *client.Client, pegasus bool) *link {
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &link{table: func(name string) remote { return c.Table(name) }, end: cancel}
-	r.done.Go(func() {
-		defer c.Close()
-		var first int64
-		for ; !pegasus && ctx.Err() == nil; wait.Sleep(ctx, metasEvery) {
-			metas := c.MetaServers(ctx)
-			first = cmp.Or(first, c.ClusterID())
-			// A cluster that the client has followed since may be a stranger, which must not outlast a restart.
-			if metas != nil && c.ClusterID() == first {
-				r.mu.Lock()
-				l.group = metaGroup{first, metas}
-				r.mu.Unlock()
-			}
-		}
-		<-ctx.Done()
-	})
-	return l
-}
-
-// metasOf returns the present meta servers of a destination.
-func (r *Runner) metasOf(d *setting.Duplication) metaGroup {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if l := r.clients[cluster(d)]; l != nil {
-		return l.group
-	}
-	return metaGroup{}
-}
-
-// learnt returns the meta servers in the cursor, unless an operator has named others since.
+// learnt returns the cluster in the cursor, unless an operator has configured other addresses since.
 func (s *sending) learnt() metaGroup {
 	if !slices.Equal(s.cursor.Given, s.To.Metas) {
 		return metaGroup{}
 	}
-	return metaGroup{s.cursor.Cluster, s.cursor.Metas}
+	return metaGroup{s.cursor.Cluster, s.cursor.Metas, s.cursor.Left}
 }
 
-// keepMetas stores the cursor if the destination has a meta server or an id that the next sender would not know.
+// keepMetas stores the cursor if the next sender would not know the receiving cluster or one of its meta servers.
 func (s *sending) keepMetas(ctx context.Context) error {
-	now, stored := s.runner.metasOf(&s.To), s.learnt()
-	otherID := now.metas != nil && stored.metas != nil && now.cluster != stored.cluster
-	if !otherID && len(without(without(now.metas, s.To.Metas), stored.metas)) == 0 {
+	now, stored := s.receiver, s.learnt()
+	known := now.cluster == stored.cluster && len(without(now.metas, stored.metas)) == 0
+	if known || now.cluster == 0 {
 		return nil
 	}
 	before := s.cursor
 	s.cursor.Metas, s.cursor.Given = now.metas, s.To.Metas
-	s.cursor.Cluster = now.cluster
+	s.cursor.Cluster, s.cursor.Left = now.cluster, now.left
 	err := s.note(ctx)
 	if err != nil {
 		s.cursor = before

@@ -41,22 +41,22 @@ func TestOnlyAStandbySparesARestoredTable(t *testing.T) {
 func TestTheNextSenderKnowsReplacedMetaServers(t *testing.T) {
 	inWorld(t, setting.Duplication{ID: 1, Metas: []string{"old:1"}}, func(t *testing.T, w *world) {
 		var tried metaGroup
-		w.runner.connect = func(_ context.Context, _ *setting.Duplication, learnt metaGroup) (remote, error) {
+		found := metaGroup{cluster: 7, metas: []string{"new:1"}, left: 6}
+		w.runner.connect = func(_ context.Context, _ *setting.Duplication, learnt metaGroup) (remote, metaGroup, error) {
 			defer w.lock()()
 			tried = learnt
-			return w, nil
+			return w, found, nil
 		}
-		w.runner.clients[cluster(&w.target.To)] = &link{end: func() {}, group: metaGroup{7, []string{"new:1"}}}
 		require.Equal(t, "new:1", w.run(time.Second).Metas)
 
 		w.runner.Tick(nil) // which forgets the connection
 		w.run(time.Second)
-		require.Equal(t, metaGroup{7, []string{"new:1"}}, tried)
+		require.Equal(t, found, tried)
 		require.Equal(t, []string{"old:1"}, tried.trusted(w.target.To.Metas))
 		require.Equal(t, []string{"new:1", "old:1"}, metaGroup{metas: tried.metas}.trusted(w.target.To.Metas))
 
 		w.runner.Tick(nil)
-		w.target.To.Metas = []string{"named:1"}
+		w.target.To.Metas, found = []string{"named:1"}, metaGroup{}
 		w.run(time.Second)
 		require.Empty(t, tried, "what an operator has named since counts")
 		require.Equal(t, 1, w.copies)

@@ -50,7 +50,7 @@ func (p *pegasusCluster) DuplicateToPegasus(_ context.Context, id int8, changes 
 func requireAllReachesPegasus(t *testing.T, partitions, most int, write func(*world)) {
 	inWorld(t, setting.Duplication{PegasusID: 3}, func(t *testing.T, w *world) {
 		p := &pegasusCluster{w, t, partitions, most}
-		w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return p, nil }
+		w.connectWith(func() (remote, error) { return p, nil })
 		w.run(time.Second)
 		write(w)
 		require.Empty(t, w.run(time.Minute).Error)
@@ -87,7 +87,7 @@ func (p *slowPegasus) DuplicateToPegasus(context.Context, int8, []feed.Change) e
 func TestPartitionsOfPegasusAreWrittenSomeAtATime(t *testing.T) {
 	inWorld(t, toPegasus, func(t *testing.T, w *world) {
 		p := new(slowPegasus)
-		w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return p, nil }
+		w.connectWith(func() (remote, error) { return p, nil })
 		w.run(0)
 		for n := range 200 {
 			w.put(n, "value")

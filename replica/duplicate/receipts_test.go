@@ -35,9 +35,9 @@ func TestEveryShardHearsOfReceiptsThroughoutACopy(t *testing.T) {
 		8: {key.PartitionSlots(0, 2): 3, key.PartitionSlots(1, 2): 3},
 	} {
 		inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
-			w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) {
+			w.connectWith(func() (remote, error) {
 				return slowReceiver{w, level}, nil
-			}
+			})
 			w.runner.SetReleaseLevel(release.Latest)
 			w.fill("v")
 			require.Empty(t, w.run(150*time.Second).Error)

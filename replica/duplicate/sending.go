@@ -28,6 +28,7 @@ type sending struct {
 	Target
 	runner   *Runner
 	to       remote
+	receiver metaGroup // the cluster of to
 	cursor   cursor
 	filter   *bins.Filter // nil sends everything
 	loaded   bool
@@ -128,14 +129,17 @@ func (s *sending) reach(e end) {
 
 // tell publishes the cursor and the result of the last step for Status and Known.
 func (s *sending) tell(err error) {
-	metas := s.learnt().metas
-	now := s.runner.metasOf(&s.To).metas
-	if metas != nil && now != nil {
-		metas = now // without those that have gone since
+	known := s.learnt()
+	metas := known.metas
+	if s.receiver.cluster == known.cluster && s.receiver.metas != nil {
+		metas = s.receiver.metas // without those that have gone since
+	}
+	if len(without(metas, s.To.Metas)) == 0 {
+		metas = nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.at = s.cursor
+	s.at, s.status.ClusterID = s.cursor, known.cluster
 	if s.status.Metas = strings.Join(metas, ","); !s.To.ToPegasus() {
 		s.status.Into = s.cursor.Table
 	}
@@ -253,7 +257,7 @@ func (s *sending) begin(ctx context.Context) error {
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
 	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
-	next.Cluster = s.cursor.Cluster
+	next.Cluster, next.Left = s.cursor.Cluster, s.cursor.Left
 	earlier := s.cursor.At.History
 	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {

@@ -54,7 +54,7 @@ func TestMarksAreSentOnceBothClustersAreUpgraded(t *testing.T) {
 		inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
 			there := &upgradable{world: w}
 			w.target.Model = setting.ModelBins
-			w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, error) { return there, nil }
+			w.connectWith(func() (remote, error) { return there, nil })
 			record := []byte(strings.Repeat("k", 22))
 			// roll returns the request that brings a write of a transaction, and the number of its marks.
 			roll := func() (sent kv.Duplicate, marks int) {

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -138,13 +139,23 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	if err != nil {
 		return err
 	}
-	c.Columns("table", "to", "as", "state", "behind_seconds", "shards", "trouble", "+name", "+xdr_filter")
+	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
+		// Scripts read these formats by position, so they get the cluster's id only from --columns.
+		defer func(former []string) { p.View.Without = former }(p.View.Without)
+		p.View.Without = append(slices.Clone(p.View.Without), "cluster_id")
+	}
+	c.Columns("table", "to", "as", "state", "behind_seconds", "shards", "trouble", "+name", "+xdr_filter", "cluster_id")
 	for _, d := range all {
 		behind := any(nil)
 		if d.Shards > 0 {
 			behind = float64(d.Behind.Milliseconds()/100) / 10
 		}
-		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble), cli.OrNil(d.Name), cli.OrNil(base64.StdEncoding.EncodeToString(d.Filter)))
+		clusterID := any(nil)
+		if d.ClusterID != 0 {
+			clusterID = fmt.Sprintf("%016x", d.ClusterID)
+		}
+		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble),
+			cli.OrNil(d.Name), cli.OrNil(base64.StdEncoding.EncodeToString(d.Filter)), clusterID)
 		if len(d.Filter) > 0 {
 			c.Say("table %s sends %s only the records that match a filter", cli.Quoted(d.Table), cli.Quoted(d.Name))
 		}

@@ -1,0 +1,201 @@
+package duplicate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+const (
+	// metasEvery is how often the other cluster is asked for its meta servers.
+	metasEvery = 3 * time.Second
+	// linkIdle is how long a link stays open that no sender uses.
+	linkIdle = 10 * time.Minute
+)
+
+// endpoint is what the duplications with the same addresses and certificate share. The addresses can lead to different
+// clusters over time, so there is one link for each cluster.
+type endpoint struct {
+	ctx      context.Context // ends when no duplication has these addresses any more
+	end      context.CancelFunc
+	options  []client.Option
+	surveyor *surveyor // nil for Apache Pegasus, whose clusters have no id
+
+	mu    sync.Mutex
+	links []*link
+}
+
+// link is the connection to another cluster.
+type link struct {
+	// These functions hide the client's types. Otherwise every package that can reach a Runner would compile their
+	// generic methods again.
+	table   func(name string) remote
+	cluster func() int64 // changes if the client follows a cluster that has replaced its own
+	end     context.CancelFunc
+
+	// These are guarded by endpoint.mu.
+	group  metaGroup // as the cluster has last reported it
+	usedAt time.Time
+}
+
+// endpointKey includes the certificate, which determines what a client may do. Duplications to Apache Pegasus share
+// nothing, because only a new connection is sure to go where the addresses lead now.
+func endpointKey(d *setting.Duplication) string {
+	name := strings.Join(d.Metas, ",") + " " + d.Certs
+	if d.ToPegasus() {
+		return fmt.Sprint(d.ID, " ", name)
+	}
+	return name
+}
+
+// table returns the destination table and its cluster, connecting on first use. known is the cluster that the sender
+// has used so far. It fails rather than return a cluster that the configured addresses contradict.
+func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
+	e, err := r.endpointOf(ctx, d)
+	if err != nil {
+		return nil, known, err
+	}
+	var found survey
+	if e.surveyor != nil {
+		// A new duplication must not rely on an earlier survey, unless the servers there never report an id.
+		fresh := known.cluster == 0 && e.find(0) == nil
+		if found, err = e.surveyor.result(ctx, fresh); err != nil {
+			return nil, known, err
+		}
+	}
+	wanted, err := found.choose(known)
+	if err != nil {
+		return nil, known, err
+	}
+	l := e.find(wanted.cluster)
+	if l == nil {
+		c, err := client.Open(ctx, wanted.trusted(d.Metas),
+			append(slices.Clone(e.options), client.WithKnownCluster(wanted.cluster, wanted.metas))...)
+		if err != nil {
+			return nil, known, err
+		}
+		l = addLink(e, c, &r.done)
+	}
+	now := e.groupOf(l, wanted)
+	if err := found.check(now.cluster, d.Metas); err != nil {
+		return nil, known, err
+	}
+	return l.table(d.Table), now, nil
+}
+
+// endpointOf returns the endpoint of a duplication, which it creates on first use.
+func (r *Runner) endpointOf(ctx context.Context, d *setting.Duplication) (*endpoint, error) {
+	name := endpointKey(d)
+	r.mu.Lock()
+	e := r.endpoints[name]
+	r.mu.Unlock()
+	if e != nil {
+		return e, nil
+	}
+	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.dial)}
+	if d.Certs != "" {
+		dir, err := certificate(r.certs, d.Certs)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, client.WithCertificate(dir))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if ctx.Err() != nil || r.endpoints[name] != nil { // the sender was cancelled, or another shard was faster
+		return r.endpoints[name], context.Cause(ctx)
+	}
+	e = &endpoint{options: options}
+	e.ctx, e.end = context.WithCancel(context.Background())
+	if !d.ToPegasus() {
+		e.surveyor = newSurveyor()
+		addresses := strings.Split(strings.Join(d.Metas, ","), ",") // an element may itself be a list
+		for i := range addresses {
+			addresses[i] = strings.TrimSpace(addresses[i])
+		}
+		r.done.Go(func() {
+			e.surveyor.run(e.ctx, func(ctx context.Context) survey { return takeSurvey(ctx, addresses, options) })
+		})
+	}
+	r.endpoints[name] = e
+	return e, nil
+}
+
+// find returns the link to a cluster, or nil.
+func (e *endpoint) find(cluster int64) *link {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.findLocked(cluster)
+}
+
+func (e *endpoint) findLocked(cluster int64) *link {
+	for _, l := range e.links {
+		if l.cluster() == cluster {
+			l.usedAt = time.Now()
+			return l
+		}
+	}
+	return nil
+}
+
+// addLink takes over c, and returns the link to its cluster. It is not a method, for the reason that link.table gives.
+func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if l := e.findLocked(c.ClusterID()); l != nil { // another shard was faster
+		_ = c.Close()
+		return l
+	}
+	ctx, cancel := context.WithCancel(e.ctx)
+	l := &link{table: func(name string) remote { return c.Table(name) }, cluster: c.ClusterID, end: cancel}
+	l.usedAt = time.Now()
+	e.links = append(e.links, l)
+	running.Go(func() {
+		defer c.Close()
+		for ; e.surveyor != nil && ctx.Err() == nil; wait.Sleep(ctx, metasEvery) {
+			id := c.ClusterID()
+			metas := c.MetaServers(ctx)
+			if metas != nil && c.ClusterID() == id {
+				e.mu.Lock()
+				l.group = metaGroup{cluster: id, metas: metas}
+				e.mu.Unlock()
+			}
+		}
+		<-ctx.Done()
+	})
+	return l
+}
+
+// groupOf describes the cluster of a link that was found or opened for the cluster wanted.
+func (e *endpoint) groupOf(l *link, wanted metaGroup) metaGroup {
+	now := wanted
+	if id := l.cluster(); id != wanted.cluster {
+		now = metaGroup{cluster: id, left: wanted.cluster}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if l.group.cluster == now.cluster && l.group.metas != nil {
+		now.metas = l.group.metas
+	}
+	return now
+}
+
+// closeIdle closes the links that no sender has used for linkIdle.
+func (e *endpoint) closeIdle() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.links = slices.DeleteFunc(e.links, func(l *link) bool {
+		idle := time.Since(l.usedAt) > linkIdle
+		if idle {
+			l.end()
+		}
+		return idle
+	})
+}

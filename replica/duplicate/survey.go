@@ -1,0 +1,169 @@
+package duplicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// A client stays with its cluster for as long as that cluster answers, even if the configured addresses have been
+// pointed at another one. So the addresses are also surveyed regularly, each time over new connections.
+
+const (
+	surveyEvery   = 3 * time.Second
+	surveyTimeout = 5 * time.Second
+)
+
+// survey records which clusters have answered at the configured addresses of a duplication.
+type survey struct {
+	addresses int           // number of configured addresses
+	answers   map[int64]int // number of addresses by cluster id
+	nodeless  map[int64]bool
+}
+
+// majority returns the cluster that has answered at more than half of the addresses, or 0.
+func (s survey) majority() int64 {
+	for id, count := range s.answers {
+		if 2*count > s.addresses {
+			return id
+		}
+	}
+	return 0
+}
+
+var errSeveralClusters = errors.New("the configured addresses lead to several clusters, so nothing is sent; " +
+	"use dup move to name the meta servers of one cluster")
+
+// choose returns the cluster to connect to, given the one that the sender has used so far. The id is 0 if neither the
+// sender nor the survey knows a cluster.
+func (s survey) choose(known metaGroup) (metaGroup, error) {
+	switch id := s.majority(); {
+	case id != 0 && (known.cluster == 0 || id == known.left):
+		return metaGroup{cluster: id}, nil
+	case known.cluster != 0:
+		return known, nil
+	case len(s.answers) > 1:
+		return known, errSeveralClusters
+	}
+	for id := range s.answers {
+		return metaGroup{cluster: id}, nil
+	}
+	return known, nil
+}
+
+// check fails if the addresses lead to another cluster than the one that the client uses. Either may be the right one:
+// an operator may have redirected the addresses, or an unrelated cluster may have taken them.
+//
+// A cluster without nodes is ignored, because it may consist of the receiver's meta servers with empty directories.
+func (s survey) check(used int64, addresses []string) error {
+	id := s.majority()
+	if id == 0 || id == used || s.nodeless[id] {
+		return nil
+	}
+	return fmt.Errorf("%s now leads to cluster %016x, but cluster %016x has received the changes so far, so nothing is sent; "+
+		"to keep the old cluster, correct the address or use dup move; to use the new one, run dup rm and dup add",
+		strings.Join(addresses, ","), id, used)
+}
+
+// takeSurvey asks all addresses in parallel. It returns early once a cluster has the majority.
+func takeSurvey(ctx context.Context, addresses []string, options []client.Option) survey {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	replies := make(chan *arion.MetasResponse, len(addresses))
+	for _, addr := range addresses {
+		calls.Go(func() { replies <- identify(ctx, addr, options) })
+	}
+	s := survey{addresses: len(addresses), answers: map[int64]int{}, nodeless: map[int64]bool{}}
+	for range addresses {
+		if reply := <-replies; reply != nil && reply.ClusterID != 0 {
+			s.answers[reply.ClusterID]++
+			s.nodeless[reply.ClusterID] = len(reply.Servers) == 0
+		}
+		if s.majority() != 0 {
+			break
+		}
+	}
+	return s
+}
+
+// identify returns what the server at addr reports about its cluster, or nil if it does not answer the question.
+func identify(ctx context.Context, addr string, options []client.Option) *arion.MetasResponse {
+	c, err := client.Open(ctx, []string{addr}, options...)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	reply := arion.NewMetasResponse()
+	if c.NodeCall(ctx, addr, frame.RPCArionMetas, arion.NewMetasRequest(), reply) != nil {
+		return nil
+	}
+	return reply
+}
+
+// surveyor repeats a survey in the background. It is safe for concurrent use.
+type surveyor struct {
+	wake chan struct{}
+
+	mu     sync.Mutex
+	latest *round // nil until the first one has ended
+	next   *round // has not begun
+}
+
+// round is one survey. Its result may be read once done is closed.
+type round struct {
+	done   chan struct{}
+	result survey
+}
+
+func newSurveyor() *surveyor {
+	return &surveyor{wake: make(chan struct{}, 1), next: &round{done: make(chan struct{})}}
+}
+
+// run calls take every surveyEvery, and on demand, until ctx ends.
+func (s *surveyor) run(ctx context.Context, take func(context.Context) survey) {
+	for ctx.Err() == nil {
+		s.mu.Lock()
+		current := s.next
+		s.next = &round{done: make(chan struct{})}
+		s.mu.Unlock()
+		current.result = take(ctx)
+		s.mu.Lock()
+		s.latest = current
+		s.mu.Unlock()
+		close(current.done)
+		select {
+		case <-ctx.Done():
+		case <-s.wake:
+		case <-time.After(surveyEvery):
+		}
+	}
+}
+
+// result returns the latest survey. If fresh is set or there is none yet, it waits for one that begins after the call.
+func (s *surveyor) result(ctx context.Context, fresh bool) (survey, error) {
+	s.mu.Lock()
+	latest, next := s.latest, s.next
+	s.mu.Unlock()
+	if latest != nil && !fresh {
+		return latest.result, nil
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	select {
+	case <-next.done:
+		return next.result, nil
+	case <-ctx.Done():
+		return survey{}, context.Cause(ctx)
+	}
+}
