@@ -52,6 +52,8 @@ type Cluster struct {
 	StuckErr      error // why it is not known which shards are stuck
 
 	Unexamined []Unexamined // the questions that have failed, and have no error of their own above
+
+	TroubleCodes map[string]TroubleCode // by the keys of Troubles; empty for meta servers before release 1.2
 }
 
 // Server is a meta or replica server. It is queried with several calls, so it can have both an Err

@@ -3,10 +3,12 @@ package ops
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/ops/metrics"
 )
 
 // UseCopyCommand has a replica server rebuild a damaged replica from a kept copy.
@@ -21,19 +23,48 @@ func (d *doctor) keptCopies() {
 			var r arion.ReplicaReport
 			_, err := fmt.Sscanf(path.Base(dir), "%d.%d.%d-%x", &r.TableID, &r.Shard, &r.ReplicaID, &r.Group)
 			name := d.shardName(r.TableID, r.Shard)
-			if err == nil && (noneWorks[name] || d.isStuck(&r)) {
-				d.find(Critical, "shard "+name, "no replica can serve as a source for repair, but a removed one is kept",
-					"the kept copy is in "+dir+" on node "+n.Addr, d.adviceOnCopy(dir, r.Group))
+			lacksSource := noneWorks[name] || (d.isStuck(&r) && !d.hasHealthyReplica(&r))
+			if err != nil || !lacksSource {
+				continue
 			}
+			evidence := "the kept copy is in " + dir + " on node " + n.Addr
+			next := d.adviceOnCopy(dir, r.Group)
+			if isCorruptCopy(n, dir) {
+				evidence, next = evidence+", and is damaged too", readKeptCopy
+			}
+			d.find(Critical, "shard "+name, "no replica can serve as a source for repair, but a removed one is kept",
+				evidence, next)
 		}
 	}
+}
+
+const readKeptCopy = "bring the other replicas back; if they are lost, " +
+	"read the copy as docs/operating/recovery.md describes"
+
+func isCorruptCopy(n *Node, dir string) bool {
+	return slices.ContainsFunc(n.Metrics.Samples["arion_replica_kept_copy_corrupt"],
+		func(s metrics.Sample) bool { return s.Labels["directory"] == dir })
+}
+
+// hasHealthyReplica reports whether the shard of a kept copy has a running replica with data and without an error.
+func (d *doctor) hasHealthyReplica(kept *arion.ReplicaReport) bool {
+	healthy := func(r *arion.ReplicaReport) bool {
+		return r.TableID == kept.TableID && r.Shard == kept.Shard && isRunning(r) && r.Error == ""
+	}
+	return slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return slices.ContainsFunc(n.Replicas, healthy) })
+}
+
+// isRunning reports whether a replica is open and has data, even if some of that is damaged.
+func isRunning(r *arion.ReplicaReport) bool {
+	damaged := r.State == arion.ReplicaState_FAILED && r.StuckIndex == 0
+	return r.AppliedIndex > 0 && (damaged || r.State == arion.ReplicaState_SERVING)
 }
 
 // adviceOnCopy returns the steps that bring back the records of a kept copy.
 func (d *doctor) adviceOnCopy(dir string, group int64) string {
 	node := d.bestDamaged(group)
 	if node == "" {
-		return "bring the other replicas back; if they are lost, read the copy as docs/operating/recovery.md describes"
+		return readKeptCopy
 	}
 	if strings.ContainsAny(dir, ` "';#\`) {
 		dir = strconv.Quote(dir)

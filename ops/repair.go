@@ -3,7 +3,6 @@ package ops
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/idl/arion"
 )
@@ -20,6 +19,9 @@ const (
 // TrashCommand lets the meta leader list a replica server's trash, and delete single replicas from it.
 const TrashCommand = "replica.trash"
 
+// CancelChecksumCommand stops the reads that replica.checksum has started on a replica server.
+const CancelChecksumCommand = "replica.cancel-checksum"
+
 // TrashDeleted is the answer of TrashCommand when it has deleted a replica.
 const TrashDeleted = "deleted"
 
@@ -33,13 +35,14 @@ type TrashedReplica struct {
 	Bytes     int64  `json:"bytes"`
 }
 
-func lacksNode(trouble string) bool {
-	return strings.Contains(trouble, NoNode) || strings.Contains(trouble, NoSpareNode)
+// lacksNode reports whether the repair of a shard has no node on which to put a replica.
+func (d *doctor) lacksNode(t *Table, p Placement) bool {
+	return d.now.troubleCode(t.ID, int32(p.Index), d.now.TroubleOf(t, p.Index)) == TroubleNoNode
 }
 
 // adviceOnRepair returns the next step for a table whose shards are missing replicas.
 func (d *doctor) adviceOnRepair(t *Table) string {
-	if slices.ContainsFunc(t.Places, func(p Placement) bool { return lacksNode(d.now.TroubleOf(t, p.Index)) }) {
+	if slices.ContainsFunc(t.Places, func(p Placement) bool { return d.lacksNode(t, p) }) {
 		return "cluster status; add a replica server, or see to the nodes that are full, down or drained"
 	}
 	return "cluster status"
@@ -52,7 +55,7 @@ func (d *doctor) repairsWithoutRoom() {
 	fragile := map[*Node][]string{}
 	for _, t := range d.now.Tables {
 		for _, p := range t.Places {
-			if !lacksNode(d.now.TroubleOf(&t, p.Index)) {
+			if !d.lacksNode(&t, p) {
 				continue
 			}
 			reports := reportsOf(t.ID, d.now.Nodes)[int32(p.Index)]

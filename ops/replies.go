@@ -106,6 +106,8 @@ type RepairStatus struct {
 type Repair struct {
 	Shard string `json:"shard"`
 	Text  string `json:"text"`
+	// Code is empty in the text form, and from meta servers before release 1.2.
+	Code TroubleCode `json:"code,omitempty"`
 }
 
 // Headline returns the first line of Text.

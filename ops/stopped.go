@@ -29,7 +29,7 @@ func (d *doctor) withFailures(s Stuck) string {
 func (d *doctor) adviceOnFailures(s Stuck) string {
 	const check = "check the disks of the failed replicas; if their data is lost for good"
 	serves := func(r *arion.ReplicaReport) bool {
-		return r.TableID == s.Table && r.Shard == s.Shard && r.State == arion.ReplicaState_SERVING
+		return r.TableID == s.Table && r.Shard == s.Shard && (r.State == arion.ReplicaState_SERVING || isRunning(r))
 	}
 	if slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return slices.ContainsFunc(n.Replicas, serves) }) {
 		return check + ": shard recover " + d.shardName(s.Table, s.Shard) + " --dry-run"

@@ -118,7 +118,7 @@ func isElecting(now *Snapshot) bool {
 	if len(now.Stuck) == 0 && now.StuckErr == nil {
 		return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool { return s.Leaderless() && isListed(now, s) })
 	}
-	return slices.ContainsFunc(now.Stuck, func(s ops.Stuck) bool { return strings.HasSuffix(s.Reason, ops.Electing) })
+	return slices.ContainsFunc(now.Stuck, func(s ops.Stuck) bool { return now.CodeOf(s) == ops.TroubleElecting })
 }
 
 // isListed reports whether the table of a shard is available, unlike one that is being created or restored.
@@ -292,11 +292,11 @@ func (a *Admin) askPlacement(ctx context.Context, now *Snapshot, omitted *omissi
 	omitted.note("zones", err)
 	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
 	// with advice is another matter: Command makes that one for an unknown command.
-	repairs, err := a.Repairs(ctx)
+	status, err := Call(ctx, a, metacmd.RepairStatus)
 	omitted.note("repairs", err)
-	now.Troubles = map[string]string{}
-	for _, r := range repairs {
-		now.Troubles[r.Shard] = r.Text
+	now.Troubles, now.TroubleCodes = map[string]string{}, map[string]ops.TroubleCode{}
+	for _, r := range status.Repairs {
+		now.Troubles[r.Shard], now.TroubleCodes[r.Shard] = r.Text, r.Code
 	}
 	if notYet, ok := errors.AsType[*Refusal](err); ok && notYet.Try == "" {
 		now.Unreported = notYet.Text

@@ -117,7 +117,7 @@ type Repair struct{ Shard, Text string }
 // Repairs lists at most 200 of the shards that are not as they should be.
 func (a *Admin) Repairs(ctx context.Context) ([]Repair, error) {
 	reply, err := Call(ctx, a, metacmd.RepairStatus)
-	return converted(reply.Repairs, func(r ops.Repair) Repair { return Repair(r) }), err
+	return converted(reply.Repairs, func(r ops.Repair) Repair { return Repair{r.Shard, r.Text} }), err
 }
 
 // Move is a step of balancing. What is "replica" or "leader". Why is empty if the meta servers do not tell.

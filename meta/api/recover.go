@@ -56,6 +56,9 @@ func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match
 				r.Err, r.Allowed = fault.Wrap(fault.WrongState, err), false
 			} else {
 				r.Text, r.Err = s.reform(ctx, state, t, i, best, copies, really)
+				if r.Err == nil {
+					r.Text += damageWarning(state, v, best)
+				}
 			}
 			all = append(all, r)
 		}
@@ -135,7 +138,8 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 
 // survivor chooses the most advanced replica to re-form a shard from. Replicas in directories
 // restored from an old copy are candidates too, but do not count towards a majority; copies
-// describes them for the operator. An error explains why the shard must not be re-formed now.
+// describes them for the operator. A damaged replica that still runs is the last resort.
+// An error explains why the shard must not be re-formed now.
 func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
 	there, voters := 0, 0
 	for _, r := range v.Replicas {
@@ -158,6 +162,9 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 			best = r
 		}
 	}
+	if best.ID == 0 {
+		best, there = bestDamaged(v)
+	}
 	switch {
 	case best.ID == 0:
 		return best, nil, errors.New("no replica is running; bring back one of the nodes that hold it")
@@ -165,6 +172,35 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 		return best, nil, errors.New("a majority of its replicas is running, so a leader will be elected")
 	}
 	return best, copies, nil
+}
+
+// bestDamaged returns the most advanced of the damaged replicas that still run, and how many of those vote.
+func bestDamaged(v track.View) (best track.Replica, voters int) {
+	for _, r := range v.Replicas {
+		if !r.RunsDamaged() {
+			continue
+		}
+		if r.Voting {
+			voters++
+		}
+		if best.ID == 0 || goesFurther(r, best) {
+			best = r
+		}
+	}
+	return best, voters
+}
+
+// damageWarning returns what an operator must know about damaged replicas before recovering from best, or "".
+func damageWarning(state *catalog.State, v track.View, best track.Replica) string {
+	if best.RunsDamaged() {
+		return fmt.Sprintf("; warning: this replica is damaged (%s), so some of its records stay unreadable, "+
+			"and its copies inherit the damage; see docs/operating/recovery.md", best.Error)
+	}
+	if damaged, _ := bestDamaged(v); damaged.Applied > best.Applied {
+		return fmt.Sprintf("; warning: the damaged replica %d on %s has later writes (index %d); "+
+			"see docs/operating/recovery.md", damaged.ID, state.AddressOf(damaged.NodeID), damaged.Applied)
+	}
+	return ""
 }
 
 // unusable reports whether r is out of reach, cannot be opened, or is a new replica that has

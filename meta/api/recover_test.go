@@ -19,6 +19,11 @@ func TestSurvivor(t *testing.T) {
 		return track.Replica{Replica: voter, NodeUp: true, State: state, Applied: applied}
 	}
 	serving := func(applied int64) track.Replica { return in(arion.ReplicaState_SERVING, applied) }
+	damaged := func(applied int64) track.Replica {
+		r := in(arion.ReplicaState_FAILED, applied)
+		r.Error = "damaged"
+		return r
+	}
 	copied := func(term, end int64) track.Replica {
 		r := in(arion.ReplicaState_LOST, end)
 		r.Outdated, r.LogTerm = true, term
@@ -36,6 +41,11 @@ func TestSurvivor(t *testing.T) {
 	}{
 		"the furthest":                         {replicas: []track.Replica{serving(8), serving(7), dead, dead}},
 		"not a damaged one":                    {replicas: []track.Replica{serving(7), in(arion.ReplicaState_FAILED, 9), in(arion.ReplicaState_LOST, 9)}},
+		"a healthy one first":                  {replicas: []track.Replica{serving(7), damaged(9), dead}},
+		"a damaged one that runs":              {replicas: []track.Replica{damaged(9), learner(0), dead}},
+		"the furthest damaged one":             {replicas: []track.Replica{damaged(9), damaged(8), dead, dead}},
+		"damaged ones with a quorum":           {[]track.Replica{damaged(9), damaged(8), dead}, "a leader will be elected"},
+		"a damaged one that is closed":         {[]track.Replica{damaged(0), dead}, "no replica is running"},
 		"of copies the later term":             {replicas: []track.Replica{copied(3, 5), copied(2, 9), dead}},
 		"then the longer log":                  {replicas: []track.Replica{copied(3, 6), copied(3, 5), dead}},
 		"one at work before an equal copy":     {replicas: []track.Replica{serving(5), copied(3, 5), dead}},

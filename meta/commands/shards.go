@@ -61,7 +61,8 @@ func repairStatus(_ context.Context, r request) (ops.RepairStatus, error) {
 	troubles, err := r.Troubles(r.state)
 	status := ops.RepairStatus{Unhealthy: len(troubles), Level: r.state.Settings.Level.String(), Refused: len(r.Tracker.Refusals())}
 	for _, t := range troubles[:min(len(troubles), maxShown)] {
-		status.Repairs = append(status.Repairs, ops.Repair{Shard: fmt.Sprintf("%d.%d", t.TableID, t.Shard), Text: t.Text})
+		name := fmt.Sprintf("%d.%d", t.TableID, t.Shard)
+		status.Repairs = append(status.Repairs, ops.Repair{Shard: name, Text: t.Text, Code: t.Code})
 	}
 	return status, err
 }

@@ -39,7 +39,7 @@ func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.R
 		case n.room < q.SizeBytes:
 			p.needRoom(n, q.SizeBytes)
 		case n.takes(in.Knobs) && cluster.canSend(q, in.Knobs): // else the shard would lack a voter while it waits
-			if p.sourceVerified(cluster, q, in, toTheEnd) {
+			if p.sourceVerified(cluster, q, r.ID, in, toTheEnd) {
 				p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 				cluster.copying(q, n, catalog.ForRepair)
 				n.room -= q.SizeBytes
@@ -117,7 +117,7 @@ func (q *shardView) replica(id int64) track.Replica {
 }
 
 // awaited says what the replacement of the failed or lost replica r waits for.
-func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) string {
+func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) (string, ops.TroubleCode) {
 	fitsInPlace := func(o track.Replica) bool {
 		n := cluster.nodes[o.NodeID]
 		return q.canRemoveBesideDamaged(o) && n != nil && n.usable() && n.room >= q.SizeBytes
@@ -125,25 +125,25 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) str
 	limit := ""
 	switch {
 	case q.allDamaged():
-		return "repair waits for a replica without damage to copy from"
+		return "repair waits for a replica without damage to copy from", ops.TroubleOther
 	case q.held():
-		return waitsForSplit
+		return waitsForSplit, ops.TroubleOther
 	case q.canRetire(r), cluster.hasSpareNode(q):
 	case cluster.addsFirst(q) || !slices.ContainsFunc(q.Replicas, q.canRemoveBesideDamaged):
-		return "too few other replicas work to remove it, and " + ops.NoSpareNode
+		return "too few other replicas work to remove it, and " + ops.NoSpareNode, ops.TroubleNoNode
 	case !slices.ContainsFunc(q.Replicas, fitsInPlace):
-		return ops.NoSpareNode + ", nor can its own node take a second copy"
+		return ops.NoSpareNode + ", nor can its own node take a second copy", ops.TroubleNoNode
 	default:
 		limit = "; if the leader cannot read the shard within an hour, add a replica server"
 	}
 	if !q.canRetire(r) && !cluster.canSend(q, k) {
-		return waitsForCopies
+		return waitsForCopies, ops.TroubleOther
 	}
 	if r.State != arion.ReplicaState_FAILED {
-		return "it is about to be replaced" + limit
+		return "it is about to be replaced" + limit, ops.TroubleOther
 	}
 	return fmt.Sprintf("it is replaced once it has been failing for %s and the leader has read all its own data",
-		k.RepairDelay) + limit
+		k.RepairDelay) + limit, ops.TroubleOther
 }
 
 // What a repair may wait for without any need for an operator.

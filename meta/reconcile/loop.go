@@ -165,6 +165,7 @@ func (l *Loop) wait() {
 	l.learns.wait()
 	l.claims.wait()
 	l.sources.calls.wait()
+	l.sources.cancels.wait()
 	l.reclaims.wait()
 }
 
@@ -193,6 +194,7 @@ func (l *Loop) round(ctx context.Context) {
 	l.learn(ctx, s, now)
 	l.remember(s, now)
 	l.rememberDropped(s, now)
+	l.dropNeedlessChecks(ctx, s, now)
 	in := l.input(s, now)
 	l.cluster.update(s, l.o.Tracker, in, stale)
 	l.watchLoad(&l.cluster, now)

@@ -210,7 +210,7 @@ func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	if victim, ok := cluster.victim(q, voters > want); ok {
 		if q.canRetire(victim) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
-			if slices.Contains(q.failed, victim.ID) && !p.sourceVerified(cluster, q, in, untilTimeout) {
+			if slices.Contains(q.failed, victim.ID) && !p.sourceVerified(cluster, q, victim.ID, in, untilTimeout) {
 				return
 			}
 			p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: victim.ID})

@@ -4,11 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
 )
 
 // A replica that reports no error may have damage that nobody has read, or that it forgot in a restart. The failed
@@ -20,14 +25,17 @@ const (
 	answerTime = time.Minute
 	// verdictLife is how long the result counts. A leader that has failed is asked again after it.
 	verdictLife = 15 * time.Second
+	// completeVerdictLife is how long a complete read counts. The replacement may have to wait for other copies first.
+	completeVerdictLife = 24 * time.Hour
 )
 
-// source is the leader of a shard in one term.
+// source is the leader of a shard in one term, which is verified so that one failed replica can be removed.
 type source struct {
 	shardID
 	term    int64
 	address string
 	extent  extent
+	failed  int64 // id of that replica
 }
 
 // extent is how much of its data a leader must have read.
@@ -49,8 +57,8 @@ func (e extent) limit() time.Duration {
 }
 
 // sourceVerified reports whether the shard's leader has read all its data, and otherwise plans that it does.
-func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input, e extent) bool {
-	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID), e}
+func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, failed int64, in Input, e extent) bool {
+	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID), e, failed}
 	readable, asked := in.Verified[leader]
 	if !asked {
 		at := len(p.Verify)
@@ -64,10 +72,12 @@ func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, in Input, e e
 
 // sourceChecks has the running and the recent verifications. It is safe for concurrent use.
 type sourceChecks struct {
-	calls *calls[string] // by address, so that a server reads one shard at a time
+	calls   *calls[string] // by address, so that a server reads one shard at a time
+	cancels *calls[source]
 
-	mu     sync.Mutex
-	recent map[source]verdict
+	mu      sync.Mutex
+	running map[source]bool
+	recent  map[source]verdict
 }
 
 type verdict struct {
@@ -76,7 +86,10 @@ type verdict struct {
 }
 
 func newSourceChecks() *sourceChecks {
-	return &sourceChecks{calls: newCalls[string](0), recent: map[source]verdict{}}
+	return &sourceChecks{
+		calls: newCalls[string](0), cancels: newCalls[source](verdictLife),
+		running: map[source]bool{}, recent: map[source]verdict{},
+	}
 }
 
 // verdicts returns the results that still count, and forgets the others.
@@ -94,10 +107,46 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 	return readable
 }
 
+// needsCheck reports whether the leader still leads in that term, and the failed replica still awaits its removal.
+func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
+	if s.Shard(leader.table, leader.shard) == nil {
+		return false
+	}
+	v := l.o.Tracker.Shard(s.Table(leader.table), leader.shard)
+	return v.Term == leader.term && slices.ContainsFunc(v.Replicas, func(r track.Replica) bool {
+		return r.ID == leader.failed && (r.State != arion.ReplicaState_SERVING || r.Error != "")
+	})
+}
+
+// dropNeedlessChecks forgets the results that no repair needs any more, and cancels such reads. It also cancels all
+// reads while the meta level forbids repair. Servers before release 1.2 cannot cancel, so verify keeps waiting for
+// the answer, and starts no second read beside the first.
+func (l *Loop) dropNeedlessChecks(ctx context.Context, s *catalog.State, now time.Time) {
+	l.sources.mu.Lock()
+	defer l.sources.mu.Unlock()
+	maps.DeleteFunc(l.sources.recent, func(leader source, v verdict) bool {
+		return v.readable && leader.extent == toTheEnd && !l.needsCheck(s, leader)
+	})
+	for leader := range l.sources.running {
+		if s.Settings.Level > catalog.LevelFreezed && l.needsCheck(s, leader) {
+			continue
+		}
+		l.sources.cancels.start(ctx, leader, now, func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, answerTime)
+			defer cancel()
+			shard := fmt.Sprintf("%d.%d", leader.table, leader.shard)
+			peer.Command(ctx, l.o.Caller, leader.address, ops.CancelChecksumCommand, shard)
+		})
+	}
+}
+
 // verify has a leader read all its data, in the background.
 func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
 		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
+		l.sources.mu.Lock()
+		l.sources.running[leader] = true
+		l.sources.mu.Unlock()
 		answer := l.readAll(ctx, leader.address, leader.shardID, leader.extent)
 		readable, life := leader.extent.judge(answer)
 		if !readable {
@@ -106,6 +155,7 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 		}
 		l.sources.mu.Lock()
 		defer l.sources.mu.Unlock()
+		delete(l.sources.running, leader)
 		l.sources.recent[leader] = verdict{readable, l.o.Now().Add(life)}
 	})
 }
@@ -120,19 +170,39 @@ func (l *Loop) readAll(ctx context.Context, address string, id shardID, e extent
 
 // judge reports whether an answer of replica.checksum passes, and for how long that counts.
 func (e extent) judge(answer string) (readable bool, life time.Duration) {
-	failure, answered := readFailure(answer)
-	timedOut := failure == context.DeadlineExceeded.Error()
-	if timedOut && e == toTheEnd {
+	switch result := resultOf(answer); {
+	case e == untilTimeout:
+		return result != readFailed, verdictLife
+	case result == readComplete:
+		return true, completeVerdictLife
+	case result == readTimedOut:
 		return false, proofAgain
 	}
-	return answered && (failure == "" || timedOut), verdictLife
+	return false, verdictLife
 }
 
-// readFailure returns the error in an answer of replica.checksum, which is empty if the replica has read everything.
-func readFailure(answer string) (failure string, answered bool) {
-	var replicas []struct{ Error string }
-	if json.Unmarshal([]byte(answer), &replicas) != nil || len(replicas) != 1 {
-		return "", false
+// readResult is the outcome of replica.checksum.
+type readResult int
+
+const (
+	readFailed readResult = iota // or the server has not answered
+	readTimedOut
+	readComplete
+)
+
+func resultOf(answer string) readResult {
+	var replicas []struct {
+		Error    string `json:"error"`
+		TimedOut bool   `json:"timed_out"` // servers before release 1.2 send only the error's text
 	}
-	return replicas[0].Error, true
+	if json.Unmarshal([]byte(answer), &replicas) != nil || len(replicas) != 1 {
+		return readFailed
+	}
+	switch r := replicas[0]; {
+	case r.Error == "":
+		return readComplete
+	case r.TimedOut, r.Error == context.DeadlineExceeded.Error():
+		return readTimedOut
+	}
+	return readFailed
 }

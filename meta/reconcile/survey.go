@@ -95,6 +95,7 @@ type Trouble struct {
 	TableID, Shard int32
 	NoLeader       bool
 	Text           string
+	Code           ops.TroubleCode
 }
 
 // Troubles lists the unhealthy shards of all tables that have finished creation, dropped ones
@@ -106,21 +107,54 @@ func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 		if !q.table.Made() {
 			continue
 		}
-		if text := cluster.trouble(q, k, nowUnixSec); text != "" {
+		if text, code := cluster.trouble(q, k, nowUnixSec); text != "" {
 			if !q.table.Live() {
 				text = fmt.Sprintf("of the dropped table %q: %s", q.table.Name, text)
 			}
-			out = append(out, Trouble{TableID: q.table.ID, Shard: q.index, NoLeader: !q.LeaderUp, Text: text})
+			out = append(out, Trouble{
+				TableID: q.table.ID, Shard: q.index, NoLeader: !q.LeaderUp, Text: text, Code: code,
+			})
 		}
 	}
 	return out
 }
 
 // trouble describes the most important problem of a shard, or returns "" if it is healthy.
-func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
+func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) (string, ops.TroubleCode) {
 	if !q.LeaderUp {
 		return cluster.leaderless(q)
 	}
+	if text := cluster.pending(q); text != "" {
+		return text, ops.TroubleOther
+	}
+	for _, r := range q.Replicas {
+		if !r.CaughtUp {
+			return cluster.missing(q, r, k, now)
+		}
+	}
+	if q.unclear {
+		text := fmt.Sprintf("replicas %v do not hold the same records, and there is no majority to tell who is right: "+
+			"keep their directories, compare by `replica.checksum`, and drain the node of the wrong one", q.differing)
+		return text, ops.TroubleOther
+	}
+	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
+		text := fmt.Sprintf("%d replicas, %d wanted", voters, want)
+		switch {
+		case voters > want:
+		case !cluster.hasSpareNode(q):
+			return text + ": " + ops.NoNode, ops.TroubleNoNode
+		case q.held():
+			text += ": " + waitsForSplit
+		case cluster.copies > 0:
+			text += ": " + waitsForCopies
+		}
+		return text, ops.TroubleOther
+	}
+	return cluster.describeHuddle(q), ops.TroubleOther
+}
+
+// pending describes a shard's unfinished writes, split or membership change, or returns "" if it has none.
+func (cluster *clusterState) pending(q *shardView) string {
 	if q.Stalled > 0 {
 		return cluster.stalled(q)
 	}
@@ -132,7 +166,8 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 		case r.Leaving:
 			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.state.AddressOf(r.NodeID))
 		case !r.Voting && (!r.NodeUp || r.Doubted):
-			return fmt.Sprintf("replica %d is being added on %s (%s), but is %s", r.ID, cluster.state.AddressOf(r.NodeID), r.Why, cluster.condition(r))
+			return fmt.Sprintf("replica %d is being added on %s (%s), but is %s",
+				r.ID, cluster.state.AddressOf(r.NodeID), r.Why, cluster.condition(r))
 		case !r.Voting && r.Lag != nil:
 			return fmt.Sprintf("replica %d is being added on %s (%s): %s", r.ID, cluster.state.AddressOf(r.NodeID), r.Why, r.Lag)
 		case !r.Voting:
@@ -140,29 +175,7 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 				r.ID, cluster.state.AddressOf(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
 		}
 	}
-	for _, r := range q.Replicas {
-		if !r.CaughtUp {
-			return cluster.missing(q, r, k, now)
-		}
-	}
-	if q.unclear {
-		return fmt.Sprintf("replicas %v do not hold the same records, and there is no majority to tell who is right: "+
-			"keep their directories, compare by `replica.checksum`, and drain the node of the wrong one", q.differing)
-	}
-	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
-		text := fmt.Sprintf("%d replicas, %d wanted", voters, want)
-		switch {
-		case voters > want:
-		case !cluster.hasSpareNode(q):
-			text += ": " + ops.NoNode
-		case q.held():
-			text += ": " + waitsForSplit
-		case cluster.copies > 0:
-			text += ": " + waitsForCopies
-		}
-		return text
-	}
-	return cluster.describeHuddle(q)
+	return ""
 }
 
 // stalled describes a shard whose leader commits nothing, with the replicas that fail to help it.
@@ -177,21 +190,23 @@ func (cluster *clusterState) stalled(q *shardView) string {
 }
 
 // missing says what becomes of a replica that has not caught up.
-func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now int64) string {
+func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now int64) (string, ops.TroubleCode) {
 	n := cluster.nodes[r.NodeID]
 	text := cluster.describe(r)
 	switch {
 	case r.NodeUp && (r.State == arion.ReplicaState_FAILED || (cluster.lost(r) && !q.canRetire(r))):
-		return text + "; " + cluster.awaited(q, r, k)
+		awaited, code := cluster.awaited(q, r, k)
+		return text + "; " + awaited, code
 	case n == nil || n.lost || r.NodeUp || cluster.network.CutOff[n.ID]:
 	case !cluster.hasRoom(q):
-		return text + ", and " + ops.NoSpareNode
+		return text + ", and " + ops.NoSpareNode, ops.TroubleNoNode
 	case away(n.Node, now) < k.RepairDelay:
-		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
+		left := (k.RepairDelay - away(n.Node, now)).Round(time.Second)
+		text += fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, left)
 	case cluster.copies > 0:
-		return text + "; " + waitsForCopies
+		text += "; " + waitsForCopies
 	}
-	return text
+	return text, ops.TroubleOther
 }
 
 // describe names a replica that is not at work, with its condition.
@@ -223,6 +238,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "catching up"
 	case r.StillVotes:
 		return "damaged, but still votes (" + r.Error + ")"
+	case r.RunsDamaged():
+		return "damaged, but still running (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED && r.Error != "":
 		return "closed after a failure (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED:
@@ -232,10 +249,10 @@ func (cluster *clusterState) condition(r track.Replica) string {
 }
 
 // leaderless says why a shard has no leader, which is a matter of counting who could vote.
-func (cluster *clusterState) leaderless(q *shardView) string {
+func (cluster *clusterState) leaderless(q *shardView) (string, ops.TroubleCode) {
 	if entry, why := q.Stopped(); entry != 0 {
 		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, "+
-			"or use `shard recover` to skip entry %d", why, entry)
+			"or use `shard recover` to skip entry %d", why, entry), ops.TroubleOther
 	}
 	voters, there, cutOff, copies := 0, 0, 0, 0
 	failed := 0
@@ -255,6 +272,8 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			copies++
 		case !r.NodeUp && cluster.network.CutOff[r.NodeID]:
 			cutOff++
+		case r.RunsDamaged():
+			there++
 		case r.NodeUp && r.State == arion.ReplicaState_FAILED:
 			failed++
 		}
@@ -264,16 +283,19 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 		text += "; " + strings.Join(absent, "; ")
 	}
 	if cutOff > 0 && 2*(there+cutOff) > voters {
-		return text + "; " + ops.MayServe
+		return text + "; " + ops.MayServe, ops.TroubleMayServe
 	}
 	if 2*there > voters {
-		return text + "; " + ops.Electing
+		return text + "; " + ops.Electing, ops.TroubleElecting
 	}
 	if 2*(there+failed) > voters {
-		return text + "; " + ops.Reopens
+		return text + "; " + ops.Reopens, ops.TroubleReopens
 	}
 	if 2*(voters-copies) <= voters { // nothing that comes back makes a majority any more
-		return text + "; first bring the latest directories back, if there are any; then `shard recover` goes on from the best copy"
+		text += "; first bring the latest directories back, if there are any; " +
+			"then `shard recover` goes on from the best copy"
+		return text, ops.TroubleOther
 	}
-	return text + fmt.Sprintf("; it serves again when %d are back, or by `shard recover`, which may lose writes", voters/2+1)
+	text += fmt.Sprintf("; it serves again when %d are back, or by `shard recover`, which may lose writes", voters/2+1)
+	return text, ops.TroubleOther
 }

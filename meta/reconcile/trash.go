@@ -105,7 +105,7 @@ func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
 	defer l.proofs.end(r.Name)
 	for _, s := range before {
 		answer := l.readAll(ctx, s.address, s.shardID, toTheEnd)
-		if failure, answered := readFailure(answer); !answered || failure != "" {
+		if resultOf(answer) != readComplete {
 			l.o.Log.WithField("replica", r.Name).WithField("reader", s.address).WithField("answer", answer).
 				Warn("a replica stays in the trash, because its shard has not been proven sound")
 			return false

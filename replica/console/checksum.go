@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -24,6 +26,8 @@ type checksumLine struct {
 	ReplicaID int64  `json:"replica"`
 	shard.Checksum
 	Error string `json:"error,omitempty"`
+	// TimedOut is set if Error only means that the time limit has passed.
+	TimedOut bool `json:"timed_out,omitempty"`
 }
 
 // checksum answers replica.checksum with a JSON list. While writes go on, the
@@ -40,13 +44,29 @@ func (c *Console) checksum(args []string) (string, error) {
 	for _, name := range slices.Sorted(maps.Keys(replicas)) {
 		r := replicas[name]
 		line := checksumLine{Shard: name, ReplicaID: r.ReplicaID()}
-		if line.Checksum, err = r.Checksum(ctx); err != nil {
-			line.Error = err.Error()
+		line.Checksum, err = c.reads.checksum(ctx, c.o.Host.Jobs(), r)
+		if err != nil {
+			line.Error, line.TimedOut = err.Error(), errors.Is(err, context.DeadlineExceeded)
 		}
 		lines = append(lines, line)
 	}
 	text, err := json.Marshal(lines)
 	return string(text), err
+}
+
+// cancelChecksum serves ops.CancelChecksumCommand.
+func (c *Console) cancelChecksum(args []string) (string, error) {
+	replicas, err := c.selected(args)
+	if err != nil {
+		return "", err
+	}
+	cancelled := 0
+	for _, r := range replicas {
+		if c.reads.cancel(r) {
+			cancelled++
+		}
+	}
+	return "cancelled " + plural.Count(cancelled, "checksum"), nil
 }
 
 // checksumLimit returns the duration in the second argument. Other words there are ignored, as in earlier releases.

@@ -44,10 +44,13 @@ type Options struct {
 }
 
 // Console implements the remote commands and HTTP endpoints of a replica server.
-type Console struct{ o Options }
+type Console struct {
+	o     Options
+	reads checksumReads
+}
 
 // New makes a Console.
-func New(o Options) *Console { return &Console{o} }
+func New(o Options) *Console { return &Console{o: o} }
 
 // HTTP registers the console's paths with h and returns the handler to serve. That handler
 // delegates to h, except for /metrics requests with the parameters of Pegasus's C++ shell, which

@@ -36,6 +36,10 @@ func (c *Console) Register(r *remotecmd.Registry) {
 			Help: "digest of the live records of one replica, or of all: equal on all replicas of a shard at the same applied index",
 		},
 		{
+			Name: ops.CancelChecksumCommand, Args: "[table.shard]", Run: c.cancelChecksum,
+			Help: "stop the running replica.checksum of one replica, or of each",
+		},
+		{
 			Name: "replica.clock", Run: c.showClocks,
 			Help: "shards led here whose clock is ahead, so that records with a TTL end early",
 		},

@@ -1,10 +1,12 @@
 package host
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -18,15 +20,28 @@ func (h *Host) removeLocked(s *slot) {
 
 // retire closes a removed replica, which makes way for a new replica of its shard on this node.
 func (h *Host) retire(s *slot) {
+	h.mu.Lock()
+	if s.replica != nil && errors.Is(s.replica.Damage(), engine.ErrCorruption) {
+		s.damage = s.replica.Damage()
+	}
+	h.mu.Unlock()
 	h.close(s)
 	h.Poke()
 }
 
 // KeptCopies returns the directories of the closed replicas that are neither assigned to the node nor given up.
-func (h *Host) KeptCopies() (dirs []string) {
+func (h *Host) KeptCopies() []string { return h.keptCopies(func(*slot) bool { return true }) }
+
+// CorruptKeptCopies returns those of KeptCopies in which this process has found corrupt data.
+func (h *Host) CorruptKeptCopies() []string {
+	return h.keptCopies(func(s *slot) bool { return s.damage != nil || errors.Is(s.err, engine.ErrCorruption) })
+}
+
+func (h *Host) keptCopies(match func(*slot) bool) (dirs []string) {
 	h.mu.Lock()
 	for _, s := range h.slots {
-		if h.synced && !s.wanted && !s.gone && !s.busy && s.replica == nil && h.DiskFailure(s.assignment) == nil {
+		kept := h.synced && !s.wanted && !s.gone && !s.busy && s.replica == nil
+		if kept && h.DiskFailure(s.assignment) == nil && match(s) {
 			dirs = append(dirs, h.DirOf(s.assignment))
 		}
 	}

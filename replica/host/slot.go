@@ -71,7 +71,7 @@ type slot struct {
 	moving  bool                         // it is what the slot is busy with
 	moveTo  atomic.Pointer[storage.Disk] // as an operator has asked
 	moveErr atomic.Pointer[error]        // of that move, until somebody has been told
-	damage  error                        // the corruption that the replica knew of when it was closed to move
+	damage  error                        // the corruption that the replica knew of when it was closed
 }
 
 func newSlot(a *arion.ReplicaAssignment) *slot {

@@ -20,6 +20,7 @@ const (
 	Reclaim               // the compaction after a split
 	Relieve               // a compaction that frees a full disk
 	Gradual               // any of those three while the disk has no room for a copy of the replica
+	Checksum              // reading a whole replica on request, as before a repair removes another one
 	kinds
 )
 
@@ -58,6 +59,7 @@ var policies = [kinds]struct {
 	Reclaim:   {"reclaim", housekeeping, 1},
 	Relieve:   {"relieve", housekeeping, 1},
 	Gradual:   {"gradual_compact", housekeeping, 1},
+	Checksum:  {"checksum", redundancy, unlimited},
 }
 
 const (

@@ -9,11 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -48,9 +50,17 @@ func (p *Shard) Checksum(ctx context.Context) (sum Checksum, err error) {
 		return Checksum{}, err
 	}
 	defer it.Close()
-	sum, err = p.machine.digest(p.machine.newSummer(), it, func(int) bool { return ctx.Err() == nil })
+	began := time.Now()
+	sum, err = p.machine.digest(p.machine.newSummer(), it, func(bytes int) bool {
+		err := jobs.Pace(ctx, bytes, began)
+		began = time.Now()
+		return err == nil && !isClosed(p.closing)
+	})
 	if ctx.Err() != nil {
 		return Checksum{}, ctx.Err()
+	}
+	if errors.Is(err, errGivenUp) {
+		return Checksum{}, ErrClosed
 	}
 	return sum, err
 }

@@ -14,6 +14,10 @@ var keptCopy = prometheus.NewDesc("arion_replica_kept_copy",
 	"1 for each closed replica here whose data is kept, usually until its replacement has caught up.",
 	[]string{"directory"}, nil)
 
+var corruptKeptCopy = prometheus.NewDesc("arion_replica_kept_copy_corrupt",
+	"1 for each kept copy in which this server has found corrupt data since it started.",
+	[]string{"directory"}, nil)
+
 // copyCollector names directories that may hold records which their shards have lost.
 type copyCollector struct {
 	desc *prometheus.Desc

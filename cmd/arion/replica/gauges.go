@@ -24,6 +24,7 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 		reg.Register(diskCollector{s}),
 		reg.Register(copyCollector{disputedCopy, s.host.Disputed}),
 		reg.Register(copyCollector{keptCopy, s.host.KeptCopies}),
+		reg.Register(copyCollector{corruptKeptCopy, s.host.CorruptKeptCopies}),
 		reg.Register(groupCollector{s}),
 		reg.Register(cutShortCollector{s}),
 		gauge("shards_asleep", "Replicas here whose shard is idle, and costs neither ticks nor heartbeats.", func() float64 { return float64(s.raft.Asleep()) }),

@@ -1,0 +1,95 @@
+package console
+
+import (
+	"context"
+	"sync"
+
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// checksumReads lets concurrent callers share one read of a replica. A read can take an hour, and a meta server asks
+// again after a lost connection or an election. The zero value is ready for use.
+type checksumReads struct {
+	mu      sync.Mutex
+	running map[*host.Replica]*checksumRead
+}
+
+type checksumRead struct {
+	cancel  context.CancelFunc
+	callers int // guarded by checksumReads.mu
+
+	done chan struct{} // closed when sum and err are set
+	sum  shard.Checksum
+	err  error
+}
+
+// checksum waits for the running read of a replica, or starts one. The read stops when its last caller's ctx ends.
+func (c *checksumReads) checksum(ctx context.Context, s *jobs.Scheduler, r *host.Replica) (shard.Checksum, error) {
+	if ctx.Err() != nil {
+		return shard.Checksum{}, ctx.Err()
+	}
+	read := c.join(s, r)
+	defer c.leave(r, read)
+	select {
+	case <-read.done:
+		return read.sum, read.err
+	case <-ctx.Done():
+		return shard.Checksum{}, ctx.Err()
+	}
+}
+
+func (c *checksumReads) join(s *jobs.Scheduler, r *host.Replica) *checksumRead {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if read := c.running[r]; read != nil {
+		read.callers++
+		return read
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	read := &checksumRead{cancel: cancel, callers: 1, done: make(chan struct{})}
+	if c.running == nil {
+		c.running = map[*host.Replica]*checksumRead{}
+	}
+	c.running[r] = read
+	go func() {
+		defer close(read.done)
+		read.err = s.Run(ctx, jobs.Checksum, r.Name(), func(ctx context.Context) (err error) {
+			read.sum, err = r.Checksum(ctx)
+			return err
+		})
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.endLocked(r, read)
+	}()
+	return read
+}
+
+func (c *checksumReads) leave(r *host.Replica, read *checksumRead) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	read.callers--
+	if read.callers == 0 {
+		c.endLocked(r, read)
+	}
+}
+
+// endLocked stops a read, and makes the next caller start another one.
+func (c *checksumReads) endLocked(r *host.Replica, read *checksumRead) {
+	read.cancel()
+	if c.running[r] == read {
+		delete(c.running, r)
+	}
+}
+
+// cancel stops the read of a replica, and reports whether one was running.
+func (c *checksumReads) cancel(r *host.Replica) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	read := c.running[r]
+	if read != nil {
+		c.endLocked(r, read)
+	}
+	return read != nil
+}
