@@ -440,12 +440,12 @@ func (d *doctor) stuck() {
 			what = fmt.Sprintf("it has no leader: the dropped table %q cannot be recalled before it has one", table)
 		}
 		next := "bring the nodes back; if they are lost for good: shard recover " + name + " --dry-run"
-		switch {
-		case strings.HasSuffix(p.Reason, MayServe), d.holdsLease(p):
+		switch code := d.now.CodeOf(p); {
+		case code == TroubleMayServe, d.holdsLease(p):
 			what, next = "the meta servers do not hear from its leader", "check the network between them; cluster status"
-		case strings.HasSuffix(p.Reason, Electing):
+		case code == TroubleElecting:
 			next = "doctor; if it stays so, check the network between its nodes"
-		case strings.HasSuffix(p.Reason, Reopens):
+		case code == TroubleReopens:
 			next = d.adviceOnFailures(p)
 		case d.hasOldCopies(p):
 			next = "bring the latest directories back first, if there are any; then: shard recover " + name + " --dry-run"
