@@ -53,7 +53,7 @@ func (x *Index) ReleaseLevel() int32 {
 	if x.Fields != nil {
 		return expr.LevelOf(x.Fields.Paths)
 	}
-	return 0
+	return x.Def.ReleaseLevel()
 }
 
 // Size implements Write.
@@ -69,13 +69,20 @@ func (x *Index) AppendTo(dst []byte) []byte {
 // ofFields begins the definition of an index of model records. No index of bins has this type.
 const ofFields = 0xff
 
+// isRevised is the highest bit of an encoded bins.Part, and stands for bins.Index.Revised.
+const isRevised bins.Part = 1 << 7
+
 // appendIndexDef encodes a definition, both for the log and for the stored Indexes. The lengths of
 // set and bin fit in a byte because bins.Index.Check has limited them.
 func appendIndexDef(dst []byte, x *bins.Index, fields *fieldindex.Index) []byte {
 	if fields != nil {
 		return appendBlock(append(dst, ofFields), fields.Encoded())
 	}
-	dst = append(dst, x.Type, byte(x.Of), byte(len(x.Set)))
+	of := x.Of
+	if x.Revised {
+		of |= isRevised
+	}
+	dst = append(dst, x.Type, byte(of), byte(len(x.Set)))
 	dst = append(append(append(dst, x.Set...), byte(len(x.Bin))), x.Bin...)
 	return appendBlock(appendBlock(dst, []byte(x.Context)), []byte(x.Expression))
 }
@@ -87,7 +94,8 @@ func (f *fields) indexDef() (bins.Index, *fieldindex.Index) {
 		f.failIf(err != nil)
 		return bins.Index{}, x
 	}
-	x := bins.Index{Type: first, Of: bins.Part(f.Byte())}
+	of := bins.Part(f.Byte())
+	x := bins.Index{Type: first, Of: of &^ isRevised, Revised: of&isRevised != 0}
 	x.Set = string(f.Bytes(uint64(f.Byte())))
 	x.Bin = string(f.Bytes(uint64(f.Byte())))
 	x.Context, x.Expression = string(f.block()), string(f.block())
@@ -139,12 +147,13 @@ func (x *Indexes) Find(id uint64) *IndexState {
 	return nil
 }
 
-// ReleaseLevel returns the level that a cluster needs for the indexes of model records, or 0 if there are none.
+// ReleaseLevel returns the level that a cluster needs for the indexes.
 func (x *Indexes) ReleaseLevel() (level int32) {
 	if x == nil {
 		return 0
 	}
 	for i := range x.All {
+		level = max(level, x.All[i].ReleaseLevel())
 		if x.All[i].Fields != nil {
 			level = max(level, expr.LevelOf(x.All[i].Fields.Paths))
 		}

@@ -87,8 +87,9 @@ const (
 // Operated is what became of the record of an Operate.
 type Operated struct {
 	Code       uint8  // a result code of package bins; unless it is bins.OK nothing was changed
+	Subcode    uint8  // refines a failure, see bins.Status. Writes have one from release.Aerospike82 on.
 	Generation uint16 // of the record as it is now, 0 if there is none
-	Expire     uint32 // as in Record
+	Expire     uint32 // as clients see it; see row.Row.Expiry
 	Results    []bins.Result
 }
 

@@ -226,6 +226,9 @@ func (o *Operated) appendTo(dst []byte) []byte {
 	for _, r := range o.Results {
 		dst = appendText(appendText(append(appendCount(dst, r.Op), r.Particle), []byte(r.Name)), r.Value)
 	}
+	if o.Subcode != 0 { // an optional last byte of the outcome
+		dst = append(dst, o.Subcode)
+	}
 	return dst
 }
 
@@ -235,6 +238,10 @@ func (f *fields) operated() *Operated {
 		o.Results = append(o.Results, bins.Result{
 			Op: f.limit(), Particle: f.Byte(), Name: string(f.Field()), Value: f.Field(),
 		})
+	}
+	if o.Code != bins.OK && f.Len() > 0 {
+		o.Subcode = f.Byte()
+		f.failIf(o.Subcode == 0)
 	}
 	return o
 }

@@ -79,8 +79,8 @@ func (s *session) checkFilter(filter []byte) uint8 {
 	if !s.affordRequest(new(aerospike.Message), filter) {
 		return aerospike.Overload
 	}
-	if _, code := bins.NewFilter(filter); code != aerospike.OK {
-		return s.fail(code, invalidExpression)
+	if _, err := bins.NewClientFilter(filter); err != nil {
+		return s.fail(aerospike.Parameter, invalidExpression(err))
 	}
 	return aerospike.OK
 }

@@ -236,7 +236,7 @@ func (c *counter) note(_ []byte, rec *kv.Record) bool {
 	c.logSizes.add(one.bytes)
 	if rec.Expire != 0 {
 		c.expiring++
-		c.ttls.add(uint64(max(int64(rec.Expire)-c.nowSec, 0)), 1)
+		c.ttls.add(uint64(max(int64(r.Expiry(rec.Expire))-c.nowSec, 0)), 1)
 	}
 	for x, counted := range c.indexes {
 		counted.add(&x, &r)

@@ -143,9 +143,9 @@ func (c *command) read(digest, filter []byte) uint8 {
 		return code
 	}
 	if filter != nil {
-		var code uint8
-		if c.filter, code = bins.NewFilter(filter); code != aerospike.OK {
-			return c.fail(code, invalidExpression)
+		var err error
+		if c.filter, err = bins.NewClientFilter(filter); err != nil {
+			return c.fail(aerospike.Parameter, invalidExpression(err))
 		}
 	}
 	if f.Get(aerospike.FieldModule) != nil {
@@ -375,6 +375,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	}
 	out, err := row.Read(r, &row.Request{
 		Key: c.stored, Set: c.setToExpect(r), UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
+		Level: c.session.front.level(),
 	})
 	if err != nil {
 		c.session.front.throttledError(err, "record cannot be read")

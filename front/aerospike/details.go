@@ -16,10 +16,11 @@ const (
 	subcodeLocked = 1 // of txn.Blocked
 )
 
-var (
-	invalidExpression = aerospike.Details{Message: "the expression is not valid", InExpression: true}
-	invalidTTL        = aerospike.Details{Subcode: subcodeTTL, Message: "the time to live must be at most ten years"}
-)
+var invalidTTL = aerospike.Details{Subcode: subcodeTTL, Message: "the time to live must be at most ten years"}
+
+func invalidExpression(err error) aerospike.Details {
+	return aerospike.Details{Message: err.Error(), InExpression: true}
+}
 
 // resultMessages holds the message of a failure for which nothing more specific is known.
 var resultMessages = map[uint8]string{

@@ -17,6 +17,7 @@ func (m request) withDetails(level aerospike.DetailLevel) request {
 func detailsOf(m aerospike.Message) []byte { return m.Fields.Get(aerospike.FieldErrorDetails) }
 
 func TestFailuresHaveDetailsOnlyOnRequest(t *testing.T) {
+	malformed := aerospike.Details{Message: "the expression is not valid", InExpression: true}
 	_, c := alone(t)
 	c.expect(aerospike.OK, add("s", 1, 5))
 	filteredOut := aerospike.Details{Message: resultMessages[row.FilteredOut]}
@@ -30,10 +31,10 @@ func TestFailuresHaveDetailsOnlyOnRequest(t *testing.T) {
 		{"read that is filtered out", get("s", 1).below(1), filteredOut},
 		{"write that is filtered out", add("s", 1, 1).below(1), filteredOut},
 		{"time to live", add("s", 1, 1).living(maxTTL + 1), invalidTTL},
-		{"filter of a key", get("s", 1).with(aerospike.FieldFilter, "\x93"), invalidExpression},
-		{"filter of a batch", batch(get("s", 1)).with(aerospike.FieldFilter, "\x93"), invalidExpression},
-		{"filter of a scan", scan("s").with(aerospike.FieldFilter, "\x93"), invalidExpression},
-		{"filter of a job", inSet("s").adding(1).with(aerospike.FieldFilter, "\x93").asJob(1), invalidExpression},
+		{"filter of a key", get("s", 1).with(aerospike.FieldFilter, "\x93"), malformed},
+		{"filter of a batch", batch(get("s", 1)).with(aerospike.FieldFilter, "\x93"), malformed},
+		{"filter of a scan", scan("s").with(aerospike.FieldFilter, "\x93"), malformed},
+		{"filter of a job", inSet("s").adding(1).with(aerospike.FieldFilter, "\x93").asJob(1), malformed},
 	} {
 		for level := range aerospike.DetailTrace + 1 {
 			answer := c.call(tc.request.withDetails(level))

@@ -67,7 +67,7 @@ func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 func chooseIndex(all []setting.Index, name string, wanted bins.Index) *setting.Index {
 	for _, wanted.Set = range [...]string{wanted.Set, ""} {
 		for i, x := range all {
-			if x.Of != bins.Members && (x.Name == name && x.Type == wanted.Type || name == "" && x.Index == wanted) {
+			if x.Of != bins.Members && ((x.Name == name && x.Type == wanted.Type) || (name == "" && x.SameSource(wanted))) {
 				return &all[i]
 			}
 		}

@@ -35,6 +35,9 @@ func (c *command) form(filter []byte) uint8 {
 			m.Ops = aerospike.AppendOp(m.Ops, op.Code, op.Particle, op.Name, op.Value)
 		}
 	}
+	if err := bins.CheckOps(c.ops); err != nil {
+		return c.fail(aerospike.Parameter, invalidExpression(err))
+	}
 	switch {
 	case c.writes():
 		return c.writeForm(filter)
@@ -101,10 +104,8 @@ var kinds = [256]kind{
 func (c *command) writeForm(filter []byte) uint8 {
 	m := &c.request
 	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
-	if level := c.session.front.o.ReleaseLevel; level != nil {
-		now := level()
-		w.Level1, w.Level2 = release.BinsCorrections.In(now), release.ListOrder.In(now)
-	}
+	level := c.session.front.level()
+	w.Level1, w.Level2 = release.BinsCorrections.In(level), release.ListOrder.In(level)
 	if step := m.Fields.Get(aerospike.FieldJob); step != nil {
 		if w.Job = kv.DecodeJobStep(step); w.Job == nil || c.txn != nil {
 			return aerospike.Parameter

@@ -175,8 +175,14 @@ func New(o Options) *Front {
 }
 
 // level1 reports whether all servers know the log entries and commands of release level 1.
-func (f *Front) level1() bool {
-	return f.o.ReleaseLevel != nil && release.BinsCorrections.In(f.o.ReleaseLevel())
+func (f *Front) level1() bool { return release.BinsCorrections.In(f.level()) }
+
+// level returns the cluster's release level.
+func (f *Front) level() int32 {
+	if f.o.ReleaseLevel == nil {
+		return 0
+	}
+	return f.o.ReleaseLevel()
 }
 
 // Match implements listen.Front.

@@ -252,8 +252,8 @@ func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Ou
 	call := s.front.callOf(c.request.Fields)
 	stored, _ := row.Decode(rec.Value) // the read has checked all but the bins
 	r := udf.Record{
-		Generation: stored.Generation, TTL: secondsLeft(expiryOf(rec.Expire), call.Now), UpdatedMS: rec.WriteTimeMS,
-		Set: c.set, Digest: c.digest, UserKey: c.userKey,
+		Generation: stored.Generation, TTL: secondsLeft(expiryOf(stored.Expiry(rec.Expire)), call.Now),
+		UpdatedMS: rec.WriteTimeMS, Set: c.set, Digest: c.digest, UserKey: c.userKey,
 	}
 	if len(stored.UserKey) > 0 {
 		r.UserKey = stored.UserKey

@@ -11,6 +11,8 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -19,7 +21,7 @@ const maxIndexName = 63
 
 // indexDefinition parses the index that a sindex-create command describes. Depending on their
 // version, clients send either "indexdata=BIN,TYPE" or "bin=BIN;type=TYPE".
-func indexDefinition(q *question) (setting.Index, error) {
+func indexDefinition(q *question, level int32) (setting.Index, error) {
 	bin, kind := q.keys["bin"], q.keys["type"]
 	if data := q.keys["indexdata"]; data != "" {
 		if bin != "" || kind != "" {
@@ -41,8 +43,12 @@ func indexDefinition(q *question) (setting.Index, error) {
 	if err != nil || err2 != nil {
 		return setting.Index{}, errors.New("context and expression are written in base64")
 	}
+	if err := bins.CheckOperands(expression); err != nil {
+		return setting.Index{}, err
+	}
 	return setting.IndexText{
 		Name: q.keys["indexname"], Set: q.keys["set"], Bin: bin, Type: kind, Of: strings.ToLower(q.keys["indextype"]), Context: context, Expression: expression,
+		Revised: len(expression) > 0 && release.Aerospike82.In(level),
 	}.Parse()
 }
 
@@ -60,7 +66,7 @@ var (
 // createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
 // waits briefly for the other nodes to learn of the index, but not for it to be built.
 func (s *session) createIndex(_ *view, q *question) string {
-	x, err := indexDefinition(q)
+	x, err := indexDefinition(q, s.front.level())
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
@@ -70,7 +76,7 @@ func (s *session) createIndex(_ *view, q *question) string {
 			return nil, errIndexCount
 		case i < 0:
 			return append(all, x), nil
-		case all[i] != x:
+		case !all[i].SameSource(x.Index):
 			return nil, errIndexExists
 		}
 		return all, nil

@@ -129,9 +129,9 @@ func (q *query) read(m *aerospike.Message) uint8 {
 	}
 	q.set, q.left = f.Get(aerospike.FieldSet), cmp.Or(f.Uint64(aerospike.FieldMaxRecords), everyRecord)
 	if e := f.Get(aerospike.FieldFilter); e != nil {
-		var code uint8
-		if q.filter, code = bins.NewFilter(e); code != aerospike.OK {
-			return q.session.fail(code, invalidExpression)
+		var err error
+		if q.filter, err = bins.NewClientFilter(e); err != nil {
+			return q.session.fail(aerospike.Parameter, invalidExpression(err))
 		}
 	}
 	q.perSec, q.noBins = f.Uint32(aerospike.FieldRecordsPerSec), m.Info1&aerospike.Info1NoBins != 0
@@ -143,6 +143,9 @@ func (q *query) read(m *aerospike.Message) uint8 {
 		}
 		updateCollectionOp(&op)
 		q.ops, rest = append(q.ops, op), tail
+	}
+	if err := bins.CheckOps(q.ops); err != nil {
+		return q.session.fail(aerospike.Parameter, invalidExpression(err))
 	}
 	list := f.Get(aerospike.FieldBinList)
 	switch {
@@ -356,7 +359,10 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	if q.filter == nil && len(q.ops) == 0 {
 		return true
 	}
-	out, err := row.Read(rec, &row.Request{Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: max(q.nowMS, rec.WriteTimeMS)})
+	out, err := row.Read(rec, &row.Request{
+		Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: max(q.nowMS, rec.WriteTimeMS),
+		Level: q.session.front.level(),
+	})
 	q.results = out.Results
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {
 		return true
@@ -384,7 +390,7 @@ func (q *query) damaged(digest []byte) {
 // Room for the header is reserved first and filled in at the end, when the counts are known.
 func (q *query) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	head := len(dst)
-	m := aerospike.Message{Generation: uint32(q.row.Generation), TTL: expiryOf(rec.Expire), FieldCount: 2}
+	m := aerospike.Message{Generation: uint32(q.row.Generation), TTL: expiryOf(q.row.Expiry(rec.Expire)), FieldCount: 2}
 	dst = append(dst, make([]byte, aerospike.MessageHeaderLen)...)
 	dst = aerospike.AppendField(dst, aerospike.FieldNamespace, q.namespace)
 	dst = aerospike.AppendField(dst, aerospike.FieldDigest, digest)

@@ -6,6 +6,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -24,8 +25,10 @@ func renewalOf(r *kv.Record, percent, now uint32) renewal {
 	if percent == 0 || percent > 100 || r.Expire == 0 {
 		return renewal{}
 	}
-	life := int64(r.Expire) + key.EpochUnix - int64(r.WriteTimeMS/1000)
-	if left := int64(r.Expire) - int64(now); left >= life || 100*left > life*int64(percent) {
+	stored, _ := row.Decode(r.Value) // the read has reported a damaged one
+	expiry := int64(stored.Expiry(r.Expire))
+	life := expiry + key.EpochUnix - int64(r.WriteTimeMS/1000)
+	if left := expiry - int64(now); left >= life || 100*left > life*int64(percent) {
 		return renewal{}
 	}
 	return renewal{ttl: uint32(life), version: r.Version}

@@ -61,7 +61,7 @@ func codeOf(err error) uint8 {
 // (2010).
 const expiryShift = key.EpochUnix - aerospike.ExpiryEpochUnix
 
-// expiryOf converts a stored expiry to the protocol's epoch. In both, 0 means never.
+// expiryOf converts an expiry to the protocol's epoch. In both, 0 means never.
 func expiryOf(expire uint32) uint32 {
 	if expire == 0 {
 		return 0

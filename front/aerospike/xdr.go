@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -38,6 +39,9 @@ func (s *session) setFilter(_ *view, q *question) string {
 	}
 	if q.keys["exp"] == noFilter {
 		filter = nil
+	}
+	if err := bins.CheckOperands(filter); err != nil {
+		return infoError(aerospike.Parameter, err)
 	}
 	var refusal error
 	edit := func(all []setting.Duplication) ([]setting.Duplication, error) {

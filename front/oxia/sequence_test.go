@@ -27,12 +27,10 @@ func TestSequenceWithSeveralParts(t *testing.T) {
 		return only(&wire.PutRequest{Key: "x", PartitionKey: new(""), SequenceKeyDelta: deltas})
 	}
 	want := []string{"x-00000000000000000003", "x-00000000000000000004-00000000000000000007", "x-00000000000000000006-00000000000000000007"}
-	for i, q := range []*wire.WriteRequest{add(3), add(1, 7), add(2, 0)} {
+	for i, q := range []*wire.WriteRequest{add(3), add(1, 7), add(2)} {
 		require.Equal(t, want[i], c.write(q).Puts[0].GetKey())
 	}
-	for why, q := range map[string]*wire.WriteRequest{"fewer deltas than parts": add(1), "overflow": add(1, math.MaxUint64)} {
-		require.ErrorContains(t, c.try(q), `the sequence "x" cannot go on`, why)
-	}
+	require.ErrorContains(t, c.try(add(1, math.MaxUint64)), `the sequence "x" cannot go on`)
 	conditional := add(1, 1)
 	conditional.Puts[0].ExpectedVersionId = new(int64(-1))
 	require.Equal(t, wire.Status_UNEXPECTED_VERSION_ID, c.write(conditional).Puts[0].Status)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -169,7 +170,8 @@ func TestStreamReadsOnlySoFarAhead(t *testing.T) {
 func TestNothingIsAppliedBehindASequenceThatFails(t *testing.T) {
 	leader, other := pair(t, gatetest.Options{})
 	c := leader.dial("root")
-	first := c.write(only(&wire.PutRequest{Key: "q", PartitionKey: new("q"), SequenceKeyDelta: []uint64{1, 1}})).Puts[0].GetKey()
+	last := &wire.PutRequest{Key: "q", PartitionKey: new("q"), SequenceKeyDelta: []uint64{math.MaxUint64}}
+	first := c.write(only(last)).Puts[0].GetKey()
 	for _, n := range []*node{leader, other} {
 		got, err := n.answerTogether("root", puts("before"), nextOf("q"), puts(), nextOf("behind"))
 		require.Equal(t, codes.InvalidArgument, status.Code(err))

@@ -218,7 +218,8 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 }
 
 func errSequenceEnds(name string) error {
-	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: its last key has more numbers than there are deltas, or one would get too large", name)
+	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: a number would get too large, "+
+		"or its last key has more numbers than there are deltas, which is allowed after cluster finalize", name)
 }
 
 func putResponse(code wire.Status, s *kv.StepOutcome) *wire.PutResponse {

@@ -11,8 +11,18 @@ type arguments struct {
 	level0 bool
 	// level1 is Env.Level1, for the operations on lists.
 	level1 bool
+	// level12 is Env.level12.
+	level12 bool
 	// maxBytes is the size of the largest record, for the operations that make bytes and text.
 	maxBytes int
+	// cause receives the subcode of a failure. It may be nil.
+	cause *Status
+}
+
+// listed returns the elements of the list b as arguments.
+func listed(b []byte) arguments {
+	h := next(b)
+	return arguments{rest: b[h.size:], left: h.count, bad: h.kind != kindList}
 }
 
 // any returns the encoding of the next argument. Only its framing is checked, so it must not be

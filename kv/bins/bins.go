@@ -21,6 +21,7 @@
 //	index.go, search.go       what of a record is indexed, and what a query finds (cells.go)
 //	expr.go, compile.go       expressions, with their functions (functions.go) and their
 //	filter.go                 use as filters and as operations
+//	operands.go, subcodes.go  checks of expressions for fronts; details of failures
 //
 // Some terms are used throughout. A particle is the protocol's type tag of a value. The index of an
 // element is its position in a list, or in key order in a map; its rank is its position in value
@@ -51,7 +52,7 @@ type Env struct {
 	NowMS uint64 // stamp of the log entry: Unix time in milliseconds
 
 	UpdatedMS uint64 // when the record was last written, on the same clock
-	ExpiresMS uint64 // when it will be gone; 0 = never
+	ExpiresMS uint64 // its expiry as clients see it; 0 = never
 	Set       string
 	Digest    []byte
 	Key       []byte // the user's key, its type first, if it is stored
@@ -63,6 +64,11 @@ type Env struct {
 	// Level1 selects the rules of release level 1, under which an unordered list returns several results in
 	// another order than the original. Level0 implies it.
 	Level1 bool
+	// Level12 selects the rules of release levels 2 to 12, which lack everything in release.Aerospike82. Level0 and
+	// Level1 imply it.
+	Level12 bool
+	// Writes is set for a request that writes. Its reads then have a Result even if they have no value.
+	Writes bool
 
 	// MaxBytes, unless 0, replaces the constant of that name.
 	MaxBytes int
@@ -72,8 +78,11 @@ type Env struct {
 
 func (e *Env) maxBytes() int { return cmp.Or(e.MaxBytes, MaxBytes) }
 
-// Result is a value that an operation has returned. An operation without a value has no Result,
-// even where the protocol answers with an empty one; Op lets a front fill such gaps.
+// level12 reports whether the rules from before release.Aerospike82 apply.
+func (e *Env) level12() bool { return e.Level12 || e.Level1 || e.Level0 }
+
+// Result is a value that an operation has returned. An operation without a value has no Result, except
+// as Env.Writes says. Op lets a front fill the gaps if the client wants a result for every operation.
 type Result struct {
 	Op       int // the operation's place in the request
 	Name     string
@@ -100,22 +109,28 @@ const (
 //
 // next and the results may alias stored and ops; none of these is written to.
 func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, code uint8) {
+	next, results, status := ApplyWithStatus(stored, ops, env)
+	return next, results, status.Code
+}
+
+// ApplyWithStatus is Apply, and also returns the subcode of a failure.
+func ApplyWithStatus(stored []byte, ops []Op, env Env) (next []byte, results []Result, status Status) {
 	r := run{scope: scope{env: env, left: maxWork}}
 	defer env.Meter.addSpent(&r.left)
 	if !r.rec.decode(stored) {
-		return nil, nil, ServerError
+		return nil, nil, Status{Code: ServerError}
 	}
 	if code := r.all(ops, stored == nil); code != OK {
-		return nil, nil, code
+		return nil, nil, r.cause.of(code)
 	}
 	if !r.rec.changed {
-		return stored, r.results, OK
+		return stored, r.results, Status{}
 	}
-	next, code = r.rec.encode(env.maxBytes())
-	if code != OK {
-		return nil, nil, code
+	next, status = r.rec.encode(&r.env)
+	if status.Code != OK {
+		return nil, nil, status
 	}
-	return next, r.results, OK
+	return next, r.results, Status{}
 }
 
 // run is one call of Apply.
@@ -143,6 +158,8 @@ type scope struct {
 	rec  record
 	env  Env
 	left budget
+	// cause is why the current operation has failed, if that has a subcode.
+	cause Status
 	// variables are those of the expression that is evaluated, and element is the one at
 	// hand while that is done for each of a list or map.
 	variables []operand
@@ -182,18 +199,35 @@ func (r *run) one(i int, op *Op) uint8 {
 		return OK
 	}
 	v, code := operations[op.Code](r, op)
-	if code == OK && v.particle != ParticleNone {
+	if code != OK {
+		return code
+	}
+	r.cause = Status{} // a flag may have excused a failure
+	if v.particle != ParticleNone || r.hasEmptyResult(op) {
 		r.addResult(i, op.Name, v)
 	}
 	switch {
-	case code != OK:
-		return code
 	case !r.left.spend(1 + len(op.Value)):
 		return Parameter
 	case r.rec.live > headroom*r.env.maxBytes():
 		return TooBig
 	}
 	return OK
+}
+
+// hasEmptyResult reports whether an operation that has returned no value keeps its place among the results. Clients
+// identify the results of a bin by their positions.
+func (r *run) hasEmptyResult(op *Op) bool {
+	if !r.env.Writes || r.env.level12() {
+		return false
+	}
+	switch op.Code {
+	case OpExpRead:
+		return true
+	case OpCDTRead, OpBitsRead, OpHLLRead, OpTextRead:
+		return r.rec.get(op.Name).particle != ParticleNone
+	}
+	return false
 }
 
 // operation carries out one Op. A value of ParticleNone is no result.

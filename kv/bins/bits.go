@@ -13,7 +13,7 @@ const bitsPartial = 8 // besides the write… flags: do it as far as there are b
 
 // callBits carries out an operation on bytes.
 func callBits(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
+	return s.callAtPath(v, s.parse(b), changes, func(v value, q request) (after, result value, code uint8) {
 		switch {
 		case v.particle != ParticleNone && !v.isBytes():
 			code = BinType
@@ -34,18 +34,33 @@ type field struct{ offset, size int }
 
 func (a *arguments) field() field {
 	f := field{a.place(), a.place()}
-	a.bad = a.bad || f.size <= 0
+	switch {
+	case !a.level12 && max(f.offset, -f.offset) > 8*maxMessage:
+		a.reject(SubBitOffset)
+	case f.size <= 0, !a.level12 && f.size > 8*maxMessage:
+		a.reject(SubBitSize)
+	}
 	return f
+}
+
+// maxMessage is the protocol's limit on a message, in bytes. An offset or size beyond it is malformed for any blob.
+const maxMessage = 128 << 20
+
+// checkNumber rejects a field that is too wide for an integer.
+func (f field) checkNumber(a *arguments) {
+	if f.size > 64 {
+		a.reject(SubBitSize)
+	}
 }
 
 // in resolves f against a length of there: a negative offset counts from the end. With partial, a
 // field that begins inside but runs past the end is clipped instead of rejected.
-func (f field) in(there int, partial bool) (field, uint8) {
+func (f field) in(a *arguments, there int, partial bool) (field, uint8) {
 	if f.offset < 0 {
 		f.offset += there
 	}
 	if f.offset < 0 {
-		return f, Parameter
+		return f, a.cause.fail(Parameter, SubBitOffset)
 	}
 	if partial && f.offset < there {
 		f.size = min(f.size, there-f.offset)
@@ -141,7 +156,7 @@ func readBits(v value, q *request) (value, uint8) {
 	if a.bad {
 		return value{}, Parameter
 	}
-	f, code := f.in(8*len(v.data), false)
+	f, code := f.in(a, 8*len(v.data), false)
 	if code != OK {
 		return value{}, code
 	}
@@ -176,7 +191,8 @@ func find(f field, b []byte, one, last bool) int {
 // signed.
 func readInteger(f field, bits []byte, a *arguments) value {
 	signed := a.integerOr(0)
-	if a.bad = a.bad || f.size > 64; a.bad {
+	f.checkNumber(a)
+	if a.bad {
 		return value{}
 	}
 	if signed != 0 {
@@ -261,6 +277,9 @@ func changeBits(v value, q *request) (value, uint8) {
 func resize(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	const fromFront, growOnly, shrinkOnly = 1, 2, 4
 	size, flags, how := a.place(), a.integerOr(0), a.integerOr(0)
+	if size >= maxMessage && !a.level12 {
+		a.reject(SubResize)
+	}
 	return flags, func(b []byte, _ bool) ([]byte, uint8) {
 		more := size - len(b)
 		switch {
@@ -289,7 +308,7 @@ func insertBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 		}
 		switch {
 		case at < 0:
-			return nil, Parameter
+			return nil, a.cause.fail(Parameter, SubBitOffset)
 		case at > a.maxBytes:
 			return nil, TooBig
 		case at > len(b):
@@ -303,7 +322,7 @@ func insertBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 func removeBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	f, flags := a.field(), a.integerOr(0)
 	return flags, func(b []byte, partial bool) ([]byte, uint8) {
-		f, code := f.in(len(b), partial)
+		f, code := f.in(a, len(b), partial)
 		if code != OK {
 			return nil, code
 		}
@@ -329,7 +348,7 @@ func inField(change fieldChange) func(*arguments) (int64, func([]byte, bool) ([]
 		f := a.field()
 		flags, do := change(a, f)
 		return flags, func(b []byte, partial bool) ([]byte, uint8) {
-			f, code := f.in(8*len(b), partial)
+			f, code := f.in(a, 8*len(b), partial)
 			if code != OK {
 				return nil, code
 			}
@@ -389,7 +408,7 @@ func shift(left bool) fieldChange {
 // setInteger overwrites a field of up to 64 bits with the lowest bits of a number.
 func setInteger(a *arguments, f field) (int64, func(field, []byte) uint8) {
 	n, flags := a.integer(), a.integerOr(0)
-	a.bad = a.bad || f.size > 64
+	f.checkNumber(a)
 	return flags, func(f field, bits []byte) uint8 {
 		f.setNumber(bits, uint64(n))
 		return OK
@@ -402,7 +421,7 @@ func sum(minus bool) fieldChange {
 	const signed, saturate, wrap = 1, 2, 4
 	return func(a *arguments, f field) (int64, func(field, []byte) uint8) {
 		by, flags, how := a.integer(), a.integerOr(0), a.integerOr(0)
-		a.bad = a.bad || f.size > 64
+		f.checkNumber(a)
 		return flags, func(f field, bits []byte) uint8 {
 			n, limit, over := f.add(f.number(bits), uint64(by), minus, how&signed != 0)
 			switch {

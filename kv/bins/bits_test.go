@@ -96,7 +96,8 @@ func TestBitsOutOfBounds(t *testing.T) {
 	b := bytesOf(make([]byte, 16)...)
 	requireExamples(t, OpBitsRead, []example{
 		{b, list(50, 0, 0), Parameter},
-		{b, list(50, math.MaxInt64, math.MaxInt64), NotApplicable},
+		{b, list(50, math.MaxInt64, math.MaxInt64), Parameter},
+		{b, list(50, 8*maxMessage, 8*maxMessage), NotApplicable},
 		{b, list(52, 0, 1, 1), Parameter},
 		{b, list(54, 0, 65), Parameter},
 		{b, list(numberOfBase64, 10, 7), NotApplicable},
@@ -105,7 +106,8 @@ func TestBitsOutOfBounds(t *testing.T) {
 		{b, list(56, 0, 1), Parameter},
 	})
 	requireExamples(t, OpBitsModify, []example{
-		{b, list(0, math.MaxInt64), TooBig},
+		{b, list(0, math.MaxInt64), Parameter},
+		{b, list(0, maxMessage-1), TooBig},
 		{b, list(1, math.MaxInt64, bytesOf(1)), TooBig},
 		{b, list(3, 0, 9, bytesOf(1)), Parameter},
 		{b, list(8, 0, 8, -1), Parameter},
@@ -148,6 +150,11 @@ func TestBase64OfARange(t *testing.T) {
 		{b, list(55, 2, 2, fromEnd), NotApplicable},
 		{b, list(55, -4, 1), Parameter},
 		{b, list(55, 1, -1), Parameter},
-		{b, list(55, 1), Parameter},
+		{b, list(55, 1), "YmM="},
+		{b, list(55, 0), "YWJj"},
+		{b, list(55, -1), "Yw=="},
+		{b, list(55, 3), ""},
+		{b, list(55, 4), NotApplicable},
+		{b, list(55, -4), Parameter},
 	})
 }

@@ -1,5 +1,7 @@
 package bins
 
+import "cmp"
+
 // callExpression compiles an expression that runs a list, map, bit, HyperLogLog or text operation
 // on a value. Its arguments are the result type, the module, the request [opcode, argument, …], and
 // the expression for the value. Lists among the request's arguments are expressions themselves.
@@ -14,6 +16,7 @@ func callExpression(c *compiler, a *arguments) expression {
 		return c.wrong()
 	}
 	call := modules[module&^changes]
+	c.mistyped = cmp.Or(c.mistyped, checkOperand(module&^changes, request, on.is))
 	t := c.template(request)
 	return expression{is, func(s *scope) operand {
 		o := s.inKeyOrder(on.eval(s))
@@ -22,6 +25,7 @@ func callExpression(c *compiler, a *arguments) expression {
 			return unknown
 		}
 		after, result, code := call(s, o.value(), request, module&changes != 0)
+		s.cause = Status{} // a failure becomes unknown, which has no subcode
 		switch {
 		case code != OK, s.left.exhausted(): // a selection may have skipped elements for it
 			return unknown
@@ -49,12 +53,20 @@ func (s *scope) inKeyOrder(o operand) operand {
 	return o
 }
 
+// The protocol's numbers for the families of operations.
+const (
+	moduleCDT = iota
+	moduleBits
+	moduleHLL
+	moduleText
+)
+
 // modules maps the protocol's module number to that family of operations.
 var modules = [...]caller{
-	0: callCDT,
-	1: callBits,
-	2: callHLL,
-	3: callText,
+	moduleCDT:  callCDT,
+	moduleBits: callBits,
+	moduleHLL:  callHLL,
+	moduleText: callText,
 }
 
 // template is an encoded request with holes where its arguments are expressions. fill evaluates
@@ -77,9 +89,10 @@ func (c *compiler) template(request []byte) template {
 		// The selection is compiled here only to learn whether it uses metadata, and again for each
 		// evaluation. Its expressions begin at depth 0, so it is the budget that limits how deeply
 		// selections nest.
-		s := scope{left: *c.left, env: Env{Meter: c.meter}}
+		s := scope{left: *c.left, env: Env{Meter: c.meter, Level12: c.level12}}
 		x, _ := newSelection(&s, request)
 		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()
+		c.mistyped = cmp.Or(c.mistyped, x.mistyped)
 		return template{{fixed: request}} // it has expressions, but these are for each element
 	}
 	if number == inPath {

@@ -13,11 +13,12 @@ type cdtOp struct {
 }
 
 const (
-	maxCDT       = 128 // above all numbers
-	numberOfSort = 13
-	numberOfJoin = 28
-	numberOfSize = 16 // of lists; that of maps:
-	numberOfLen  = 96
+	maxCDT        = 128 // above all numbers
+	numberOfSort  = 13
+	numberOfJoin  = 28
+	numberOfSize  = 16 // of lists; that of maps:
+	numberOfLen   = 96
+	numberOfCount = 253 // the size of a list or a map
 )
 
 // cdtOps is indexed by opcode. An entry with a nil run is not supported.
@@ -106,15 +107,24 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 		default:
 			p = c.inverted(p)
 		}
-		v, code := c.returned(c.inOrderOfOriginal(p, returns, a), returns&^returnInverted)
-		if code == Parameter && !a.level0 { // no such return type
-			code = NotApplicable
-		}
+		v, code := c.result(p, returns, a)
 		if remove && code == OK {
 			c.remove(p.at)
 		}
 		return v, code
 	}
+}
+
+// result returns what a request wants to know about the elements p.
+func (c *collection) result(p pick, returns int64, a *arguments) (value, uint8) {
+	if p.runs != nil && returnsEachMatch(returns) {
+		return c.inRequestOrder(p.runs, returns)
+	}
+	v, code := c.returned(c.inOrderOfOriginal(p, returns, a), returns&^returnInverted)
+	if code == Parameter && !a.level0 { // no such return type
+		code = NotApplicable
+	}
+	return v, code
 }
 
 func size(c *collection, _ *arguments) (value, uint8) {
@@ -125,26 +135,33 @@ func size(c *collection, _ *arguments) (value, uint8) {
 // collection there, runs the operation, and encodes the collection again if it was a write. A
 // modifying opcode in a read request, or the reverse, fails with Parameter.
 func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	q := parse(b)
+	q := s.parse(b)
 	if q.number == selectInPath {
 		return callSelect(s, v, b, changes)
+	}
+	anyKind := q.number == numberOfCount && !q.args.level12
+	if anyKind {
+		q.number = numberOfSize
 	}
 	if q.args.bad || q.number >= maxCDT {
 		return v, value{}, Parameter
 	}
 	op := &cdtOps[q.number]
-	q.args.level0, q.args.level1 = s.env.Level0, s.env.Level0 || s.env.Level1
 	switch {
 	case op.run == nil || op.changes != changes:
 		return v, value{}, Parameter
 	case v.particle == ParticleNone && q.number == numberOfSort && q.path == nil:
 		return v, value{}, BinType // so does the original, unlike all others
 	}
-	after, code = s.within(v, q.path, changes, func(v value) (value, uint8) {
+	after, code = s.follow(v, &q, changes, func(v value) (value, uint8) {
 		if v.particle == ParticleNone && !op.makes {
 			return v, OK
 		}
-		c, code := s.open(v, op.on)
+		on := op.on
+		if anyKind && v.particle == ParticleMap {
+			on = kindMap
+		}
+		c, code := s.open(v, on)
 		if code != OK {
 			return v, code
 		}

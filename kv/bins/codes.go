@@ -53,5 +53,6 @@ const (
 	ElementNotFound uint8 = 23
 	ElementExists   uint8 = 24
 	NotApplicable   uint8 = 26
+	InvalidEncoding uint8 = 29 // a string bin is not valid UTF-8
 	GeoInvalid      uint8 = 160
 )

@@ -2,15 +2,15 @@ package bins
 
 // compile type-checks an encoded expression and turns it into a tree of closures, which may alias
 // b. It returns false if the expression is invalid or the budget runs out.
-func compile(b []byte, left *budget) (compiled, bool) { return compileMetered(b, left, nil) }
+func compile(b []byte, left *budget) (compiled, bool) { return compileIn(b, left, &Env{}) }
 
 // compile compiles an expression of the request at hand.
-func (s *scope) compile(b []byte) (compiled, bool) { return compileMetered(b, &s.left, s.env.Meter) }
+func (s *scope) compile(b []byte) (compiled, bool) { return compileIn(b, &s.left, &s.env) }
 
-func compileMetered(b []byte, left *budget, meter *Meter) (compiled, bool) {
-	c := compiler{left: left, meter: meter}
+func compileIn(b []byte, left *budget, env *Env) (compiled, bool) {
+	c := compiler{left: left, meter: env.Meter, level12: env.level12()}
 	e := c.expression(b)
-	return compiled{e, c.variables, len(b), c.metadata}, !c.bad
+	return compiled{e, c.variables, len(b), c.metadata, c.mistyped}, !c.bad
 }
 
 // compiler is the state of one compilation. An error sets bad and yields the placeholder wrong, so
@@ -18,11 +18,13 @@ func compileMetered(b []byte, left *budget, meter *Meter) (compiled, bool) {
 type compiler struct {
 	left      *budget
 	meter     *Meter
+	level12   bool // see Env
 	bad       bool
 	depth     int
 	visible   []variable // the innermost last
 	variables int        // declared so far
 	metadata  bool       // see compiled
+	mistyped  error      // see compiled
 }
 
 // Functions with opcodes in this inclusive range read a record's metadata rather than its bins.

@@ -116,8 +116,11 @@ type compiled struct {
 	// work is charged for each evaluation. It is the length of the source: no part is evaluated
 	// twice, and functions whose cost depends on their operands charge that themselves.
 	work     int
-	metadata bool // it depends on more than the bins
+	metadata bool  // it depends on more than the bins
+	mistyped error // the first error of checkOperand; the expression can still be evaluated
 }
+
+func (c *compiled) isCondition() bool { return c.is == typeBool || c.is == typeUnknown }
 
 // run evaluates c with a fresh set of variables. It restores the previous set afterwards, because a
 // path selection inside an expression runs further expressions in the same scope.

@@ -19,12 +19,17 @@ func expiresNS(s *scope) operand {
 	return integerOperand(int64(s.env.ExpiresMS) * nsInMS)
 }
 
-// secondsLeft returns the record's remaining TTL, rounded down, or -1 if it never expires.
+// secondsLeft returns the record's remaining TTL, rounded down, or -1 if it never expires. From
+// release.Aerospike82 on it is at least 1, since clients read 0 as no TTL.
 func secondsLeft(s *scope) operand {
 	if s.env.ExpiresMS == 0 {
 		return integerOperand(-1)
 	}
-	return integerOperand((int64(s.env.ExpiresMS) - int64(s.env.NowMS)) / 1000)
+	left := (int64(s.env.ExpiresMS) - int64(s.env.NowMS)) / 1000
+	if !s.env.level12() {
+		left = max(left, 1)
+	}
+	return integerOperand(left)
 }
 
 // digestModulo compiles the remainder of the digest's last four bytes, read as a little-endian

@@ -15,7 +15,9 @@ func TestEdgesOfMetadata(t *testing.T) {
 		expression any
 		want       any
 	}{
-		{"the last second of a TTL is not never", Env{NowMS: 1999, ExpiresMS: 2000}, list(69), 0},
+		{"the last second of a TTL is not never", Env{NowMS: 1999, ExpiresMS: 2000}, list(69), 1},
+		{"nor is it at level 12", Env{NowMS: 1999, ExpiresMS: 2000, Level12: true}, list(69), 0},
+		{"during the second of the expiry", Env{NowMS: 2999, ExpiresMS: 2000}, list(69), 1},
 		{"read by a clock behind the writer's", Env{NowMS: 5, UpdatedMS: 8}, list(67), -3},
 		{"the digest is unsigned", Env{Digest: digest}, list(64, 1<<40), 1<<31 + 1},
 		{"no set", Env{}, list(70), ""},

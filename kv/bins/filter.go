@@ -6,14 +6,14 @@ type Filter struct{ when compiled }
 
 // NewFilter compiles an encoded expression, which the Filter may alias. The code is Parameter if it
 // is malformed or not boolean, and the request must then be refused before any record is read.
-func NewFilter(expression []byte) (*Filter, uint8) { return NewMeteredFilter(expression, nil) }
+func NewFilter(expression []byte) (*Filter, uint8) { return NewFilterIn(expression, Env{}) }
 
-// NewMeteredFilter is NewFilter for a write that has a Meter.
-func NewMeteredFilter(expression []byte, meter *Meter) (*Filter, uint8) {
+// NewFilterIn is NewFilter for a write, with the rules and the Meter of env.
+func NewFilterIn(expression []byte, env Env) (*Filter, uint8) {
 	left := maxWork
-	c, valid := compileMetered(expression, &left, meter)
-	meter.addSpent(&left)
-	if !valid || c.is != typeBool && c.is != typeUnknown {
+	c, valid := compileIn(expression, &left, &env)
+	env.Meter.addSpent(&left)
+	if !valid || !c.isCondition() {
 		return nil, Parameter
 	}
 	return &Filter{c}, OK
@@ -44,8 +44,7 @@ func (r *run) expRead(op *Op) (value, uint8) {
 // evaluate compiles and runs the [expression, flags] of an operation. It sees what earlier
 // operations of the request have written. An unknown result is NotApplicable without expMayFail.
 func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
-	h := next(op.Value)
-	a := arguments{rest: op.Value[h.size:], left: h.count, bad: h.kind != kindList}
+	a := listed(op.Value)
 	c, valid := r.compile(a.any())
 	flags = a.integerOr(0)
 	if a.bad || !valid {

@@ -98,7 +98,11 @@ func (d dice) operation() (op Op) {
 		op = onB(oneOf[byte](d, OpExpRead, OpExpWrite), d.expression(2), d.IntN(32))
 	case 2:
 		path := times(1+d.IntN(2), stepChildren, oneOf[any](d, true, d.expression(1)))
-		op = onB(oneOf[byte](d, OpCDTRead, OpCDTModify), selectInPath, path, d.IntN(8)|selectNoFail, d.expression(1))
+		if d.IntN(2) == 0 {
+			kind := (0x18 + d.IntN(24)) | oneOf(d, 0, stepInverted)
+			path = append(path, kind, list(d.argument('v'), d.argument('i'), d.argument('i'))[d.IntN(3):])
+		}
+		op = onB(oneOf[byte](d, OpCDTRead, OpCDTModify), selectInPath, path, d.IntN(12)|selectNoFail, d.expression(1))
 	default:
 		op = onB(code, d.request(code, false)...)
 	}

@@ -8,7 +8,7 @@ const hllFold = 8
 
 // callHLL carries out an operation on a sketch.
 func callHLL(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
+	return s.callAtPath(v, s.parse(b), changes, func(v value, q request) (after, result value, code uint8) {
 		switch k := readSketch(v.data); {
 		case v.particle != ParticleNone && (v.particle != ParticleHLL || k == nil):
 			code = BinType
@@ -94,7 +94,7 @@ func (k *sketch) intersect(a *arguments) (common, all float64, code uint8) {
 		case minhash == 0:
 			return 0, 0, Parameter
 		case minhash != k.minhash:
-			return 0, 0, NotApplicable
+			return 0, 0, a.cause.fail(NotApplicable, SubMinhashMismatch)
 		}
 	}
 	return intersection(k.with(a))
@@ -216,7 +216,10 @@ func (k *sketch) like(a *arguments, index, minhash int64) (*sketch, uint8) {
 		return nil, Parameter
 	}
 	fresh := newSketch(int(index), int(minhash))
-	if fresh == nil {
+	switch {
+	case fresh == nil && index == -1 && wrong == NotApplicable:
+		return nil, a.cause.fail(wrong, SubNoIndexBits)
+	case fresh == nil:
 		return nil, wrong
 	}
 	return fresh, OK
@@ -262,16 +265,22 @@ func hllSetUnion(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 		ks = alike(ks)
 	}
 	all := union(ks)
-	if all == nil || k != nil && (all.index < k.index || all.minhash < k.minhash) && flags&hllFold == 0 {
+	switch {
+	case all == nil:
 		return nil, value{}, flags, NotApplicable
+	case k == nil || flags&hllFold != 0:
+	case all.index < k.index:
+		return nil, value{}, flags, a.cause.fail(NotApplicable, SubFewerIndexBits)
+	case all.minhash < k.minhash:
+		return nil, value{}, flags, a.cause.fail(NotApplicable, SubFewerMinhash)
 	}
 	return all, value{}, flags, OK
 }
 
 // hllRefreshCount only returns the estimate, since no cached count is used.
-func hllRefreshCount(k *sketch, _ *arguments) (*sketch, value, int64, uint8) {
+func hllRefreshCount(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	if k == nil {
-		return nil, value{}, 0, BinNotFound
+		return nil, value{}, 0, a.cause.fail(BinNotFound, SubNoSketch)
 	}
 	return nil, integer(k.count()), 0, OK
 }
@@ -283,9 +292,11 @@ func hllReduce(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	case a.bad || index < minIndex || index > maxIndex:
 		return nil, value{}, 0, Parameter
 	case k == nil:
-		return nil, value{}, 0, BinNotFound
-	case index > int64(k.index) || k.minhash > 0:
-		return nil, value{}, 0, NotApplicable
+		return nil, value{}, 0, a.cause.fail(BinNotFound, SubNoSketch)
+	case k.minhash > 0:
+		return nil, value{}, 0, a.cause.fail(NotApplicable, SubFoldMinhash)
+	case index > int64(k.index):
+		return nil, value{}, 0, a.cause.fail(NotApplicable, SubFoldIndexBits)
 	}
 	return k.as(int(index), 0), value{}, 0, OK
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"hash/fnv"
 	"slices"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Index defines a secondary index: which values of a record are indexed. They have one type and
@@ -18,6 +20,23 @@ type Index struct {
 	// Context is a path into the bin, see path.go; Expression stands in place of a bin. Both are
 	// MessagePack, or empty.
 	Context, Expression string
+	// Revised evaluates Expression under the rules of release.Aerospike82. Other indexes keep the rules of release
+	// level 0, under which their existing entries were made.
+	Revised bool
+}
+
+// SameSource reports whether two definitions are equal apart from their rules.
+func (x *Index) SameSource(other Index) bool {
+	other.Revised = x.Revised
+	return *x == other
+}
+
+// ReleaseLevel returns the level that a cluster needs for the index.
+func (x *Index) ReleaseLevel() int32 {
+	if x.Revised {
+		return release.Aerospike82.Level()
+	}
+	return 0
 }
 
 // Part is the part of a bin that has the values.
@@ -49,6 +68,8 @@ func (x *Index) Check() error {
 		return errors.New("the type is numeric, string, blob or geo2dsphere")
 	case (x.Bin == "") == (x.Expression == "") || x.Bin == "" && x.Context != "":
 		return errors.New("it has either a bin, with a context if wanted, or an expression")
+	case x.Revised && x.Expression == "":
+		return errors.New("only an index on an expression can be revised")
 	case x.Expression != "":
 		return x.checkExpression()
 	case x.Context != "" && len(x.path()) == 0:
@@ -60,7 +81,8 @@ func (x *Index) Check() error {
 // checkExpression validates the expression of an index. Entries are computed from the stored bins
 // alone, so it must not use the time or other metadata.
 func (x *Index) checkExpression() error {
-	switch c, valid := compile([]byte(x.Expression), new(maxWork)); {
+	c, valid := compileIn([]byte(x.Expression), new(maxWork), new(x.env()))
+	switch {
 	case !valid:
 		return errors.New("the expression is not valid")
 	case c.metadata:
@@ -74,7 +96,7 @@ func (x *Index) checkExpression() error {
 // path is empty unless the context is one.
 func (x *Index) path() []step {
 	a := arguments{rest: []byte(x.Context), left: 1}
-	steps, _ := path(a.patterns())
+	steps, _ := path(a.patterns(), true)
 	return steps
 }
 
@@ -92,8 +114,14 @@ func (x *Index) ID() uint64 {
 	h.Write([]byte{x.Type, byte(x.Of), byte(len(x.Set)), byte(len(x.Bin))}) // never fails, as below
 	h.Write([]byte(x.Set + x.Bin))
 	h.Write([]byte(x.Context + x.Expression))
+	if x.Revised {
+		h.Write([]byte{revisedMark})
+	}
 	return h.Sum64()
 }
+
+// revisedMark distinguishes the ID of a revised index. No MessagePack value begins with this byte.
+const revisedMark = 0xc1
 
 // IndexValueLen is the length of what stands for a value in an index.
 const IndexValueLen = 8
@@ -134,14 +162,15 @@ func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data [
 	})
 }
 
-// indexEnv keeps the rules under which existing entries were made, or these could not be found again.
-var indexEnv = Env{Level0: true}
+// env returns the rules under which the index's entries are made. They must never change, or existing entries could not
+// be found again. A later level that changes results must therefore select the rules of level 13 here.
+func (x *Index) env() Env { return Env{Level0: !x.Revised} }
 
 // source is the value that is indexed, or whose elements are; none if the record has none.
 func (x *Index) source(stored []byte) (found value) {
 	if x.Expression != "" {
-		s := scope{env: indexEnv, left: maxWork}
-		if c, valid := compile([]byte(x.Expression), &s.left); valid && s.rec.decode(stored) {
+		s := scope{env: x.env(), left: maxWork}
+		if c, valid := s.compile([]byte(x.Expression)); valid && s.rec.decode(stored) {
 			return c.run(&s).value()
 		}
 		return value{}
@@ -154,7 +183,7 @@ func (x *Index) source(stored []byte) (found value) {
 	if x.Context == "" {
 		return found
 	}
-	s, inner := scope{env: indexEnv, left: maxWork}, value{}
+	s, inner := scope{env: x.env(), left: maxWork}, value{}
 	s.within(found, x.path(), false, func(v value) (value, uint8) { inner = v; return v, OK })
 	return inner
 }

@@ -43,7 +43,11 @@ func TestMostBinsAndResults(t *testing.T) {
 	}
 	stored, _, code := Apply(nil, ops, Env{})
 	require.Equal(t, OK, code)
-	require.Equal(t, TooBig, codeOf(stored, writeOf("one more", empty)))
+	more := []Op{writeOf("one more", empty)}
+	_, _, status := ApplyWithStatus(stored, more, Env{})
+	require.Equal(t, Status{Parameter, SubBinCount}, status)
+	_, _, code = Apply(stored, more, Env{Level12: true})
+	require.Equal(t, TooBig, code)
 
 	all, one := Op{Code: OpRead}, Op{Code: OpRead, Name: "0"}
 	_, results, _ := Apply(stored, []Op{all, all, one}, Env{})

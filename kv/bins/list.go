@@ -58,7 +58,7 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 		c.create(0)
 		return size(c, a)
 	}
-	at, code := c.reach(at, flags)
+	at, code := c.reach(a, at, flags)
 	if code != OK {
 		return value{}, code
 	}
@@ -75,13 +75,15 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 // reach resolves the index of a write; a negative one counts from the end. Without listBounded it
 // may lie beyond the end, and the caller pads the list with fill. Each element takes at least a
 // byte, so an index above the size of a record is rejected before anything is allocated.
-func (c *collection) reach(i int, flags int64) (int, uint8) {
+func (c *collection) reach(a *arguments, i int, flags int64) (int, uint8) {
 	if i < 0 {
 		i += len(c.values)
 	}
 	switch {
-	case i < 0 || i > len(c.values) && flags&listBounded != 0:
-		return 0, NotApplicable
+	case i < 0:
+		return 0, a.cause.fail(NotApplicable, SubIndex)
+	case i > len(c.values) && flags&listBounded != 0:
+		return 0, a.cause.fail(NotApplicable, SubBoundedList)
 	case i > c.maxBytes:
 		return 0, TooBig
 	}
@@ -124,7 +126,7 @@ func (c *collection) overwrite(a *arguments, i int, v []byte, flags int64) uint8
 		c.create(0)
 		return OK
 	}
-	i, code := c.reach(i, flags)
+	i, code := c.reach(a, i, flags)
 	if code != OK {
 		return code
 	}
@@ -218,13 +220,13 @@ func incrementElement(c *collection, a *arguments) (value, uint8) {
 	}
 	c.create(order)
 	if a.level0 {
-		return c.incrementAtLevel0(i, by, flags)
+		return c.incrementAtLevel0(a, i, by, flags)
 	}
 	if i < 0 {
 		i += len(c.values)
 	}
 	if i < 0 || i > len(c.values) && c.flags&ordered != 0 {
-		return value{}, NotApplicable
+		return value{}, a.cause.fail(NotApplicable, SubIndex)
 	}
 	var old []byte
 	if i < len(c.values) {
@@ -242,8 +244,8 @@ func incrementElement(c *collection, a *arguments) (value, uint8) {
 }
 
 // incrementAtLevel0 is incrementElement as it was when it knew no flag but listBounded.
-func (c *collection) incrementAtLevel0(i int, by []byte, flags int64) (value, uint8) {
-	i, code := c.reach(i, flags)
+func (c *collection) incrementAtLevel0(a *arguments, i int, by []byte, flags int64) (value, uint8) {
+	i, code := c.reach(a, i, flags)
 	if code != OK {
 		return value{}, code
 	}

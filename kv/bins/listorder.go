@@ -4,6 +4,39 @@ import "slices"
 
 func (c *collection) unorderedList() bool { return c.kind == kindList && c.flags&ordered == 0 }
 
+func (c *collection) orderedList() bool { return c.kind == kindList && c.flags&ordered != 0 }
+
+// matchRun is the range of indexes [from, to) at which an ordered list has one value.
+type matchRun struct{ from, to int }
+
+// returnsEachMatch reports whether a return type gives an item for each match of each requested value. The others,
+// and all inverted ones, treat the values as a set.
+func returnsEachMatch(returns int64) bool {
+	return returns == returnValue || (returns >= returnIndex && returns <= returnReverseRank)
+}
+
+// inRequestOrder returns the values or positions of runs, which may repeat. The positions within a run always ascend.
+// A short request can repeat a large element many times, so each item is charged before it is copied.
+func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint8) {
+	list := collection{kind: kindList}
+	for _, r := range runs {
+		if returns == returnReverseIndex || returns == returnReverseRank {
+			r = matchRun{len(c.values) - r.to, len(c.values) - r.from}
+		}
+		for i := r.from; i < r.to; i++ {
+			item := c.values[i]
+			if returns != returnValue {
+				item = appendInteger(nil, int64(i))
+			}
+			if !c.left.spend(perElement + perCheckedByte*len(item)) {
+				return value{}, Parameter
+			}
+			list.values = append(list.values, item)
+		}
+	}
+	return list.value(), OK
+}
+
 // inOrderOfOriginal arranges several results from an unordered list. Aerospike documents their order as
 // undefined, but programs have come to depend on it.
 //

@@ -6,53 +6,84 @@ package bins
 //	[255, path, [number, argument, …]]   on a value somewhere inside it
 //
 // A path is a list of steps, each of them two elements: a kind, and a value that says
-// where to go.
+// where to go. A 1 in front of the steps means that the operation is skipped if the path leads nowhere.
 
 // request is such an operation.
 type request struct {
-	path   []step
-	number int64
-	args   arguments
+	path     []step
+	optional bool // a path that leads nowhere is no error
+	badPath  bool // args.bad is set because of the path
+	number   int64
+	args     arguments
 }
 
 const inPath = 255
 
 // parse decodes a request. It reports a malformed one by setting q.args.bad. Otherwise q.number is
 // not negative, so callers need to check only its upper bound.
-func parse(b []byte) (q request) {
+func (s *scope) parse(b []byte) (q request) {
 	q.args, q.number = call(b)
 	if q.number == inPath {
 		steps, inner := q.args.patterns(), q.args.any()
 		valid := !q.args.bad
 		if q.args, q.number = call(inner); valid {
-			q.path, valid = path(steps)
+			steps, q.optional = s.cutOptional(steps)
+			q.path, valid = path(steps, s.env.level12())
 		}
-		q.args.bad = q.args.bad || !valid
+		q.badPath = !valid
 	}
-	q.args.bad = q.args.bad || q.number < 0
+	a := &q.args
+	a.bad = a.bad || q.badPath || q.number < 0
+	a.level0, a.level1 = s.env.Level0, s.env.Level0 || s.env.Level1
+	a.level12, a.maxBytes = s.env.level12(), s.env.maxBytes()
+	a.cause = &s.cause
 	return q
 }
 
-// callAtPath is what the callers for bits, sketches and text share. It parses a request and runs do
-// on the value at the end of its path. do returns that value as it is afterwards, and its result.
-func (s *scope) callAtPath(v value, b []byte, changes bool, do func(value, request) (after, result value, code uint8)) (after, result value, code uint8) {
-	q := parse(b)
+// cutOptional removes the leading 1 from the elements of a path, and reports whether there was one.
+func (s *scope) cutOptional(list [][]byte) (steps [][]byte, optional bool) {
+	if len(list)%2 == 0 || s.env.level12() {
+		return list, false
+	}
+	if h := next(list[0]); h.kind != kindInteger || h.number != 1 {
+		return list, false
+	}
+	return list[1:], true
+}
+
+// follow is within for the path of a request. If the path leads nowhere and is optional, v stays as it is.
+func (s *scope) follow(v value, q *request, changes bool, end func(value) (value, uint8)) (value, uint8) {
+	reached := false
+	after, code := s.within(v, q.path, changes, func(v value) (value, uint8) {
+		reached = true
+		return end(v)
+	})
+	if q.optional && !reached && code == NotApplicable {
+		return v, OK
+	}
+	return after, code
+}
+
+// callAtPath is what the callers for bits, sketches and text share. It runs do on the value at the
+// end of a request's path. do returns that value as it is afterwards, and its result.
+func (s *scope) callAtPath(v value, q request, changes bool, do atPath) (after, result value, code uint8) {
 	if q.args.bad {
 		return v, value{}, Parameter
 	}
-	q.args.level0, q.args.maxBytes = s.env.Level0, s.env.maxBytes()
-	after, code = s.within(v, q.path, changes, func(v value) (after value, code uint8) {
+	after, code = s.follow(v, &q, changes, func(v value) (after value, code uint8) {
 		after, result, code = do(v, q)
 		return after, code
 	})
 	return after, result, code
 }
 
+type atPath func(v value, q request) (after, result value, code uint8)
+
 // call reads [number, argument, …].
 func call(b []byte) (arguments, int64) {
-	h := next(b)
-	a := arguments{rest: b[h.size:], left: h.count, bad: h.kind != kindList}
-	return a, a.integer()
+	a := listed(b)
+	number := a.integer()
+	return a, number
 }
 
 // step is one step down a path.
@@ -68,19 +99,21 @@ const (
 	stepHow     = 0x0f
 	stepList    = 0x10
 	stepMap     = 0x20
-	stepMake    = 0xc0 // 0: nothing is made
-	makeFilled  = 0x80 // a list that may have gaps, filled with nil; a map by key
-	makeOrdered = 0xc0 // a list in order; a map by key and value
+	stepMake    = 0xc0  // 0: nothing is made
+	makeFilled  = 0x80  // a list that may have gaps, filled with nil; a map by key
+	makeOrdered = 0xc0  // a list in order; a map by key and value
+	stepPersist = 0x100 // asks for an index structure that this implementation does not have
 
 	stepByIndex = 0
+	stepByRank  = 1
 	stepByKey   = 2
 )
 
 // stepHows have the pickers by stepHow.
-var stepHows = [...]picker{stepByIndex: byIndex, byRank, stepByKey: byKey, byFirstValue}
+var stepHows = [...]picker{stepByIndex: byIndex, stepByRank: byRank, stepByKey: byKey, byFirstValue}
 
 // path reads the steps. There are at most as many as values can lie in each other.
-func path(list [][]byte) ([]step, bool) {
+func path(list [][]byte, level12 bool) ([]step, bool) {
 	if len(list)%2 != 0 || len(list)/2 > maxDepth {
 		return nil, false
 	}
@@ -88,6 +121,9 @@ func path(list [][]byte) ([]step, bool) {
 	for ; len(list) > 0; list = list[2:] {
 		h := next(list[0])
 		s := step{int64(h.number), list[1]}
+		if !level12 {
+			s.kind &^= stepPersist
+		}
 		if h.kind != kindInteger || !s.valid() {
 			return nil, false
 		}
@@ -150,6 +186,17 @@ func (s *step) find(c *collection) (i int, found bool, code uint8) {
 	return 0, false, NotApplicable
 }
 
+// subcode returns the subcode for a step that finds no element.
+func (s *step) subcode() uint8 {
+	switch s.kind & stepHow {
+	case stepByIndex:
+		return SubIndex
+	case stepByRank:
+		return SubRank
+	}
+	return 0
+}
+
 // add puts a new element where find has said.
 func (s *step) add(c *collection, i int, v []byte) uint8 {
 	c.create(s.order())
@@ -189,6 +236,8 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 	switch {
 	case c.absent && !changes:
 		return v, OK
+	case code == NotApplicable:
+		return v, s.cause.fail(code, path[0].subcode())
 	case code != OK:
 		return v, code
 	case !found && !changes:

@@ -157,7 +157,7 @@ func TestOnlyKeysAndListIndexesAreMade(t *testing.T) {
 }
 
 func TestUnknownKindsOfSteps(t *testing.T) {
-	for _, kind := range list(0x14, 0x1f, 0x24, 0x00, 0x110, math.Float64frombits(0x10)) {
+	for _, kind := range list(0x14, 0x1e, 0x24, 0x00, 0x410, 0x810, math.Float64frombits(0x10)) {
 		requireExamples(t, OpCDTRead, []example{
 			{list(list()), list(inPath, list(kind, 0), list(16)), Parameter},
 			{list(list()), list(selectInPath, list(kind, 0), selectValues), Parameter},

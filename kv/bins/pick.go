@@ -20,6 +20,8 @@ type pick struct {
 	asked []int
 	// ranks has the ranks to return, where they do not follow from at alone.
 	ranks []int
+	// runs is set for a list of values in an ordered list. It has the matches of each value, in the order of the request.
+	runs []matchRun
 }
 
 // order is how elements were picked, which decides in what order places are returned.
@@ -39,20 +41,22 @@ type picker func(c *collection, a *arguments) (pick, uint8)
 
 func onlyOne(i int) pick { return pick{at: []int{i}, one: true, by: indexOrder} }
 
-func byIndex(c *collection, a *arguments) (pick, uint8) {
+func byIndex(c *collection, a *arguments) (pick, uint8) { return byPosition(c, a, SubIndex) }
+
+// byPosition resolves an index or a rank. subcode is reported if it is out of range.
+func byPosition(c *collection, a *arguments, subcode uint8) (pick, uint8) {
 	i := a.place()
 	if i < 0 {
 		i += len(c.values)
 	}
 	if i < 0 || i >= len(c.values) {
-		return pick{}, NotApplicable
+		return pick{}, a.cause.fail(NotApplicable, subcode)
 	}
 	return onlyOne(i), OK
 }
 
-// byRank selects one element. A rank has the same bounds as an index, so byIndex resolves it.
 func byRank(c *collection, a *arguments) (pick, uint8) {
-	p, code := byIndex(c, a)
+	p, code := byPosition(c, a, SubRank)
 	if code != OK {
 		return pick{}, code
 	}
@@ -124,11 +128,18 @@ func byValues(c *collection, a *arguments) (pick, uint8) {
 	if asList {
 		slices.Reverse(patterns)
 	}
+	var runs []matchRun
+	if c.orderedList() && !a.level12 {
+		runs = make([]matchRun, 0, len(patterns))
+	}
 	for _, v := range patterns {
 		from := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) >= 0 })
 		to := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) > 0 })
 		begins[from]++
 		begins[to]--
+		if runs != nil {
+			runs = append(runs, matchRun{from, to})
+		}
 		if (c.kind == kindMap || asList) && !seen[[2]int{from, to}] && c.left.spend(perElement*(to-from)) {
 			seen[[2]int{from, to}] = len(ranked) > 1 || asList
 			if asked = append(asked, places(c, from, to-from)...); asList {
@@ -144,7 +155,7 @@ func byValues(c *collection, a *arguments) (pick, uint8) {
 		fitting += begins[rank]
 		taken[i] = fitting > 0
 	}
-	return pick{at: marked(taken, true), by: valueOrder, ranks: asked}, OK
+	return pick{at: marked(taken, true), by: valueOrder, ranks: asked, runs: runs}, OK
 }
 
 // byKeys selects each entry once, in key order, however often its key is listed. The order of the

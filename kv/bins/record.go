@@ -94,7 +94,7 @@ func (v value) fits() bool {
 }
 
 // encode returns the stored form, nil for no bins.
-func (r *record) encode(maxBytes int) ([]byte, uint8) {
+func (r *record) encode(env *Env) ([]byte, Status) {
 	size, bins := 1, 0
 	for i := range r.bins {
 		if b := &r.bins[i]; b.particle != ParticleNone {
@@ -104,9 +104,11 @@ func (r *record) encode(maxBytes int) ([]byte, uint8) {
 	}
 	switch {
 	case bins == 0:
-		return nil, OK
-	case size > maxBytes || bins > maxBins:
-		return nil, TooBig
+		return nil, Status{}
+	case bins > maxBins && !env.level12():
+		return nil, Status{Parameter, SubBinCount}
+	case size > env.maxBytes() || bins > maxBins:
+		return nil, Status{Code: TooBig}
 	}
 	dst := append(make([]byte, 0, size), formatVersion)
 	for i := range r.bins {
@@ -116,7 +118,7 @@ func (r *record) encode(maxBytes int) ([]byte, uint8) {
 			dst = append(dst, b.data...)
 		}
 	}
-	return dst, OK
+	return dst, Status{}
 }
 
 func uvarintLen(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }

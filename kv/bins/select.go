@@ -1,6 +1,9 @@
 package bins
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A path can also lead to several values at once: [254, path, flags] returns these, and
 // [254, path, flags, expression] gives each of them the value of an expression. Besides
@@ -14,12 +17,41 @@ const (
 	selectKeys   = 2 // a list of their keys in maps; with selectValues both in turn
 	selectWhat   = 3
 	selectChange = 4
+	selectCount  = 10 // the number of selected elements; like selectExists, it replaces the four low bits
+	selectExists = 11 // whether there is one
+	selectMode   = 0x0f
 	selectNoFail = 0x10 // what is unknown is false
 
 	stepChildren = 0x04  // all for which an expression is true
 	stepKeys     = 0x2a  // those with keys in a list
 	stepAnd      = 0x200 // no step, but an expression that must be true for where the last one goes
+	stepInverted = 0x400 // with one of multiSteps: all other children
 )
+
+// multiStep is a kind of step that selects children as a get operation does.
+type multiStep struct {
+	pick picker
+	// enumerates is set if the step's value is the picker's only argument, rather than the list of its arguments.
+	enumerates bool
+}
+
+// multiSteps is indexed by kind. Before release.Aerospike82 only stepKeys was known.
+var multiSteps = map[int64]multiStep{
+	0x18: {pick: byIndexRange},
+	0x19: {pick: byRankRange},
+	0x1b: {pick: byValues, enumerates: true},
+	0x1d: {pick: byValueInterval},
+	0x1f: {pick: byRankFrom},
+
+	0x28:     {pick: byIndexRange},
+	0x29:     {pick: byRankRange},
+	stepKeys: {pick: byKeys, enumerates: true},
+	0x2b:     {pick: byValues, enumerates: true},
+	0x2c:     {pick: byKeyInterval},
+	0x2d:     {pick: byValueInterval},
+	0x2e:     {pick: byIndexFrom},
+	0x2f:     {pick: byRankFrom},
+}
 
 // branch is a step that can go to several children: those that it finds, and for which an
 // expression is true, if there is one.
@@ -31,11 +63,13 @@ type branch struct {
 // selection is the state of one selectInPath operation. found collects the keys and values at the
 // end of the path, in the order visited.
 type selection struct {
-	s      *scope
-	path   []branch
-	flags  int64
-	change *compiled // nil: nothing is changed
-	found  [][]byte
+	s        *scope
+	path     []branch
+	flags    int64
+	change   *compiled // nil: nothing is changed
+	found    [][]byte
+	count    int   // of the elements at the end of the path
+	mistyped error // see compiled
 }
 
 // element is a child of a list or map while an expression is evaluated for it.
@@ -50,11 +84,20 @@ func newSelection(s *scope, request []byte) (x selection, valid bool) {
 	x.s = s
 	valid = x.steps(a.collection(kindList, a.any()).values)
 	if x.flags = a.integer(); x.flags&selectChange != 0 {
-		c, isOne := s.compile(a.any())
-		x.change, valid = &c, valid && isOne
+		c, isOne := x.compile(a.any())
+		x.change, valid = c, valid && isOne
 	}
 	return x, valid && !a.bad
 }
+
+func (x *selection) compile(b []byte) (*compiled, bool) {
+	c, valid := x.s.compile(b)
+	x.mistyped = cmp.Or(x.mistyped, c.mistyped)
+	return &c, valid
+}
+
+// is reports whether the selection has the mode selectCount or selectExists.
+func (x *selection) is(mode int64) bool { return x.flags&selectMode == mode && !x.s.env.level12() }
 
 // usesMetadata reports whether one of its expressions depends on more than the bins.
 func (x *selection) usesMetadata() bool {
@@ -80,6 +123,10 @@ func callSelect(s *scope, v value, b []byte, changes bool) (after, result value,
 		return v, value{}, code
 	case changes:
 		return tree, value{}, OK
+	case x.is(selectCount):
+		return v, integer(int64(x.count)), OK
+	case x.is(selectExists):
+		return v, boolean(x.count > 0), OK
 	case x.flags&selectWhat == selectTree:
 		return v, tree, OK
 	}
@@ -116,11 +163,14 @@ func (x *selection) branch(kind head, to []byte) (b branch, valid bool) {
 	case kind.kind != kindInteger:
 		return b, false
 	case b.kind&^stepAnd == stepChildren:
-		when, valid := x.s.compile(to)
-		b.when = &when
-		return b, valid && (when.is == typeBool || when.is == typeUnknown)
+		b.when, valid = x.compile(to)
+		return b, valid && b.when.isCondition()
 	}
-	return b, argument(to) && (b.kind == stepKeys || b.valid()) && b.kind&stepMake == 0
+	_, multi := multiSteps[b.kind&^stepInverted]
+	if x.s.env.level12() {
+		multi = b.kind == stepKeys
+	}
+	return b, argument(to) && (multi || b.valid()) && b.kind&stepMake == 0
 }
 
 // into applies path to the collection v. A modifying selection returns all of v with the changes; a
@@ -136,6 +186,12 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 		return v, code
 	}
 	at, code := x.children(c, &path[0])
+	if code == OK && x.is(selectExists) {
+		return value{}, x.untilFound(c, at, path)
+	}
+	if code == OK {
+		at, code = x.accepted(c, at, path[0].when)
+	}
 	if code != OK {
 		return v, code
 	}
@@ -150,37 +206,56 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 	return c.only(at).value(), OK
 }
 
-// children returns the indexes of the elements of c that a step selects. Unlike in a plain path, a
-// missing element or a collection of the other kind is no error: the step just selects nothing.
+// untilFound is the rest of into for selectExists. It evaluates nothing after the first match, so later elements
+// cannot make the selection fail.
+func (x *selection) untilFound(c *collection, at []int, path []branch) uint8 {
+	for i := range at {
+		accepted, code := x.accepted(c, at[i:i+1], path[0].when)
+		if len(accepted) > 0 {
+			_, code = x.child(c, at[i], path)
+		}
+		if code != OK || x.count > 0 {
+			return code
+		}
+	}
+	return OK
+}
+
+// children returns the ascending indexes of the elements of c that a step selects, before its filter. Unlike in a
+// plain path, a missing element or a collection of the other kind is no error: the step just selects nothing.
 func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 	switch {
 	case b.kind == stepChildren:
-		at = places(c, 0, len(c.values))
+		return places(c, 0, len(c.values)), OK
 	case b.in() != c.kind:
 		return nil, OK
 	case !x.s.left.spend(perArgumentByte * len(b.to)):
 		return nil, Parameter
-	default:
-		pick := byKeys
-		if b.kind != stepKeys {
-			pick = stepHows[b.kind&stepHow]
-		}
-		a := b.where()
-		p, _ := pick(c, a) // what is not there is not picked, and no error
-		if a.bad {
-			return nil, Parameter
-		}
-		at = p.at
 	}
-	if b.when == nil {
-		return at, OK
+	a := b.where()
+	multi, isMulti := multiSteps[b.kind&^stepInverted]
+	switch {
+	case !isMulti:
+		multi.pick = stepHows[b.kind&stepHow]
+	case !multi.enumerates:
+		*a = listed(b.to)
 	}
-	return x.accepted(c, at, b.when)
+	p, _ := multi.pick(c, a) // what is not there is not picked, and no error
+	if a.bad || a.left > 0 {
+		return nil, Parameter
+	}
+	if b.kind&stepInverted != 0 {
+		p = c.inverted(p)
+	}
+	return slices.Sorted(slices.Values(p.at)), OK
 }
 
 // accepted evaluates when for each of the elements at, and returns those for which it is true. An
 // unknown result fails the operation unless selectNoFail is set.
 func (x *selection) accepted(c *collection, at []int, when *compiled) (accepted []int, code uint8) {
+	if when == nil {
+		return at, OK
+	}
 	for _, i := range at {
 		x.s.element = c.element(i)
 		switch o := when.run(x.s); {
@@ -211,6 +286,7 @@ func (x *selection) child(c *collection, i int, path []branch) ([]byte, uint8) {
 	case x.change != nil:
 		return x.changed(c.element(i))
 	}
+	x.count++
 	if x.flags&selectKeys != 0 && c.kind == kindMap {
 		x.found = append(x.found, c.keys[i])
 	}

@@ -21,29 +21,47 @@ type textCall struct {
 	left  *budget
 	meter *Meter
 	code  uint8
+	flags int64 // the write flags, once change has read them
 }
 
 // callText carries out an operation on text.
 func callText(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
-		c := textCall{text: string(v.data), args: &q.args, left: &s.left, meter: s.env.Meter}
+	q := s.parse(b)
+	if q.badPath {
+		return v, value{}, s.cause.fail(Parameter, SubTextPath)
+	}
+	reached := false
+	after, result, code = s.callAtPath(v, q, changes, func(v value, q request) (after, result value, code uint8) {
+		reached = true
+		c := s.newTextCall(v, &q)
 		switch {
 		case v.particle != ParticleNone && !v.isText():
 			c.code = BinType
 		case !utf8.Valid(v.data):
-			c.code = NotApplicable
+			c.code = InvalidEncoding
+			if q.args.level12 {
+				c.code = NotApplicable
+			}
 		case !c.spend(perTextByte * (len(v.data) + len(b))):
 		case changes:
 			v, c.code = c.change(v, &q)
 		case q.number >= int64(len(textReads)):
-			c.code = Parameter
+			c.code = s.cause.fail(Parameter, SubTextOperation)
 		case v.particle != ParticleNone:
 			if result = textReads[q.number](&c); q.args.bad {
-				c.code = Parameter
+				c.code = s.cause.fail(Parameter, SubTextArguments)
 			}
 		}
 		return v, result, c.code
 	})
+	if changes && !reached && code == NotApplicable && !q.args.level12 && s.textFlags(q)&writeNoFail != 0 {
+		return v, value{}, OK
+	}
+	return after, result, code
+}
+
+func (s *scope) newTextCall(v value, q *request) textCall {
+	return textCall{text: string(v.data), args: &q.args, left: &s.left, meter: s.env.Meter}
 }
 
 // textReads holds the operations that read text, indexed by opcode.
@@ -72,7 +90,10 @@ func textValue(s string) value { return value{ParticleString, []byte(s)} }
 // text returns the next argument, which is valid UTF-8.
 func (a *arguments) text() string {
 	h := next(a.any())
-	a.bad = a.bad || h.kind != kindText || !utf8.Valid(h.text)
+	a.bad = a.bad || h.kind != kindText
+	if !utf8.Valid(h.text) {
+		a.reject(SubUTF8)
+	}
 	return string(h.text)
 }
 
@@ -91,6 +112,19 @@ func (c *textCall) require(holds bool, code uint8) bool {
 		c.code = code
 	}
 	return holds
+}
+
+// requireFor is require for a failure that has a subcode.
+func (c *textCall) requireFor(holds bool, code, subcode uint8) bool {
+	if !holds && c.code == OK {
+		c.args.cause.fail(code, subcode)
+	}
+	return c.require(holds, code)
+}
+
+// validArgument is require for a condition on an argument.
+func (c *textCall) validArgument(holds bool) bool {
+	return c.requireFor(holds, Parameter, SubTextArguments)
 }
 
 func (c *textCall) spend(work int) bool { return c.require(c.left.spend(work), Parameter) }
@@ -143,7 +177,7 @@ func (c *textCall) spelled(part string) string {
 // find returns the position of the nth occurrence, counted from the end if negative; or -1.
 func (c *textCall) find() value {
 	part, nth := c.spelled(c.args.text()), c.args.integerOr(1)
-	if !c.require(nth != 0, Parameter) || part == "" {
+	if !c.validArgument(nth != 0) || part == "" {
 		return integer(0)
 	}
 	count := int64(strings.Count(c.text, part))
@@ -162,13 +196,13 @@ func (c *textCall) find() value {
 
 func (c *textCall) toInteger() value {
 	n, err := strconv.ParseInt(c.text, 10, 64)
-	c.require(err == nil, NotApplicable)
+	c.requireFor(err == nil, NotApplicable, SubConversion)
 	return integer(n)
 }
 
 func (c *textCall) toFloat() value {
 	f, ok := parseDecimal(c.text)
-	c.require(ok, NotApplicable)
+	c.requireFor(ok, NotApplicable, SubConversion)
 	return float(f)
 }
 
@@ -180,21 +214,23 @@ func parseDecimal(s string) (float64, bool) {
 }
 
 // isNumeric tests whether the text is a number of the requested class. To count as a float it needs
-// a digit after a decimal point, so "1e5" does not.
+// a digit after a decimal point, so "1e5" is not numeric.
 func (c *textCall) isNumeric() value {
 	const anyNumber, onlyInteger, onlyFloat = 0, 1, 2
-	_, is := parseDecimal(c.text)
-	switch wanted := c.args.integerOr(anyNumber); wanted {
-	case onlyInteger:
-		_, err := strconv.ParseInt(c.text, 10, 64)
-		is = err == nil
-	case onlyFloat:
-		_, fraction, _ := strings.Cut(c.text, ".")
-		is = is && strings.IndexAny(fraction, "0123456789") == 0
-	default:
-		c.require(wanted == anyNumber, Parameter)
+	_, decimal := parseDecimal(c.text)
+	_, err := strconv.ParseInt(c.text, 10, 64)
+	_, fraction, _ := strings.Cut(c.text, ".")
+	isInteger, isFloat := err == nil, decimal && strings.IndexAny(fraction, "0123456789") == 0
+	wanted := c.args.integerOr(anyNumber)
+	switch {
+	case wanted == onlyInteger:
+		return boolean(isInteger)
+	case wanted == onlyFloat:
+		return boolean(isFloat)
+	case !c.validArgument(wanted == anyNumber), c.args.level12:
+		return boolean(decimal)
 	}
-	return boolean(is)
+	return boolean(isInteger || isFloat)
 }
 
 // split returns the list of the parts between separators, or of the single code points if no
@@ -210,7 +246,7 @@ func (c *textCall) split() value {
 
 func (c *textCall) fromBase64() value {
 	b, err := base64.StdEncoding.DecodeString(c.text)
-	c.require(err == nil, NotApplicable)
+	c.requireFor(err == nil, NotApplicable, SubBase64)
 	return value{ParticleBytes, b}
 }
 
@@ -231,7 +267,7 @@ func (c *textCall) regexp(pattern string, flags int64) (re *matcher, search int)
 		}
 	}
 	re = compileRegexp(pattern, options, c.left, c.meter)
-	if !c.require(re != nil, Parameter) {
+	if !c.requireFor(re != nil, Parameter, SubPattern) {
 		return nil, 0
 	}
 	return re, re.worstSteps(len(c.text))
@@ -259,7 +295,11 @@ func (v value) asText() (value, uint8) {
 func (r *run) toText(op *Op) (value, uint8) {
 	v := r.rec.get(op.Name)
 	r.left.spend(len(v.data))
-	return v.asText()
+	text, code := v.asText()
+	if code == NotApplicable {
+		r.cause.fail(code, SubUTF8)
+	}
+	return text, code
 }
 
 func toTextExpression(c *compiler, a *arguments) expression {
@@ -294,22 +334,30 @@ func joinTexts(c *collection, a *arguments) (value, uint8) {
 	return textValue(strings.Join(parts, separator)), OK
 }
 
-// toBase64 is the operation on bytes: [offset, size [, 1: the size is what is left out at the end]].
+// toBase64 is the operation on bytes: [offset [, size [, 1: the size is what is left out at the end]]].
+// Without a size, it encodes everything from the offset on.
 func toBase64(b []byte, a *arguments) (value, uint8) {
 	from, size := 0, len(b)
-	if a.left > 0 {
+	toEnd := a.left == 1 && !a.level12
+	if toEnd {
+		from, size = a.place(), 0
+	} else if a.left > 0 {
 		from, size = a.place(), a.place()
 	}
 	if from < 0 {
 		from += len(b)
 	}
 	to := from + size
-	if a.integerOr(0)&1 != 0 {
+	if toEnd || a.integerOr(0)&1 != 0 {
 		to = len(b) - size
 	}
 	switch {
-	case a.bad || from < 0 || size < 0:
+	case a.bad:
 		return value{}, Parameter
+	case from < 0:
+		return value{}, a.cause.fail(Parameter, SubBitOffset)
+	case size < 0:
+		return value{}, a.cause.fail(Parameter, SubBitSize)
 	case to < from || to > len(b):
 		return value{}, NotApplicable
 	}

@@ -33,7 +33,7 @@ var textCases = []struct {
 	{"x\nAb1", list(16, `^a\w\d`, 1), false},
 	{"x", list(17), Parameter},
 	{7, list(0), BinType},
-	{"\xff", list(0), NotApplicable},
+	{"\xff", list(0), InvalidEncoding},
 	{"héllo", list(50, -3, "_"), "hé_llo"},
 	{"héllo", list(51, 1, "ab"), "hablo"},
 	{"a", list(52, list("b", "c")), "abc"},
@@ -44,8 +44,9 @@ var textCases = []struct {
 	{"e\u0301", list(59), "é"},
 	{" a ", list(60), "a "},
 	{"é", list(63, 4, "äb"), "äbäé"},
-	{"a", list(64, 1<<50, "x"), TooBig},
-	{"ab", list(65, 1<<62), TooBig},
+	{"a", list(64, 1<<50, "x"), Parameter},
+	{"ab", list(65, 1<<62), Parameter},
+	{"ab", list(65, MaxBytes), TooBig},
 	{"ab", list(65, -1, writeNoFail), "ab"},
 	{"a1b2", list(66, list(`(\d)`, `$1x\$`), 16), "a1x$b2x$"},
 	{"a1b2", list(66, list(`\d`, ``), 0), "ab2"},
@@ -104,7 +105,7 @@ func TestMakingText(t *testing.T) {
 
 // Unicode 16 gives ɤ an upper case, and Go 1.27 accepts further names of scripts.
 func TestTextIsTheSameForEveryCompiler(t *testing.T) {
-	c := textCall{text: "aɤ", left: new(maxWork)}
+	c := textCall{text: "aɤ", args: new(arguments), left: new(maxWork)}
 	require.Equal(t, "Aɤ", textChanges[56].run(&c))
 	re, _ := c.regexp("(?i)ɤ", 0)
 	require.False(t, re.MatchString("\ua7cb"))
@@ -184,7 +185,7 @@ func TestNumbersInText(t *testing.T) {
 		requireExamples(t, OpTextRead, []example{
 			{text, list(7), as[0]},
 			{text, list(8), as[1]},
-			{text, list(10), as[1] != no},
+			{text, list(10), as[0] != no || text == "-2.50"},
 			{text, list(10, 1), as[0] != no},
 			{text, list(10, 3), Parameter},
 		})

@@ -32,7 +32,7 @@ var textChanges = map[int64]textChange{
 	62: {false, func(c *textCall) string { return strings.TrimFunc(c.text, unicode15.IsSpace) }},
 	63: {true, func(c *textCall) string { return c.padding() + c.text }},
 	64: {true, func(c *textCall) string { return c.text + c.padding() }},
-	65: {true, func(c *textCall) string { return c.repeated(c.text, c.args.place()) }},
+	65: {true, func(c *textCall) string { return c.repeated(c.text, c.args.place(), 0) }},
 	66: {false, (*textCall).replaceMatches},
 	67: {true, func(c *textCall) string { return c.text + c.args.text() }},
 	68: {true, func(c *textCall) string { return c.args.text() + c.text }},
@@ -43,20 +43,34 @@ var textChanges = map[int64]textChange{
 func (c *textCall) change(v value, q *request) (value, uint8) {
 	op, known := textChanges[q.number]
 	if !known {
-		return v, Parameter
+		return v, c.args.cause.fail(Parameter, SubTextOperation)
 	}
 	text := op.run(c)
-	flags := c.args.integerOr(0)
-	exists, createOnly, updateOnly := v.particle != ParticleNone, flags&writeCreateOnly != 0, flags&writeUpdateOnly != 0
+	c.flags = c.args.integerOr(0)
+	exists := v.particle != ParticleNone
+	createOnly, updateOnly := c.flags&writeCreateOnly != 0, c.flags&writeUpdateOnly != 0
 	c.require(!exists || !createOnly, BinExists)
 	c.fits(len(text))
 	switch {
 	case c.args.bad, createOnly && (updateOnly || !op.makes || len(q.path) > 0):
-		return v, Parameter
-	case !exists && (updateOnly || !op.makes), c.code != OK && flags&writeNoFail != 0:
+		c.flags = 0 // no flag excuses a malformed request
+		return v, c.args.cause.fail(Parameter, SubTextArguments)
+	case !exists && (updateOnly || !op.makes), c.code != OK && c.flags&writeNoFail != 0:
 		return v, OK
 	}
 	return textValue(text), c.code
+}
+
+// textFlags returns the write flags of a modification, or 0 if it is malformed. The flags follow the operation's own
+// arguments, so this runs the operation on an empty text, with a size limit of 0.
+func (s *scope) textFlags(q request) int64 {
+	if !s.left.spend(perTextByte * len(q.args.rest)) {
+		return 0
+	}
+	q.args.cause, q.args.maxBytes = nil, 0
+	c := s.newTextCall(value{}, &q)
+	c.change(value{}, &q)
+	return c.flags
 }
 
 // fits checks that a result of size bytes is allowed and charges it to the budget. Operations that
@@ -68,7 +82,7 @@ func (c *textCall) fits(size int) bool {
 // texts returns the next argument, a list of texts.
 func (a *arguments) texts() (all []string) {
 	for _, v := range a.patterns() {
-		one := arguments{rest: v, left: 1}
+		one := arguments{rest: v, left: 1, cause: a.cause}
 		all = append(all, one.text())
 		a.bad = a.bad || one.bad
 	}
@@ -95,16 +109,19 @@ func (c *textCall) replace(most int) string {
 	part, with := c.args.textPair()
 	part = c.spelled(part)
 	n := min(most, strings.Count(c.text, part))
-	if !c.require(part != "", Parameter) || !c.fits(len(c.text)+n*(len(with)-len(part))) {
+	if !c.validArgument(part != "") || !c.fits(len(c.text)+n*(len(with)-len(part))) {
 		return ""
 	}
 	return strings.Replace(c.text, part, with, n)
 }
 
 // repeated returns n copies of s. n is capped in the check of the size so that the product cannot
-// overflow.
-func (c *textCall) repeated(s string, n int) string {
-	if !c.require(n >= 0, Parameter) || !c.fits(len(s)*min(n, c.args.maxBytes+1)) {
+// overflow. A result that does not fit is a wrong argument, rather than too big, if its size or the
+// original's estimate of it exceeds that of any record.
+func (c *textCall) repeated(s string, n, estimate int) string {
+	size := len(s) * min(n, max(c.args.maxBytes, LargestBytes)+1)
+	absurd := size > c.args.maxBytes && max(size, estimate) > LargestBytes && !c.args.level12
+	if !c.validArgument(n >= 0 && !absurd) || !c.fits(size) {
 		return ""
 	}
 	return strings.Repeat(s, n)
@@ -115,10 +132,10 @@ func (c *textCall) repeated(s string, n int) string {
 func (c *textCall) padding() string {
 	length, with := c.args.place(), c.args.text()
 	missing := length - utf8.RuneCountInString(c.text)
-	if !c.require(length >= 0 && with != "", Parameter) || missing <= 0 {
+	if !c.validArgument(length >= 0 && with != "") || missing <= 0 {
 		return ""
 	}
-	return firstRunes(c.repeated(with, 1+missing/utf8.RuneCountInString(with)), missing)
+	return firstRunes(c.repeated(with, 1+missing/utf8.RuneCountInString(with), utf8.UTFMax*length), missing)
 }
 
 // replaceMatches replaces the first or every match of a regular expression. Finding each match may

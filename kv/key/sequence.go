@@ -3,6 +3,7 @@ package key
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -36,6 +37,11 @@ func SequenceParts(name, k string) (parts []uint64, ok bool) {
 		parts, rest = append(parts, n), rest[SequencePartLen:]
 	}
 	return parts, len(parts) > 0
+}
+
+// PadDeltas returns deltas with a 0 for each further number of the last key. It does not modify deltas.
+func PadDeltas(last, deltas []uint64) []uint64 {
+	return slices.Concat(deltas, make([]uint64, max(0, len(last)-len(deltas))))
 }
 
 // NextInSequence adds to the numbers of the last key; there may be more deltas than

@@ -125,10 +125,17 @@ const (
 	UserNumbers Feature = 12
 	// Extents has every server tell which parts of a table a scan may read, so that the loss of one is noticed.
 	Extents Feature = 12
+	// Aerospike82 evaluates the operations of model bins as Aerospike 8.2 does: with the forms that expressions in text
+	// need, with subcodes, and with corrected results. New indexes on expressions follow the same rules.
+	Aerospike82 Feature = 13
+	// LastSecond lets a record of model bins live through the second in which its TTL ends.
+	LastSecond Feature = 13
+	// FewerDeltas lets a put to a sequence omit trailing deltas, which then count as 0.
+	FewerDeltas Feature = 13
 )
 
 // Latest is the highest level of this build.
-const Latest = 12
+const Latest = 13
 
 // In reports whether a cluster at a level has the feature.
 func (f Feature) In(level int32) bool { return level >= int32(f) }

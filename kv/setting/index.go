@@ -50,6 +50,7 @@ type IndexText struct {
 
 	Context    []byte `json:"context,omitempty"`
 	Expression []byte `json:"exp,omitempty"`
+	Revised    bool   `json:"revised,omitempty"` // see bins.Index
 }
 
 // TypeName returns the name of the indexed value type, such as "numeric", or "" if there is none.
@@ -72,6 +73,7 @@ func (t IndexText) Parse() (Index, error) {
 		return Index{}, fmt.Errorf("index %q of %q: it has a name, and is of default, list, mapkeys, mapvalues or set", t.Name, t.Of)
 	}
 	x := bins.Index{Set: t.Set, Bin: t.Bin, Type: indexTypes[t.Type], Of: bins.Part(of), Context: string(t.Context), Expression: string(t.Expression)}
+	x.Revised = t.Revised
 	if err := x.Check(); err != nil {
 		return Index{}, fmt.Errorf("index %q: %w", t.Name, err)
 	}
@@ -83,7 +85,10 @@ func IndexesText(all []Index) string {
 	texts := make([]IndexText, len(all))
 	for i := range all {
 		x := &all[i]
-		texts[i] = IndexText{x.Name, x.Set, x.Bin, x.TypeName(), x.PartName(), []byte(x.Context), []byte(x.Expression)}
+		texts[i] = IndexText{
+			Name: x.Name, Set: x.Set, Bin: x.Bin, Type: x.TypeName(), Of: x.PartName(),
+			Context: []byte(x.Context), Expression: []byte(x.Expression), Revised: x.Revised,
+		}
 	}
 	b, _ := json.Marshal(texts) // plain texts always encode
 	return string(b)

@@ -99,7 +99,7 @@ func dropUnreleased(envs map[string]string, level int32) {
 // checkRestorable refuses a saved table whose files some servers may be unable to open. Dropping the setting would leave
 // its indexes in the files, and the shards may have had an index that the setting lacked.
 func checkRestorable(t *backup.Table, level int32) error {
-	needed := levelOfIndexes(t.Envs[setting.RecordIndexesName])
+	needed := max(levelOfIndexes(t.Envs[setting.RecordIndexesName]), levelOfBinIndexes(t.Envs[setting.IndexesName]))
 	for i := range t.Shards {
 		if t.Shards[i].Indexed {
 			needed = max(needed, release.Queries.Level(), t.Shards[i].IndexLevel)
@@ -126,6 +126,15 @@ func levelOfIndexes(value string) int32 {
 	return level
 }
 
+// levelOfBinIndexes returns the release level that a value of setting.IndexesName needs.
+func levelOfBinIndexes(value string) (level int32) {
+	v, _ := setting.Parse(map[string]string{setting.IndexesName: value}) // package setting refuses an invalid value
+	for _, x := range v.Indexes {
+		level = max(level, x.ReleaseLevel())
+	}
+	return level
+}
+
 // checkForModel returns why a table of a model cannot have a setting. The catalog sees to it that the
 // number of a Redis database is free.
 func checkForModel(state *catalog.State, model, k, value string) error {
@@ -139,6 +148,8 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
 	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):
 		return fmt.Errorf("an index with [*] or a function needs release level %d: "+upgradeAdvice, levelOfIndexes(value))
+	case k == setting.IndexesName && state.Settings.ReleaseLevel < levelOfBinIndexes(value):
+		return fmt.Errorf("a revised index needs release level %d: "+upgradeAdvice, levelOfBinIndexes(value))
 	case k == setting.LeaderZones:
 		return checkLeaderZones(state, value)
 	case k == setting.DuplicateTo:

@@ -37,6 +37,7 @@ func TestRecordCorpus(t *testing.T) {
 	for name, write := range map[string]func(*history) kv.Write{
 		"records": (*history).ofAllRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
 		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,
+		"operations": (*history).ofOperations, "sequences": (*history).ofSequences,
 	} {
 		record("random-"+name, false, func(t *testing.T) [][][]byte { return randomLogs(t, write) })
 	}

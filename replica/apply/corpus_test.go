@@ -74,6 +74,9 @@ func digestOutcomes(outcomes []kv.Outcome) uint64 {
 		}
 		if b := o.Operated; b != nil {
 			digestValues(d, b.Code, b.Generation, b.Expire, b.Results)
+			if b.Subcode != 0 {
+				digestValues(d, b.Subcode)
+			}
 		}
 	}
 	return d.Sum64()

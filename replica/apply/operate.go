@@ -48,7 +48,7 @@ func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (r
 	if exists {
 		before = &kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
 	}
-	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.state.Drops}
+	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.state.Drops, Level: o.level}
 	if o.has(release.MeteredPatterns) {
 		o.binsWork = bins.Meter{}
 		now.Meter = &o.binsWork

@@ -3,7 +3,12 @@ package apply
 import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
+
+// maxIndexedPadding bounds the bytes that the numbers without a delta add to the index entries of a record. The gate
+// cannot count them in kv.RepeatedKeyBytes, because it does not know the last key. The limit decides outcomes.
+const maxIndexedPadding = 64 << 10
 
 // extend stores a record under the next key of a sequence and returns that key in out.Key. There is
 // no counter: the key is derived from the highest existing one, so deleting that record lets its
@@ -14,7 +19,12 @@ func (u *update) extend(s *kv.Step, out *kv.StepOutcome) error {
 	if err != nil {
 		return err
 	}
-	next, ok := key.NextInSequence(name, last, s.Deltas)
+	deltas := s.Deltas
+	padding := (len(last) - len(deltas)) * key.SequencePartLen
+	if u.has(release.FewerDeltas) && padding*len(s.Indexes) <= maxIndexedPadding {
+		deltas = key.PadDeltas(last, deltas)
+	}
+	next, ok := key.NextInSequence(name, last, deltas)
 	if !ok {
 		out.Status = kv.Invalid
 		return nil

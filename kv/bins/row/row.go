@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Row is the stored value of a record:
@@ -22,11 +23,25 @@ import (
 //	└───────────┴───────────────────┴────────────────┴─────────────────────────────┴──────────────────┘
 //
 // Expiry and the time of the last write are in the header that all records have.
+//
+// ExtraSecond is encoded as a redundant last byte of 0 in the uvarint. Earlier releases skip that byte, whereas they
+// would reject another format, and their clients and duplications receive rows as they are stored.
 type Row struct {
 	Generation uint16 // counts the writes from 1 on; after 65535 comes 1
 	Set        []byte // the group that the record belongs to; none = empty
 	UserKey    []byte // what the client calls it, if it has said so; the first byte is the type
 	Bins       []byte // see bins.Apply
+	// ExtraSecond is set if the expiry in the header is one second after the one that clients see, so that the record
+	// lives through its last second. See release.LastSecond.
+	ExtraSecond bool
+}
+
+// Expiry converts the expiry in the record's header to the one that clients see. In both, 0 means never.
+func (r *Row) Expiry(stored uint32) uint32 {
+	if r.ExtraSecond && stored > 1 {
+		return stored - 1
+	}
+	return stored
 }
 
 const format = 1
@@ -46,6 +61,7 @@ func Decode(b []byte) (r Row, err error) {
 		return r, ErrMalformed
 	}
 	end := width + int(size)
+	r.ExtraSecond = width > 1 && b[width-1] == 0
 	r.UserKey, r.Bins = b[width:end:end], b[end:]
 	return r, nil
 }
@@ -65,8 +81,12 @@ func setOf(b []byte) ([]byte, bool) {
 func (r *Row) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(append(dst, format), r.Generation)
 	dst = append(append(dst, byte(len(r.Set))), r.Set...)
-	dst = append(binary.AppendUvarint(dst, uint64(len(r.UserKey))), r.UserKey...)
-	return append(dst, r.Bins...)
+	dst = binary.AppendUvarint(dst, uint64(len(r.UserKey)))
+	if r.ExtraSecond {
+		dst[len(dst)-1] |= 0x80 // another byte follows
+		dst = append(dst, 0)
+	}
+	return append(append(dst, r.UserKey...), r.Bins...)
 }
 
 // next returns the following generation. It skips 0, which stands for a record that does not exist.
@@ -85,6 +105,7 @@ type Request struct {
 	Filter  *bins.Filter // nil: none
 	Ops     []bins.Op    // that read
 	NowMS   uint64       // Unix time in milliseconds
+	Level   int32        // the cluster's release level, which selects the rules
 }
 
 // Read answers a request for an existing record; the caller has checked expiry and drops. The
@@ -95,20 +116,24 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	if err != nil {
 		return out, err
 	}
-	out.Generation, out.Expire = r.Generation, rec.Expire
-	out.Code = r.suits(q.Set, q.UserKey, func() bool { return q.Filter == nil || q.Filter.Match(r.Bins, r.env(q.Key, rec, q.NowMS)) })
+	out.Generation, out.Expire = r.Generation, r.Expiry(rec.Expire)
+	env := func() bins.Env { return r.env(q.Key, rec, q.NowMS, q.Level) }
+	out.Code = r.suits(q.Set, q.UserKey, func() bool { return q.Filter == nil || q.Filter.Match(r.Bins, env()) })
 	if out.Code == bins.OK && len(q.Ops) > 0 {
-		_, out.Results, out.Code = bins.Apply(r.Bins, q.Ops, r.env(q.Key, rec, q.NowMS))
+		_, results, status := bins.ApplyWithStatus(r.Bins, q.Ops, env())
+		out.Results = results
+		out.Code, out.Subcode = status.Code, status.Subcode
 	}
 	return out, nil
 }
 
 // env is what expressions may know of a record. The zero Row and Record are those of none.
-func (r *Row) env(stored []byte, rec *kv.Record, nowMS uint64) bins.Env {
+func (r *Row) env(stored []byte, rec *kv.Record, nowMS uint64, level int32) bins.Env {
 	env := bins.Env{NowMS: nowMS, UpdatedMS: rec.WriteTimeMS, Set: string(r.Set), Digest: stored[key.SlotLen:], Key: r.UserKey}
 	env.MaxBytes = max(len(r.Bins), bins.MaxBytes) // what has been written can be read, whatever the table allows now
+	env.Level12 = !release.Aerospike82.In(level)
 	if rec.Expire > 0 {
-		env.ExpiresMS = (uint64(rec.Expire) + key.EpochUnix) * 1000
+		env.ExpiresMS = (uint64(r.Expiry(rec.Expire)) + key.EpochUnix) * 1000
 	}
 	return env
 }

@@ -121,7 +121,7 @@ func TestWhatAWriteLeaves(t *testing.T) {
 		after, out := write(t, c.w, c.before, now)
 		got, err := Decode(after.Row.AppendTo(nil))
 		require.NoError(t, err)
-		require.Equal(t, Row{c.generation, []byte("set"), []byte(c.key), []byte(c.bins)}, got, i)
+		require.Equal(t, Row{c.generation, []byte("set"), []byte(c.key), []byte(c.bins), false}, got, i)
 		require.Equal(t, c.generation, out.Generation, i)
 	}
 	after, out := write(t, kv.Operate{Ops: []byte(readA + removeA)}, existing(5), now)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Result codes of the protocol that concern the record and not its values.
@@ -24,6 +25,7 @@ type Now struct {
 	DefaultTTL uint32 // of the table, in seconds; 0 = none
 	Drops      *kv.Drops
 	Meter      *bins.Meter // a new one for each write, or nil
+	Level      int32       // the release level of the log entry
 }
 
 // After is the record after a write. It is to be stored unless Keep says that nothing
@@ -48,20 +50,27 @@ func Write(w *kv.Operate, before *kv.Record, now Now) (After, kv.Operated, error
 			return After{}, kv.Operated{}, err
 		}
 		r.rec = *before
+		// A duplication can bring the mark to a cluster whose other servers ignore it.
+		r.old.ExtraSecond = r.old.ExtraSecond && release.LastSecond.In(now.Level)
 	}
 	if r.exists && now.Drops.HidesRecord(w.Key, r.old.Set, before.Version, before.WriteTimeMS) {
 		r = writing{Operate: w}
 	}
 	after, out := r.write(now)
 	if now.Meter.Exceeded() {
-		out.Code = bins.Parameter
+		out.Code, out.Subcode = bins.Parameter, 0
 	}
 	// A refused write reports the generation and expiry of the record. A refused delete does not.
 	if out.Code != bins.OK && w.Mode&kv.RemoveRecord != 0 {
 		return After{Keep: true}, kv.Operated{Code: out.Code}, nil
 	}
 	if out.Code != bins.OK {
-		return After{Keep: true}, kv.Operated{Code: out.Code, Generation: r.old.Generation, Expire: r.rec.Expire}, nil
+		after = After{Keep: true}
+		out.Results = nil
+		out.Generation, out.Expire = r.old.Generation, r.old.Expiry(r.rec.Expire)
+	}
+	if !release.Aerospike82.In(now.Level) { // earlier servers cannot decode an outcome with a subcode
+		out.Subcode = 0
 	}
 	return after, out, nil
 }
@@ -92,14 +101,15 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 	if w.Mode&kv.ReplaceBins != 0 {
 		stored = nil
 	}
-	left, results, code := bins.Apply(stored, w.ops, w.env(now))
+	left, results, status := bins.ApplyWithStatus(stored, w.ops, w.env(now))
 	switch {
-	case code != bins.OK:
-		return After{}, kv.Operated{Code: code}
+	case status.Code != bins.OK:
+		return After{}, kv.Operated{Code: status.Code, Subcode: status.Subcode}
 	case len(left) == 0:
 		return After{Remove: true}, kv.Operated{Results: results}
 	}
-	after := After{Expire: w.expiry(now), Row: Row{Generation: next(w.old.Generation), Set: w.Set, UserKey: w.old.UserKey, Bins: left}}
+	after := After{Row: Row{Generation: next(w.old.Generation), Set: w.Set, UserKey: w.old.UserKey, Bins: left}}
+	after.Expire, after.Row.ExtraSecond = w.expiry(now)
 	if w.DropUserKey {
 		after.Row.UserKey = nil
 	} else if len(w.UserKey) > 0 {
@@ -108,7 +118,7 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 	if w.Mode&kv.SetGeneration != 0 {
 		after.Row.Generation = max(w.Operate.Generation, 1)
 	}
-	return after, kv.Operated{Generation: after.Row.Generation, Expire: after.Expire, Results: results}
+	return after, kv.Operated{Generation: after.Row.Generation, Expire: after.Row.Expiry(after.Expire), Results: results}
 }
 
 // check says whether the record is as the request wants it, in the order of the protocol.
@@ -132,7 +142,7 @@ func (w *writing) check(now Now) uint8 {
 		if len(w.Filter) == 0 {
 			return true
 		}
-		f, code := bins.NewMeteredFilter(w.Filter, now.Meter)
+		f, code := bins.NewFilterIn(w.Filter, w.env(now))
 		return code == bins.OK && f.Match(w.old.Bins, w.env(now))
 	})
 }
@@ -144,7 +154,8 @@ func (w *writing) env(now Now) bins.Env {
 	if !w.exists {
 		r.Set, r.UserKey = w.Set, w.UserKey
 	}
-	env := r.env(w.Key, &w.rec, now.MS)
+	env := r.env(w.Key, &w.rec, now.MS, now.Level)
+	env.Writes = true
 	env.Level0, env.Level1 = !w.Level1, !w.Level2
 	env.MaxBytes, env.Meter = int(w.MaxRecord), now.Meter
 	return env
@@ -156,17 +167,22 @@ func (w *writing) touches() bool {
 
 // expiry returns the record's new expiry on the scale of now.Sec, or 0 for never. TTLKeep on a new
 // record falls back to the table's default, and a time that does not fit saturates.
-func (w *writing) expiry(now Now) uint32 {
+func (w *writing) expiry(now Now) (expire uint32, extraSecond bool) {
 	life := w.TTL
 	switch {
 	case life == kv.TTLNever:
-		return 0
+		return 0, false
 	case life == kv.TTLKeep && w.exists:
-		return w.rec.Expire
+		return w.rec.Expire, w.old.ExtraSecond
 	case life == kv.TTLKeep, life == kv.TTLDefault:
 		if life = now.DefaultTTL; life == 0 {
-			return 0
+			return 0, false
 		}
 	}
-	return uint32(min(uint64(now.Sec)+uint64(life), math.MaxUint32))
+	end := uint64(now.Sec) + uint64(life)
+	// Part of the current second has passed, and a record must not expire before its TTL has.
+	if release.LastSecond.In(now.Level) && end < math.MaxUint32 {
+		return uint32(end + 1), true
+	}
+	return uint32(min(end, math.MaxUint32)), false
 }
