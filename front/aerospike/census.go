@@ -23,9 +23,9 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Shards keep no counts of records: expiry and truncation remove records without touching them. When a
-// tool asks, the node counts the records of its replicas by reading them, which is called a census here.
-// Monitoring asks again and again, so a large table is counted in the background and at intervals.
+// Histograms and the figures of indexes do not follow writes. When a tool asks for them, the node reads the records of
+// its replicas, which is called a census here. Monitoring asks again and again, so a large table is read in the
+// background and at intervals. The numbers of records are in counts.go.
 
 const (
 	// censusWait is how long a request waits for counts. Clients wait for a second.
@@ -34,23 +34,14 @@ const (
 	quickCensus = 200 * time.Millisecond
 	// censusRest is the ratio of the pause after a longer census to its duration.
 	censusRest = 20
-	// maxCountedSets bounds the sets of a replica that are counted one by one.
-	maxCountedSets = 100_000
 )
 
 var errCounting = errors.New("the records are being counted, ask again later")
 
-// amount is a number of records, and their size as bins.Size has it.
-type amount struct{ objects, bytes uint64 }
-
-func (a *amount) add(b amount) { a.objects, a.bytes = a.objects+b.objects, a.bytes+b.bytes }
-
 // counts is what a census has found in one replica. It is not changed afterwards.
 type counts struct {
 	of       inventory.Held // as it was before
-	all      amount
 	expiring uint64
-	sets     map[string]amount // nil if there are more than maxCountedSets
 	indexes  map[bins.Index]*indexCounts
 	ttls     linearHistogram
 	sizes    linearHistogram
@@ -181,7 +172,7 @@ type counter struct {
 
 func (c *counter) run(r inventory.Held) error {
 	f := c.session.front
-	c.counts = counts{of: r, sets: map[string]amount{}, ttls: newLinearHistogram(ttlBuckets, 1), sizes: newLinearHistogram(sizeBuckets, sizeStep)}
+	c.counts = counts{of: r, ttls: newLinearHistogram(ttlBuckets, 1), sizes: newLinearHistogram(sizeBuckets, sizeStep)}
 	c.indexes = map[bins.Index]*indexCounts{}
 	for _, x := range f.o.Inventory.Indexes(r.Table) {
 		c.indexes[x.Index] = newIndexCounts()
@@ -230,23 +221,15 @@ func (c *counter) note(_ []byte, rec *kv.Record) bool {
 		c.damaged = true
 		return false
 	}
-	one := amount{1, uint64(size.Total(len(r.Set), len(r.UserKey), rec.Expire != 0))}
-	c.all.add(one)
-	c.sizes.add(one.bytes, 1)
-	c.logSizes.add(one.bytes)
+	bytes := uint64(size.Total(len(r.Set), len(r.UserKey), rec.Expire != 0))
+	c.sizes.add(bytes, 1)
+	c.logSizes.add(bytes)
 	if rec.Expire != 0 {
 		c.expiring++
 		c.ttls.add(uint64(max(int64(r.Expiry(rec.Expire))-c.nowSec, 0)), 1)
 	}
 	for x, counted := range c.indexes {
 		counted.add(&x, &r)
-	}
-	if len(c.sets) > maxCountedSets {
-		c.sets = nil
-	}
-	if c.sets != nil {
-		one.add(c.sets[string(r.Set)])
-		c.sets[string(r.Set)] = one
 	}
 	return false
 }

@@ -78,6 +78,9 @@ func (s *session) setConfig(_ *view, q *question) string {
 	if err := s.front.o.Guard.May(s.who, acl.Metadata, name); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
+	if _, given := q.keys["enable-index"]; given && q.keys["context"] == "namespace" {
+		return s.enableSetIndex(q, name)
+	}
 	change, refusal := s.front.configChangeOf(q)
 	if refusal != "" {
 		return refusal

@@ -8,18 +8,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/inventory"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // The statistics of a node cover all of its replicas, as in Aerospike: tools add those of all nodes up, and
 // divide by the replication factor. A figure that is not known is left out.
 
-// count returns the counts of a namespace for a caller who may read it.
+// count returns the census of a namespace for a caller who may read it.
 func (s *session) count(t *mapped) ([]countedReplica, error) {
-	if err := s.front.o.Guard.May(s.who, acl.Read, t.Name); err != nil || t.elsewhere != nil {
+	if err := s.mayCount(t); err != nil || t.elsewhere != nil {
 		return nil, err
 	}
 	return s.front.count(t.ID, s.infoBegan, censusWait)
@@ -40,18 +40,18 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 	}
 	fmt.Fprintf(&b, "ns_cluster_size=%d;effective_replication_factor=%d;unavailable_partitions=%d;stop_writes=%t;",
 		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Inventory.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
-	if replicas, err := s.count(t); err == nil {
-		var all, led amount
-		var expiring uint64
+	s.updateCounts(*t)
+	if replicas, err := s.counts(t); err == nil {
+		var all, led setcount.Amount
 		for _, r := range replicas {
-			all.add(r.all)
-			if r.leads {
-				led.add(r.all)
-				expiring += r.expiring
+			total := totalOf(r)
+			all = all.Plus(total)
+			if r.Leads {
+				led = led.Plus(total)
 			}
 		}
 		fmt.Fprintf(&b, "objects=%d;master_objects=%d;prole_objects=%d;non_replica_objects=0;non_expirable_objects=%d;data_used_bytes=%d;",
-			all.objects, led.objects, all.objects-led.objects, led.objects-expiring, all.bytes)
+			all.Objects, led.Objects, all.Objects-led.Objects, led.Objects-led.Expiring, all.Bytes)
 		b.WriteString("tombstones=0;master_tombstones=0;prole_tombstones=0;non_replica_tombstones=0;")
 	}
 	if space, known := s.front.o.Inventory.Space(); known {
@@ -70,13 +70,14 @@ func diskFigures(s inventory.Space) string {
 
 // allObjects counts the records of all namespaces that the caller may see.
 func (s *session) allObjects(v *view) (n uint64, err error) {
+	s.updateCounts(v.tables...)
 	for i := range v.tables {
-		replicas, failure := s.count(&v.tables[i])
+		replicas, failure := s.counts(&v.tables[i])
 		if failure != nil {
-			err = failure // the others are still begun
+			err = failure
 		}
 		for _, r := range replicas {
-			n += r.all.objects
+			n += uint64(totalOf(r).Objects)
 		}
 	}
 	return n, err

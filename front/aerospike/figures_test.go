@@ -26,6 +26,7 @@ func (c *client) counted(command string) string {
 	f.mu.Unlock()
 	_, err := c.front.count(gatetest.Table, time.Now(), gatetest.Patience)
 	require.NoError(c.t, err)
+	require.NoError(c.t, c.front.o.Inventory.Recount(c.t.Context(), gatetest.Table))
 	return c.ask(command)
 }
 
@@ -52,7 +53,8 @@ func TestFiguresOfANamespace(t *testing.T) {
 func TestSlowCensusIsNotRepeatedAtOnce(t *testing.T) {
 	s, c := alone(t)
 	c.fill(2)
-	require.Equal(t, "2", c.counted("objects"))
+	const sizes = "histogram:namespace=t;type=object-size"
+	require.Equal(t, "units=bytes:[32-64)=2", c.counted(sizes))
 	value := s.censusOf(gatetest.Table)
 	last, err := value.Fresh(t.Context(), 0)
 	require.NoError(t, err)
@@ -62,8 +64,8 @@ func TestSlowCensusIsNotRepeatedAtOnce(t *testing.T) {
 	require.NoError(t, err)
 	value.Fetch = fetch
 	c.fill(5)
-	require.Equal(t, "2", c.ask("objects"))
-	require.Equal(t, "5", c.counted("objects"))
+	require.Equal(t, "units=bytes:[32-64)=2", c.ask(sizes))
+	require.Equal(t, "units=bytes:[32-64)=5", c.counted(sizes))
 }
 
 func TestPartitionsAsAFollowerSeesThem(t *testing.T) {

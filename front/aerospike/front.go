@@ -127,6 +127,7 @@ type Front struct {
 	clients  clients
 	traffic  perTable[tally]
 	censuses censuses
+	recounts recounts
 }
 
 // perTable has a value for each table. The zero perTable is ready.
@@ -170,6 +171,7 @@ func New(o Options) *Front {
 	}
 	o.Router.Answer(infoTopic, f.answerServer)
 	f.resolver = startResolver(f)
+	f.startRecounts()
 	f.jobs.resume(f.restoreJob)
 	return f
 }
@@ -196,6 +198,7 @@ func (f *Front) Close(context.Context) error {
 	f.resolver.close()
 	f.jobs.close()
 	f.censuses.close()
+	f.recounts.stop()
 	f.watches.close()
 	return nil
 }

@@ -71,6 +71,9 @@ func (s *session) createIndex(_ *view, q *question) string {
 		return infoError(aerospike.Parameter, err)
 	}
 	err = s.front.o.EditIndexes(s.who, q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
+		if x.Of == bins.Members {
+			all = withoutUnnamed(all, x.Set)
+		}
 		switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
 		case i < 0 && len(all) >= kv.MaxIndexes:
 			return nil, errIndexCount
@@ -214,6 +217,9 @@ func (s *session) describeIndexes(v *view, q *question) string {
 			continue
 		}
 		for _, x := range s.front.settingsOf(t).Indexes {
+			if isUnnamed(x) {
+				continue
+			}
 			state := "RW"
 			if !s.front.o.Inventory.Indexed(t.ID, x.ID()) {
 				state = "WO"

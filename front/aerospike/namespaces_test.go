@@ -25,7 +25,7 @@ func TestAServerKnowsANamespaceOfWhichItHoldsNothing(t *testing.T) {
 		"histogram:namespace=t;type=ttl":    "^units=seconds:.*buckets=0,0,",
 		"sindex-list":                       "^ns=t:indexname=i:set=s:bin=n:",
 		"sindex":                            "^ns=t:indexname=i:",
-		"sets/t":                            "^ns=t:set=s:objects=0:.*sindexes=1;$",
+		"sets/t":                            "^ns=t:set=s:objects=0:.*sindexes=1:.*;$",
 		"partition-info":                    ";t:0:A:3:-1:",
 		"namespace/none":                    "^type=unknown$",
 	} {

@@ -1,30 +1,26 @@
 package aerospike
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the replicas on this node.
 func (s *session) listSets(v *view, q *question) string {
+	wanted := q.namespace()
+	tables := slices.DeleteFunc(slices.Clone(v.tables), func(t mapped) bool {
+		return (wanted != "" && wanted != t.Name) || s.mayCount(&t) != nil
+	})
+	s.updateCounts(tables...)
 	var b strings.Builder
-	var failure error
-	for i := range v.tables {
-		t := &v.tables[i]
-		if wanted := q.namespace(); wanted != "" && wanted != t.Name || s.front.o.Guard.May(s.who, acl.Read, t.Name) != nil {
-			continue
-		}
-		sets, err := s.countSets(t)
-		switch {
-		case err != nil:
-			failure = err // the others are still begun
-		case len(q.args) > 1:
+	for i := range tables {
+		t := &tables[i]
+		sets := s.countSets(t)
+		if len(q.args) > 1 {
 			return s.describeSet(t, q.args[1], sets[q.args[1]])
 		}
 		for _, set := range slices.Sorted(maps.Keys(sets)) {
@@ -33,37 +29,28 @@ func (s *session) listSets(v *view, q *question) string {
 			}
 		}
 	}
-	if failure != nil {
-		return infoError(aerospike.ServerError, failure)
-	}
 	return b.String()
 }
 
-func (s *session) describeSet(t *mapped, set string, has amount) string {
-	indexes := 0
-	for _, x := range s.front.settingsOf(t).Indexes {
-		if x.Set == set {
+func (s *session) describeSet(t *mapped, set string, has setcount.Amount) string {
+	all, indexes := s.front.settingsOf(t).Indexes, 0
+	for _, x := range all {
+		if x.Set == set && !isUnnamed(x) {
 			indexes++
 		}
 	}
-	return fmt.Sprintf("objects=%d:tombstones=0:data_used_bytes=%d:sindexes=%d;", has.objects, has.bytes, indexes)
+	return fmt.Sprintf("objects=%d:tombstones=0:data_used_bytes=%d:sindexes=%d:enable-index=%t;",
+		has.Objects, has.Bytes, indexes, slices.ContainsFunc(all, isIndexOfSet(set)))
 }
 
 // countSets returns the sets of a namespace, with those that have had records since the node started and
 // those that have an index.
-func (s *session) countSets(t *mapped) (map[string]amount, error) {
-	replicas, err := s.count(t)
-	if err != nil {
-		return nil, err
-	}
-	sets := map[string]amount{}
+func (s *session) countSets(t *mapped) map[string]setcount.Amount {
+	replicas, _ := s.counts(t) // the caller has checked the right
+	sets := map[string]setcount.Amount{}
 	for _, r := range replicas {
-		if r.sets == nil {
-			return nil, errors.New("there are too many sets to list")
-		}
-		for set, has := range r.sets {
-			has.add(sets[set])
-			sets[set] = has
+		for set, has := range r.Sets {
+			sets[set] = sets[set].Plus(has)
 		}
 	}
 	seen := s.front.tally(t.ID)
@@ -74,8 +61,8 @@ func (s *session) countSets(t *mapped) (map[string]amount, error) {
 	}
 	for _, set := range empty {
 		if _, listed := sets[set]; !listed {
-			sets[set] = amount{}
+			sets[set] = setcount.Amount{}
 		}
 	}
-	return sets, nil
+	return sets
 }

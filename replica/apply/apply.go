@@ -40,6 +40,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/eval"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // Identity says which shard it is.
@@ -81,6 +82,7 @@ type Applier struct {
 	locks     lockCount
 	txns      transactions
 	touched   Written
+	counts    setcount.Changes
 	current   op // of the entry at hand; on the stack it would escape to the evaluator
 	evaluator eval.Evaluator
 	stage     stage

@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // A change is what becomes of one record. Key and value must stay unchanged until the run ends.
@@ -24,6 +25,8 @@ type change struct {
 	// before is the former value if read is set, which saves the indexes a lookup.
 	before []byte
 	read   bool
+	// counted is set if the change is in Applier.counts.
+	counted bool
 }
 
 // A cause says who has yet to learn of a change.
@@ -42,6 +45,9 @@ func (o *op) change(c *change) {
 	if invariant.On {
 		o.assert(c.cause == unseen || o.state.Slots.Owns(c.key), "a record of another shard is changed")
 		o.assert(c.header.Index <= o.version || c.cause == unseen, "a record gets a version that is yet to come")
+	}
+	if !c.counted && c.cause != unseen {
+		o.counts.Degrade(setcount.Drifted)
 	}
 	if c.cause == local {
 		o.catchUp(c.key)

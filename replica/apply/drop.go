@@ -3,6 +3,7 @@ package apply
 import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // Drops and wipes delete many records without visiting them. A drop selects records by their set,
@@ -29,6 +30,11 @@ func (o *op) drop(w *kv.Drop, out *kv.Outcome) {
 	if !ok {
 		out.Status = kv.Invalid
 		return
+	}
+	if before > o.stampMS {
+		o.counts.Truncate(w.Set)
+	} else {
+		o.counts.Degrade(setcount.Invalid)
 	}
 	o.advance(before)
 	if o.follow {
@@ -65,6 +71,7 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 	if o.follow {
 		o.changes.feed.Wipe(w.WipeRule.AppendTo(nil), st.Slots)
 	}
+	o.counts.Degrade(setcount.Invalid)
 	o.setDrops(next)
 	return o.wipeProvisional(&w.WipeRule)
 }

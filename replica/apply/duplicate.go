@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/setcount"
 )
 
 // This file is the receiving side of duplication between clusters; package duplicate sends.
@@ -286,6 +287,7 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 			o.changes.feed.Drop(c.Key, c.TimeMS, c.Slots)
 		}
 	}
+	o.counts.Degrade(setcount.Invalid)
 	o.setDrops(next)
 	return nil
 }

@@ -35,9 +35,10 @@ func (o *op) operateOnRecord(w *kv.Operate, out *kv.Outcome) error {
 		return err
 	case after.Keep:
 	case after.Remove:
-		o.change(&change{key: w.Key, removes: true, before: rec.value, read: true})
+		o.changeCounted(&change{key: w.Key, removes: true, before: rec.value, read: true}, &rec, exists)
 	default:
-		o.change(&change{key: w.Key, value: o.run.keep(after.Row.AppendTo), header: o.header(after.Expire), before: rec.value, read: true})
+		value, header := o.run.keep(after.Row.AppendTo), o.header(after.Expire)
+		o.changeCounted(&change{key: w.Key, value: value, header: header, before: rec.value, read: true}, &rec, exists)
 	}
 	return nil
 }

@@ -205,9 +205,9 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	}
 	o.mark(s, feed.Txn{ID: l.ID, Step: feed.RolledForward, Deadline: l.Deadline})
 	if l.Live(o.nowSec) {
-		o.put(s.Key, bytes.Clone(l.Row), l.Expire)
+		o.changeUnread(&change{key: s.Key, value: bytes.Clone(l.Row), header: o.header(l.Expire)})
 	} else {
-		o.erase(s.Key)
+		o.changeUnread(&change{key: s.Key, removes: true})
 		o.putRow(DeletedKey(s.Key), nil, o.header(0))
 	}
 	return nil

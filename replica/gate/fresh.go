@@ -2,6 +2,8 @@ package gate
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/replica/host"
@@ -21,6 +23,22 @@ func (g *Gate) Fresh(r *host.Replica, maxAge time.Duration) bool {
 		r.Refresh(func(ctx context.Context) (uint64, bool) { return (*source)(ctx, r) })
 	}
 	return fresh
+}
+
+// CatchUp waits until this node's followers of some tables have all writes that were acknowledged before the call, or
+// until ctx ends.
+func (g *Gate) CatchUp(ctx context.Context, tables []int32) {
+	source := g.indexes.Load()
+	if source == nil {
+		return
+	}
+	var all sync.WaitGroup
+	g.host.Each(func(table, _ int32, r *host.Replica) {
+		if slices.Contains(tables, table) && !r.Leading() && r.Table() != nil {
+			all.Go(func() { r.CatchUp(ctx, func(ctx context.Context) (uint64, bool) { return (*source)(ctx, r) }) })
+		}
+	})
+	all.Wait()
 }
 
 // anyReplica reports whether the read needs no leader.

@@ -51,6 +51,14 @@ func (p *Shard) Refresh(leadersIndex func(context.Context) (uint64, bool)) {
 	}()
 }
 
+// CatchUp waits until the replica has applied the writes that were acknowledged before the call. It gives up when ctx
+// ends, or if the leader does not answer.
+func (p *Shard) CatchUp(ctx context.Context, leadersIndex func(context.Context) (uint64, bool)) {
+	if index, ok := leadersIndex(ctx); ok {
+		p.reaches(ctx, index)
+	}
+}
+
 // Announce makes the followers hear at once of all that is committed. Otherwise the news may wait.
 func (p *Shard) Announce() { p.group.Announce() }
 

@@ -122,6 +122,7 @@ type machine struct {
 	rules     atomic.Pointer[deferred.Rules]
 	locks     lockTable
 	recent    recent
+	counts    counts
 	// dropsSequence lets readers notice that the engine is ahead of drops; see Shard.DropsSequence.
 	dropsSequence atomic.Uint64
 	// splits and changed are told before and after a split is applied. They must not block.
@@ -187,7 +188,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	m.tuneMu.Lock()
 	m.retune(e)
 	m.repurge(e)
-	m.engines.replace(e, m.dataDir.path(name), st.Loads)
+	m.replaceEngine(e, name, st)
 	m.tuneMu.Unlock()
 	m.compared.Store(&comparison{opened: st.AppliedIndex, at: time.Now()})
 	m.publish(st)
@@ -406,7 +407,7 @@ func (m *machine) endRun(h *Handle) error {
 	owned, changed := m.applier.State().Slots, m.applier.TakeChangedSlots()
 	written := m.applier.TakeWritten(m.recent.asked.Load())
 	m.recent.note(owned, changed, written, storing)
-	if err := m.store(h); err != nil {
+	if err := m.storeCounted(h); err != nil {
 		return err
 	}
 	m.recent.note(owned, changed, written, m.recent.now())

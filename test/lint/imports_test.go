@@ -59,7 +59,7 @@ var rules = []rule{
 		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours},
 		allows: []string{
 			"auth", "idl", "internal", "kv", "replica/changefeed", "replica/eval", "replica/gate", "replica/gateway",
-			"replica/inbound", "replica/inventory", "replica/load", "replica/route",
+			"replica/inbound", "replica/inventory", "replica/load", "replica/route", "replica/setcount",
 		},
 		instead: "a front translates between a protocol and kv, and asks replica/route and replica/gate for the rest; what two fronts share goes there or into internal",
 	}, {

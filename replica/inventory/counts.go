@@ -1,0 +1,52 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/setcount"
+)
+
+// Counted is a replica of model bins with the records of each set.
+type Counted struct {
+	Sets  map[string]setcount.Amount
+	Leads bool
+}
+
+func (v *Inventory) replicasOf(table int32) (all []*host.Replica) {
+	v.host.EachOf(setting.ModelBins, func(id, _ int32, r *host.Replica) {
+		if id == table {
+			all = append(all, r)
+		}
+	})
+	return all
+}
+
+// Counts returns the replicas of a table of model bins on this node. It does not read any records.
+func (v *Inventory) Counts(table int32) (all []Counted) {
+	for _, r := range v.replicasOf(table) {
+		all = append(all, Counted{r.SetCounts(), r.Leading()})
+	}
+	return all
+}
+
+// CountAccuracies returns the worst accuracy among the replicas of each table of model bins.
+func (v *Inventory) CountAccuracies() map[int32]setcount.Accuracy {
+	worst := map[int32]setcount.Accuracy{}
+	v.host.EachOf(setting.ModelBins, func(table, _ int32, r *host.Replica) {
+		worst[table] = max(worst[table], r.CountAccuracy())
+	})
+	return worst
+}
+
+// Recount takes a census of each replica of a table whose counts are not exact, one at a time.
+func (v *Inventory) Recount(ctx context.Context, table int32) (err error) {
+	for _, r := range v.replicasOf(table) {
+		if r.CountAccuracy() != setcount.Exact {
+			err = errors.Join(err, r.Recount(ctx))
+		}
+	}
+	return err
+}

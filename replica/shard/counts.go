@@ -1,0 +1,114 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/setcount"
+)
+
+// counts keeps the numbers of records in step with the engine. They have a meaning only in model bins.
+type counts struct {
+	tally setcount.Tally
+	// mu is held while the engine and the tally change together, so that a census can begin between two runs.
+	mu    sync.Mutex
+	state apply.State // of the engine
+}
+
+// storeCounted is store, and then adjusts the counts.
+func (m *machine) storeCounted(h *Handle) error {
+	c := &m.counts
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := m.store(h); err != nil {
+		return err
+	}
+	st, changes := m.applier.State(), m.applier.CountChanges()
+	if st.Slots != c.state.Slots || m.ingesting != nil {
+		changes.Degrade(setcount.Invalid)
+	}
+	c.state = st
+	c.tally.Apply(changes)
+	return nil
+}
+
+// replaceEngine makes e, whose state is st, the engine of reads and censuses.
+func (m *machine) replaceEngine(e engine.Engine, name string, st apply.State) {
+	c := &m.counts
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m.engines.replace(e, m.dataDir.path(name), st.Loads)
+	c.state = st
+	c.tally.Invalidate()
+}
+
+// SetCounts returns the records of each set in a replica of model bins.
+func (p *Shard) SetCounts() map[string]setcount.Amount { return p.machine.counts.tally.Sets() }
+
+// CountAccuracy says how far SetCounts may be off.
+func (p *Shard) CountAccuracy() setcount.Accuracy { return p.machine.counts.tally.Accuracy(p.NowSec()) }
+
+// Recount corrects SetCounts by reading all records. Writes continue meanwhile. It is no error if the replica closes or
+// gets a snapshot first.
+func (p *Shard) Recount(ctx context.Context) error {
+	err := p.takeCensus(ctx)
+	if errors.Is(err, ErrClosed) || errors.Is(err, engine.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+func (p *Shard) takeCensus(ctx context.Context) (err error) {
+	c := &p.machine.counts
+	c.mu.Lock()
+	h, it, err := p.machine.iterateRecords()
+	if err != nil {
+		c.mu.Unlock()
+		return err
+	}
+	census, drops := c.tally.Begin(), c.state.Drops
+	c.mu.Unlock()
+	defer h.Release()
+	defer it.Close()
+	defer func() { census.End(err == nil) }()
+
+	var page engine.Page
+	var found setcount.Changes
+	for nowSec := p.NowSec(); ctx.Err() == nil; census.Found(&found) {
+		if err := it.Next(pageRows, pageBytes, &page); err != nil || page.Len() == 0 {
+			return err
+		}
+		for i := range page.Len() {
+			header, value, err := record.Decode(page.Value(i))
+			if err != nil {
+				return err
+			}
+			live := header.Expire == 0 || header.Expire > nowSec
+			if live && !row.Dropped(drops, page.Key(i), value, header.Index, header.WriteTimeMS) {
+				found.Add(value, header.Expire)
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+// iterateRecords opens an iterator over the shard's own records. The caller holds counts.mu.
+func (m *machine) iterateRecords() (*Handle, engine.Iter, error) {
+	h, err := m.engines.acquire()
+	if err != nil {
+		return nil, nil, err
+	}
+	options := engine.IterOptions{Bulk: true, Label: "census"}
+	options.Lower, options.Upper = m.counts.state.Slots.Bounds()
+	it, err := h.NewIter(options)
+	if err != nil {
+		h.Release()
+		return nil, nil, err
+	}
+	return h, it, nil
+}
