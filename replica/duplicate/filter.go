@@ -55,6 +55,8 @@ func (s *sending) passes(c *feed.Change) (bool, error) {
 		return false, err
 	}
 	rec := kv.Record{Value: c.Value, Expire: c.Expire, WriteTimeMS: c.TimeMS}
-	out, err := row.Read(&rec, &row.Request{Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli())})
+	out, err := row.Read(&rec, &row.Request{
+		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()), Level: s.runner.level.Load(),
+	})
 	return err == nil && out.Code == bins.OK, err
 }
