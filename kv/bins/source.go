@@ -1,0 +1,190 @@
+package bins
+
+import "bytes"
+
+// Clients may send an expression as source text, [128, text]. The evaluator does not know that form:
+// a front compiles the text before the expression is evaluated or logged. This file has what such a
+// compiler needs from the evaluator.
+
+const codeSource = 128
+
+// Source returns the text of an expression that has the form [128, text].
+func Source(expression []byte) (text []byte, ok bool) {
+	a, code := call(expression)
+	if a.bad || code != codeSource || a.left != 1 {
+		return nil, false
+	}
+	v := a.any()
+	if a.bad || len(a.rest) > 0 {
+		return nil, false
+	}
+	switch c := v[0]; {
+	case c >= 0xa0 && c < 0xc0:
+		return v[1:], true
+	case c >= 0xc4 && c <= 0xc6, c >= 0xd9 && c <= 0xdb:
+		return v[1+widths[c-0xc0]:], true
+	}
+	return nil, false
+}
+
+// A SourceRole says where a source text stands.
+type SourceRole uint8
+
+const (
+	// WholeSource is a filter, or the expression of an operation or an index.
+	WholeSource SourceRole = iota
+	// StepSource selects elements in a path.
+	StepSource
+	// ChangeSource computes the new value of the elements that a path selects.
+	ChangeSource
+)
+
+// A SourceCompiler returns the expression for a source text.
+type SourceCompiler func(text []byte, role SourceRole) ([]byte, error)
+
+// Expression returns e with its source texts compiled, including those in the paths that it
+// selects by. It returns e itself if there are none, and leaves malformed input to the evaluator.
+func (compile SourceCompiler) Expression(e []byte) ([]byte, error) {
+	r := sourceReplacer{compile: compile}
+	r.whole(e, WholeSource, 0)
+	return r.result(e)
+}
+
+// Op is like Expression for the value of an operation.
+func (compile SourceCompiler) Op(op *Op) ([]byte, error) {
+	r := sourceReplacer{compile: compile}
+	switch op.Code {
+	case OpExpRead, OpExpWrite:
+		if h := next(op.Value); h.kind == kindList {
+			e, _ := cutKeepingCapacity(op.Value[h.size:])
+			r.whole(e, WholeSource, 0)
+		}
+	case OpCDTRead, OpCDTModify:
+		r.request(op.Value, 0)
+	}
+	return r.result(op.Value)
+}
+
+// A sourceReplacer visits the parts of one encoded value from left to right. A part keeps the
+// capacity of the whole, from which its offset follows.
+type sourceReplacer struct {
+	compile      SourceCompiler
+	replacements []replacement
+	err          error
+}
+
+type replacement struct{ source, compiled []byte }
+
+func cutKeepingCapacity(b []byte) (v, rest []byte) {
+	v, rest = cut(b)
+	return b[:len(v)], rest
+}
+
+// eachPart calls do for the elements of b, if that is a list.
+func eachPart(b []byte, do func(i int, part []byte)) {
+	h := next(b)
+	for i, rest := 0, b[h.size:]; h.kind == kindList && i < h.count && len(rest) > 0; i++ {
+		var part []byte
+		part, rest = cutKeepingCapacity(rest)
+		do(i, part)
+	}
+}
+
+func (r *sourceReplacer) whole(e []byte, role SourceRole, depth int) {
+	text, ok := Source(e)
+	switch {
+	case r.err != nil:
+	case ok:
+		var compiled []byte
+		compiled, r.err = r.compile(text, role)
+		r.replacements = append(r.replacements, replacement{e, compiled})
+	default:
+		r.expression(e, depth)
+	}
+}
+
+// expression looks for selections inside e. Every encoding of their number contains the byte 254.
+func (r *sourceReplacer) expression(e []byte, depth int) {
+	const quote, callCode, requestAt = 126, 127, 3
+	_, code := call(e)
+	if code == quote || depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
+		return
+	}
+	eachPart(e, func(i int, part []byte) {
+		if code == callCode && i == requestAt {
+			r.request(part, depth+1)
+		} else {
+			r.expression(part, depth+1)
+		}
+	})
+}
+
+// request looks for texts in a selection, or in the expressions among the arguments of another operation.
+func (r *sourceReplacer) request(b []byte, depth int) {
+	const stepsAt, innerAt, changeAt = 1, 2, 3
+	_, number := call(b)
+	if number != selectInPath && depth == 0 { // outside expressions, arguments are plain values
+		return
+	}
+	eachPart(b, func(i int, part []byte) {
+		switch {
+		case number == selectInPath && i == stepsAt:
+			r.steps(part, depth)
+		case number == selectInPath && i == changeAt:
+			r.whole(part, ChangeSource, depth)
+		case number == inPath && i == innerAt:
+			r.expression(part, depth)
+		case number != selectInPath && number != inPath:
+			r.expression(part, depth)
+		}
+	})
+}
+
+func (r *sourceReplacer) steps(b []byte, depth int) {
+	var kind uint64
+	eachPart(b, func(i int, part []byte) {
+		if i%2 == 0 {
+			kind = next(part).number
+		} else if kind&^stepAnd == stepChildren {
+			r.whole(part, StepSource, depth)
+		}
+	})
+}
+
+func (r *sourceReplacer) result(whole []byte) ([]byte, error) {
+	if r.err != nil || len(r.replacements) == 0 {
+		return whole, r.err
+	}
+	if len(r.replacements[0].source) == len(whole) {
+		return r.replacements[0].compiled, nil
+	}
+	var out []byte
+	done := 0
+	for _, each := range r.replacements {
+		at := cap(whole) - cap(each.source)
+		out = append(append(out, whole[done:at]...), each.compiled...)
+		done = at + len(each.source)
+	}
+	return append(out, whole[done:]...), nil
+}
+
+// Compare orders two valid elements of a list, as an ordered list does.
+func Compare(a, b []byte) int { return compare(a, b) }
+
+// A Validator checks constants that would make an expression unknown for every record. Its checks
+// share the budget of one request. The zero Validator is ready to use.
+type Validator struct {
+	spent budget
+}
+
+// Pattern reports whether the operations on strings accept a regular expression.
+func (v *Validator) Pattern(pattern string, flags int64) bool {
+	left := maxWork - v.spent
+	c := textCall{args: new(arguments), left: &left}
+	re, _ := c.regexp(pattern, flags)
+	v.spent = maxWork - left
+	return re != nil
+}
+
+// GeoJSON reports whether text is a valid point or region.
+func (*Validator) GeoJSON(text string) bool { return newPlace([]byte(text)) != nil }
