@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/front/aerospike/ael"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/replica/gate"
@@ -42,6 +43,10 @@ func (s *session) batch(m *aerospike.Message) error {
 		return nil
 	}
 	r := rowReader{rest: rows[batchHead:], filter: m.Fields.Get(aerospike.FieldFilter), details: m.DetailLevel()}
+	if m.Fields.Get(aerospike.FieldQueryText) != nil {
+		s.last(s.fail(aerospike.Parameter, misplacedQueryText))
+		return nil
+	}
 	if code := s.checkFilter(r.filter); code != aerospike.OK {
 		s.last(code)
 		return nil
@@ -76,6 +81,10 @@ func (s *session) checkFilter(filter []byte) uint8 {
 	}
 	defer s.hold()()
 	defer s.settle()
+	filter, err := s.compiler(ael.Filter).Expression(filter)
+	if err != nil {
+		return s.fail(textFailure(err))
+	}
 	if !s.affordRequest(new(aerospike.Message), filter) {
 		return aerospike.Overload
 	}

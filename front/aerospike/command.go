@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/front/aerospike/ael"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -94,12 +95,7 @@ func (s *session) message(body []byte) error {
 			s.last(aerospike.Unsupported)
 			return nil
 		}
-		if !s.affordRequest(&m, m.Fields.Get(aerospike.FieldFilter)) {
-			s.last(aerospike.Overload)
-			return nil
-		}
-		defer s.hold()()
-		return s.query(new(m)) // a copy, so that the messages of gets and puts stay off the heap
+		return s.clientQuery(new(m)) // a copy, so that the messages of gets and puts stay off the heap
 	}
 	s.single(&m)
 	return nil
@@ -127,6 +123,16 @@ func (s *session) single(m *aerospike.Message) {
 // read parses and validates c.request. It returns OK if the command can be executed. The digest and
 // the filter are passed separately because a batch keeps them outside the row's fields.
 func (c *command) read(digest, filter []byte) uint8 {
+	if c.request.Fields.Get(aerospike.FieldQueryText) != nil {
+		return c.fail(aerospike.Parameter, misplacedQueryText)
+	}
+	filter, err := c.session.compiler(ael.Filter).Expression(filter)
+	if err == nil {
+		err = c.session.compileOps(&c.request)
+	}
+	if err != nil {
+		return c.fail(textFailure(err))
+	}
 	if !c.session.affordRequest(&c.request, filter) {
 		return aerospike.Overload
 	}
@@ -143,7 +149,6 @@ func (c *command) read(digest, filter []byte) uint8 {
 		return code
 	}
 	if filter != nil {
-		var err error
 		if c.filter, err = bins.NewClientFilter(filter); err != nil {
 			return c.fail(aerospike.Parameter, invalidExpression(err))
 		}

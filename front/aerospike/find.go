@@ -42,7 +42,12 @@ func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 	bound := func() []byte {
 		return []byte(r.Text(int(binary.BigEndian.Uint32([]byte{r.Byte(), r.Byte(), r.Byte(), r.Byte()}))))
 	}
-	ranges, bin, particle, begin, end := r.Byte(), r.Text(int(r.Byte())), r.Byte(), bound(), bound()
+	ranges, bin := r.Byte(), r.Text(int(r.Byte()))
+	particle, begin := r.Byte(), bound()
+	var end []byte
+	if r.Len() > 0 || particle == bins.ParticleInteger { // a plan has only one bound for other types
+		end = bound()
+	}
 	if r.Finish() != nil || ranges != 1 {
 		return aerospike.Parameter
 	}

@@ -19,6 +19,7 @@
 //	one record               command.go, form.go (validation), reply.go
 //	batch                    batch.go, which makes a command of each row
 //	scan, index query        query.go, find.go
+//	expressions as text      text.go, explain.go (the plan of a query), package ael
 //	Lua function             function.go, aggregate.go, package udf
 //	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
@@ -122,6 +123,8 @@ type Front struct {
 
 	plans     plans
 	functions functions
+	texts     textCache
+	built     perTable[builtIndexes]
 
 	started  time.Time
 	clients  clients

@@ -66,7 +66,7 @@ var (
 // createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
 // waits briefly for the other nodes to learn of the index, but not for it to be built.
 func (s *session) createIndex(_ *view, q *question) string {
-	x, err := indexDefinition(q, s.front.level())
+	x, err := s.compileIndex(q)
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
@@ -226,7 +226,7 @@ func (s *session) describeIndexes(v *view, q *question) string {
 			}
 			texts = append(texts, fmt.Sprintf("ns=%s:indexname=%s:set=%s:bin=%s:type=%s:indextype=%s:context=%s:exp=%s:state=%s",
 				t.Name, x.Name, cmp.Or(x.Set, "NULL"), cmp.Or(x.Bin, "null"), cmp.Or(x.TypeName(), "null"), x.PartName(),
-				cmp.Or(encoded(x.Context), "null"), cmp.Or(encoded(x.Expression), "null"), state))
+				cmp.Or(encoded(x.Context), "null"), cmp.Or(encoded(cmp.Or(x.Source, x.Expression)), "null"), state))
 		}
 	}
 	return strings.Join(texts, ";")

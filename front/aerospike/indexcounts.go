@@ -38,9 +38,12 @@ func (c *indexCounts) add(x *bins.Index, r *row.Row) {
 
 // text returns the figures for sindex-stat, each with its semicolon.
 func (c *indexCounts) text() string {
-	per := func(n uint64) uint64 { return (c.entries + n/2) / max(n, 1) }
-	return fmt.Sprintf("entries=%d;entries_per_bval=%d;entries_per_rec=%d;", c.entries, per(c.values.Count()), per(c.records))
+	return fmt.Sprintf("entries=%d;entries_per_bval=%d;entries_per_rec=%d;",
+		c.entries, c.per(c.values.Count()), c.per(c.records))
 }
+
+// per returns the entries divided by n, rounded.
+func (c *indexCounts) per(n uint64) uint64 { return (c.entries + n/2) / max(n, 1) }
 
 // indexFigures describes an index over all replicas on this node. It is empty if the caller may not read them, or if they
 // are not counted yet. The wait is short, since most callers only want to know whether the index is built.
@@ -52,15 +55,24 @@ func (s *session) indexFigures(t *mapped, x bins.Index) string {
 	if err != nil {
 		return ""
 	}
+	sum := sumIndexCounts(replicas, x)
+	if sum == nil {
+		return ""
+	}
+	return sum.text()
+}
+
+// sumIndexCounts adds up the counts of an index. It returns nil if a replica has none.
+func sumIndexCounts(replicas []countedReplica, x bins.Index) *indexCounts {
 	sum := newIndexCounts()
 	for _, r := range replicas {
 		c := r.indexes[x]
 		if c == nil {
-			return ""
+			return nil
 		}
 		sum.entries += c.entries
 		sum.records += c.records
 		sum.values.Merge(c.values)
 	}
-	return sum.text()
+	return sum
 }

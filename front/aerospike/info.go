@@ -15,9 +15,22 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// build is the Aerospike release that the server claims to be. Clients select features by it. From
-// 8.2 on, some would send expressions as text, which is not supported.
-const build = "8.1.2.0"
+// The Aerospike releases that the server claims to be. Clients select features by them: from 8.2.0 on
+// they send expressions as text, and from 8.2.1 on vectors, which are not supported.
+const (
+	build            = "8.2.0.0"
+	buildWithoutText = "8.1.2.0"
+)
+
+// withBuild answers with a prefix and the build.
+func withBuild(prefix string) answer {
+	return func(s *session, _ *view, _ *question) string {
+		if s.front.servesText() {
+			return prefix + build
+		}
+		return prefix + buildWithoutText
+	}
+}
 
 // defaultQuestions are answered when a request has none, as Node's infoAny() without an argument.
 const defaultQuestions = "node\nbuild\nedition\nversion\nfeatures\nstatistics\npartition-generation\n"
@@ -129,7 +142,7 @@ func init() { // not a literal, since some lead back here
 		"node":                    node,
 		"name":                    node,
 		aerospike.InfoPinTable:    (*session).pinTable,
-		"build":                   fixed(build),
+		"build":                   withBuild(""),
 		"build_os":                fixed(runtime.GOOS),
 		"build_arch":              fixed(runtime.GOARCH),
 		"build_sha":               fixed(version.Commit()),
@@ -170,8 +183,8 @@ func init() { // not a literal, since some lead back here
 		"truncate-namespace":      (*session).truncate,
 		"status":                  fixed("ok"),
 		"edition":                 fixed("arion"),
-		"version":                 fixed("arion build " + build),
-		"release":                 fixed("edition=arion;version=" + build),
+		"version":                 withBuild("arion build "),
+		"release":                 withBuild("edition=arion;version="),
 		"features":                fixed(strings.Join(features, ";")),
 		"namespaces":              ofCluster(func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") }),
 		"namespace":               ofCluster((*session).namespaceFigures),

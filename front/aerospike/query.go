@@ -21,6 +21,23 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
+// clientQuery compiles the texts in a client's query, reserves its memory, and runs it.
+func (s *session) clientQuery(m *aerospike.Message) error {
+	if m.Fields.Get(aerospike.FieldQueryText) != nil && !s.readQueryText(m) {
+		return nil
+	}
+	if err := s.compileQuery(m); err != nil {
+		s.last(s.fail(textFailure(err)))
+		return nil
+	}
+	if !s.affordRequest(m, m.Fields.Get(aerospike.FieldFilter)) {
+		s.last(aerospike.Overload)
+		return nil
+	}
+	defer s.hold()()
+	return s.query(m)
+}
+
 // query dispatches a multi-record request: a background job, an aggregation, an index query or a
 // plain scan. All of them require the Read right.
 func (s *session) query(m *aerospike.Message) error {

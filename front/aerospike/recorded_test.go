@@ -92,7 +92,7 @@ func (c *client) replayMessage(e exchanged) {
 // ownAnswers are the info commands whose answers describe the server, and so differ. The last three
 // depend on timing, and have tests of their own.
 var ownAnswers = strings.Fields(`node partition-generation peers-generation peers-clear-std replicas features service-clear-std
-	cluster-name rack-ids racks release edition version cluster-stable sets sindex-stat truncate query-show`)
+	build cluster-name rack-ids racks release edition version cluster-stable sets sindex-stat truncate query-show`)
 
 func (c *client) replayInfo(e exchanged) {
 	for line := range strings.Lines(e.replies[0].Text) {

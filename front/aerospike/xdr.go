@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/front/aerospike/ael"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
@@ -40,7 +41,11 @@ func (s *session) setFilter(_ *view, q *question) string {
 	if q.keys["exp"] == noFilter {
 		filter = nil
 	}
-	if err := bins.CheckOperands(filter); err != nil {
+	filter, err = s.compiler(ael.Filter).Expression(filter)
+	if err == nil {
+		err = bins.CheckOperands(filter)
+	}
+	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
 	var refusal error

@@ -95,6 +95,7 @@ const (
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
 	FieldFilter          FieldType = 43
+	FieldQueryText       FieldType = 44 // flags, and the filter of a query as text
 	FieldErrorDetails    FieldType = 45 // in answers; see Details
 
 	// FieldGeneration is Arion's own, for copies: the generation that a write gives the record, u32.

@@ -32,7 +32,7 @@ func TestNumbersInMessages(t *testing.T) {
 		7: FieldQueryID, 9: FieldSocketTimeout, 10: FieldRecordsPerSec, 11: FieldPartitions, 12: FieldDigests, 13: FieldMaxRecords,
 		15: FieldResumeValues, 21: FieldIndexName, 22: FieldIndexRange, 23: FieldIndexContext, 24: FieldIndexExpression,
 		26: FieldIndexType, 30: FieldModule, 31: FieldFunction, 32: FieldArguments, 33: FieldFunctionMode, 41: FieldBatch,
-		42: FieldBatchWithSet, 43: FieldFilter,
+		42: FieldBatchWithSet, 43: FieldFilter, 44: FieldQueryText,
 	})
 	for _, bits := range []map[int]byte{
 		{1: Info1Read, 2: Info1GetAll, 8: Info1Batch, 32: Info1NoBins, 128: Info1Compress},

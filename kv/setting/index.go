@@ -17,6 +17,8 @@ type Index struct {
 	bins.Index
 	// Fields takes the place of Index in a table of model records.
 	Fields *fieldindex.Index
+	// Source is the expression as the client sent it, if that was text. It is only shown.
+	Source string
 }
 
 // ID identifies the definition.
@@ -51,6 +53,7 @@ type IndexText struct {
 	Context    []byte `json:"context,omitempty"`
 	Expression []byte `json:"exp,omitempty"`
 	Revised    bool   `json:"revised,omitempty"` // see bins.Index
+	Source     []byte `json:"source,omitempty"`
 }
 
 // TypeName returns the name of the indexed value type, such as "numeric", or "" if there is none.
@@ -77,7 +80,7 @@ func (t IndexText) Parse() (Index, error) {
 	if err := x.Check(); err != nil {
 		return Index{}, fmt.Errorf("index %q: %w", t.Name, err)
 	}
-	return Index{Name: t.Name, Index: x}, nil
+	return Index{Name: t.Name, Index: x, Source: string(t.Source)}, nil
 }
 
 // IndexesText writes the setting.
@@ -87,7 +90,7 @@ func IndexesText(all []Index) string {
 		x := &all[i]
 		texts[i] = IndexText{
 			Name: x.Name, Set: x.Set, Bin: x.Bin, Type: x.TypeName(), Of: x.PartName(),
-			Context: []byte(x.Context), Expression: []byte(x.Expression), Revised: x.Revised,
+			Context: []byte(x.Context), Expression: []byte(x.Expression), Revised: x.Revised, Source: []byte(x.Source),
 		}
 	}
 	b, _ := json.Marshal(texts) // plain texts always encode

@@ -1,0 +1,272 @@
+package aerospike
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/front/aerospike/ael"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// A query with FieldQueryText takes two exchanges. The client asks any server to explain it, and gets
+// an index with a range, or nothing for a scan. It then sends ordinary queries that carry both the plan
+// and the text. The whole text is their filter, so the index only has to yield a superset of the matches.
+// No server remembers a plan.
+
+// Flags of FieldQueryText.
+const (
+	textExplain      = 2
+	textRequireIndex = 4
+	textBindingHint  = 8
+)
+
+// parseQueryText splits FieldQueryText. Bit 0 of a flag byte says that another flag byte follows.
+func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error) {
+	const more, maxFlagBytes = 1, 9
+	field, known := fields.Get(aerospike.FieldQueryText), byte(textExplain|textRequireIndex|textBindingHint)
+	for i, b := range field[:min(len(field), maxFlagBytes)] {
+		if b&^(known|more) != 0 {
+			return 0, nil, errors.New("the query has unknown flags")
+		}
+		flags, known = flags|b&^more, 0
+		if b&more == 0 {
+			text = field[i+1:]
+			break
+		}
+	}
+	switch hint := fields.Get(aerospike.FieldIndexName); {
+	case len(text) == 0:
+		err = errors.New("the filter of the query is empty")
+	case fields.Get(aerospike.FieldFilter) != nil:
+		err = errors.New("a query cannot have both a filter as text and a filter expression")
+	case flags != 0 && flags&textExplain == 0:
+		err = errors.New("only an explanation can require an index or bind a hint")
+	case flags != 0 && hint != nil && (len(hint) == 0 || len(hint) > maxIndexName):
+		err = errors.New("the hinted index has no valid name")
+	}
+	return flags, text, err
+}
+
+// readQueryText replaces the FieldQueryText of m with a compiled filter. It returns false if it has
+// answered the request instead, with an explanation or an error.
+func (s *session) readQueryText(m *aerospike.Message) (execute bool) {
+	if !s.front.servesText() {
+		s.last(s.fail(aerospike.Unsupported, aerospike.Details{Message: errTextTooEarly.Error()}))
+		return false
+	}
+	var program *ael.Program
+	flags, text, err := parseQueryText(m.Fields)
+	if err == nil {
+		program, err = s.compileText(text, ael.Query)
+	}
+	switch {
+	case err != nil:
+		s.last(s.fail(textFailure(err)))
+	case flags&textExplain != 0:
+		s.explain(m.Fields, flags, program)
+	case !s.planHolds(m.Fields, program) && s.allows(acl.Read, m.Fields) == nil: // others are refused later
+		s.last(aerospike.NoIndex)
+	default:
+		m.Fields, m.FieldCount = m.Fields.Without(aerospike.FieldQueryText)
+		m.AddField(aerospike.FieldFilter, program.Expression)
+		return true
+	}
+	return false
+}
+
+// A candidate is an index that can serve a query, with the lookup to make in it.
+type candidate struct {
+	index  *setting.Index
+	lookup *ael.Condition
+}
+
+// candidatesFor returns the indexes that can serve a query of a set, in the order of its conditions.
+// An index on an expression that is not Revised may compute other values than the filter does.
+func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (all []candidate) {
+	for i := range program.Conditions {
+		wanted := program.Conditions[i].Index
+		wanted.Revised = wanted.Expression != ""
+		for j := range indexes {
+			x := &indexes[j]
+			wanted.Set = x.Set
+			isNew := func() bool { return !slices.ContainsFunc(all, func(c candidate) bool { return c.index == x }) }
+			if (x.Set == set || x.Set == "") && x.Index == wanted && isNew() {
+				all = append(all, candidate{x, &program.Conditions[i]})
+			}
+		}
+	}
+	return all
+}
+
+// planHolds reports whether the index that a query names, if any, still fits its filter. The name may
+// have been given to another index since the query was explained.
+func (s *session) planHolds(fields aerospike.Fields, program *ael.Program) bool {
+	name := string(fields.Get(aerospike.FieldIndexName))
+	if name == "" || fields.Get(aerospike.FieldIndexRange) == nil {
+		return true
+	}
+	indexes := s.front.o.Inventory.Indexes(s.front.table(fields.Get(aerospike.FieldNamespace)))
+	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
+	return slices.ContainsFunc(all, func(c candidate) bool { return c.index.Name == name })
+}
+
+// explain answers with the plan of a query.
+func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Program) {
+	namespace, hint := string(fields.Get(aerospike.FieldNamespace)), string(fields.Get(aerospike.FieldIndexName))
+	if err := s.admit(load.Scan, acl.Read, fields); err != nil {
+		s.last(codeOf(err))
+		return
+	}
+	table, indexes, code := s.indexesOf(namespace)
+	if code != aerospike.OK {
+		s.last(code)
+		return
+	}
+	answer := aerospike.Message{Info3: aerospike.Info3Last, Result: aerospike.NoIndex}
+	binding := flags&textBindingHint != 0
+	switch {
+	case binding && !slices.ContainsFunc(indexes, func(x setting.Index) bool { return x.Name == hint }):
+	case program.Impossible:
+		s.last(s.fail(row.FilteredOut, aerospike.Details{Message: "no record can match the filter"}))
+		return
+	default:
+		all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
+		all = s.onlyBuilt(all, namespace, table, indexes)
+		if len(all) == 0 && flags&(textRequireIndex|textBindingHint) == 0 {
+			answer.Result = aerospike.OK
+		}
+		if len(all) > 0 {
+			best := s.front.choose(all, table, hint)
+			if !binding || best.index.Name == hint {
+				answer.Result = aerospike.OK
+				best.describe(&answer)
+			}
+		}
+	}
+	s.reply(&answer)
+}
+
+// indexesOf returns the indexes of a namespace. table is 0 if this server has no replica of it.
+func (s *session) indexesOf(namespace string) (table int32, indexes []setting.Index, code uint8) {
+	table = s.front.table([]byte(namespace))
+	if table != 0 {
+		return table, s.front.o.Inventory.Indexes(table), aerospike.OK
+	}
+	whole, err := s.withOtherNamespaces(view{})
+	switch t := whole.table(namespace); {
+	case t != nil:
+		return 0, s.front.settingsOf(t).Indexes, aerospike.OK
+	case err != nil:
+		return 0, nil, aerospike.Timeout
+	}
+	return 0, nil, aerospike.UnknownNamespace
+}
+
+// describe adds the fields of the plan to an explanation. Only a range of integers has two bounds.
+func (c candidate) describe(m *aerospike.Message) {
+	x := c.index
+	r := append(append([]byte{1, byte(len(x.Bin))}, x.Bin...), x.Type)
+	if x.Type == bins.ParticleInteger {
+		for _, bound := range [...]int64{c.lookup.Min, c.lookup.Max} {
+			r = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(r, 8), uint64(bound))
+		}
+	} else {
+		r = append(binary.BigEndian.AppendUint32(r, uint32(len(c.lookup.Value))), c.lookup.Value...)
+	}
+	m.AddField(aerospike.FieldIndexName, []byte(x.Name))
+	m.AddField(aerospike.FieldIndexType, []byte{byte(x.Of)})
+	m.AddField(aerospike.FieldIndexRange, r)
+}
+
+// statisticsAge is the age up to which a census is good enough for choosing an index.
+const statisticsAge = time.Minute
+
+// choose returns the hinted candidate, if there is one. Otherwise it prefers indexes of the set to those
+// of the namespace, then the fewest entries per value, then the fewest entries, then the earlier candidate.
+func (f *Front) choose(all []candidate, table int32, hint string) candidate {
+	if i := slices.IndexFunc(all, func(c candidate) bool { return c.index.Name == hint }); i >= 0 {
+		return all[i]
+	}
+	ofSet := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c.index.Set == "" })
+	if len(ofSet) > 0 {
+		all = ofSet
+	}
+	if len(all) == 1 || table == 0 {
+		return all[0]
+	}
+	// After an error there are no counts, and the order of the text decides.
+	replicas, _ := f.count(table, time.Now().Add(-statisticsAge), statisticsAge+quickCensus)
+	if slices.ContainsFunc(all, func(c candidate) bool { return sumIndexCounts(replicas, c.index.Index) == nil }) {
+		replicas, _ = f.count(table, time.Now(), quickCensus) // an index is newer than the census
+	}
+	cost := func(c candidate) (perValue, entries uint64) {
+		counts := sumIndexCounts(replicas, c.index.Index)
+		if counts == nil {
+			return math.MaxUint64, 0
+		}
+		return counts.per(counts.values.Count()), counts.entries
+	}
+	return slices.MinFunc(all, func(a, b candidate) int {
+		perValueA, entriesA := cost(a)
+		perValueB, entriesB := cost(b)
+		return cmp.Or(cmp.Compare(perValueA, perValueB), cmp.Compare(entriesA, entriesB))
+	})
+}
+
+const (
+	// builtAge is how long a server trusts the others' word that an index is built.
+	builtAge = time.Second
+	// builtWait is how long it waits for that word.
+	builtWait = 250 * time.Millisecond
+)
+
+// builtIndexes remembers which indexes of a table the other servers have reported as built.
+type builtIndexes struct {
+	mu    sync.Mutex
+	of    *setting.Index // the first of the table's indexes, which identifies the version of its settings
+	asked time.Time
+	names map[string]bool
+}
+
+// onlyBuilt removes the candidates that are not yet built in all shards. A server that does not
+// answer is left out of account: a shard that still lacks the index refuses the query anyway.
+func (s *session) onlyBuilt(all []candidate, namespace string, table int32, indexes []setting.Index) []candidate {
+	f := s.front
+	all = slices.DeleteFunc(all, func(c candidate) bool { return !f.o.Inventory.Indexed(table, c.index.ID()) })
+	if len(all) == 0 {
+		return nil
+	}
+	known := f.built.of(f.o.Inventory, table, func() *builtIndexes { return new(builtIndexes) })
+	known.mu.Lock()
+	names, fresh := known.names, known.of == &indexes[0] && time.Since(known.asked) < builtAge
+	known.mu.Unlock()
+	unbuilt := func(c candidate) bool { return !names[c.index.Name] }
+	if fresh && !slices.ContainsFunc(all, unbuilt) {
+		return all
+	}
+	listings, _ := s.askPeers("sindex-list:namespace="+namespace, time.Now().Add(builtWait))
+	names = map[string]bool{}
+	for _, x := range indexes {
+		names[x.Name] = !slices.ContainsFunc(listings, func(listing string) bool {
+			_, description, _ := strings.Cut(listing, ":indexname="+x.Name+":")
+			description, _, _ = strings.Cut(description, ";")
+			return !strings.HasPrefix(listing, "ERROR") && !strings.HasSuffix(description, ":state=RW")
+		})
+	}
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	known.of, known.names = &indexes[0], names
+	known.asked = time.Now()
+	return slices.DeleteFunc(all, unbuilt)
+}

@@ -1,0 +1,172 @@
+package aerospike
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/arionkv/arion/front/aerospike/ael"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Expressions that arrive as text are compiled here, before anything else looks at the request. The
+// raft log, saved jobs and other servers thus see only compiled expressions, and a later correction
+// of the compiler cannot make replicas disagree.
+
+var errTextTooEarly = fmt.Errorf(
+	"expressions as text need release level %d; upgrade all servers and run cluster finalize",
+	release.Aerospike82.Level())
+
+// servesText reports whether the cluster accepts text. Until then a server may go back to a release
+// that ignores the text of a query and returns every record.
+func (f *Front) servesText() bool { return release.Aerospike82.In(f.level()) }
+
+// compileText returns the program for a text, from the cache if possible.
+func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
+	f := s.front
+	if !f.servesText() {
+		return nil, errTextTooEarly
+	}
+	if known, ok := f.texts.get(text, use); ok {
+		return known.program, known.err
+	}
+	var reserved int64
+	defer func() { f.budget.Add(-reserved) }()
+	source := string(text)
+	program, err := ael.CompileWithin(source, use, func(size int) bool {
+		if !f.budget.TryAcquire(s.owed.Load()+reserved, int64(size), true) {
+			return false
+		}
+		reserved += int64(size)
+		return true
+	})
+	if !errors.Is(err, ael.ErrNoMemory) {
+		f.texts.put(textKey{source, use}, compiledText{program, err})
+	}
+	return program, err
+}
+
+// compiler returns the compiler for the texts in an expression that has the given use.
+func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
+	return func(text []byte, role bins.SourceRole) ([]byte, error) {
+		uses := [...]ael.Use{
+			bins.WholeSource: whole, bins.StepSource: ael.ElementFilter, bins.ChangeSource: ael.ElementValue,
+		}
+		program, err := s.compileText(text, uses[role])
+		if err != nil {
+			return nil, err
+		}
+		return program.Expression, nil
+	}
+}
+
+// textFailure returns the result code and the details for an error of the compiler.
+func textFailure(err error) (uint8, aerospike.Details) {
+	if errors.Is(err, ael.ErrNoMemory) {
+		return aerospike.Overload, aerospike.Details{Message: err.Error()}
+	}
+	details := invalidExpression(err)
+	if mistake, ok := errors.AsType[*ael.Error](err); ok {
+		details.Text = &aerospike.TextSpan{Offset: mistake.Offset, Length: mistake.Length}
+	}
+	return aerospike.Parameter, details
+}
+
+// misplacedQueryText explains the refusal of a command or batch that carries FieldQueryText.
+var misplacedQueryText = aerospike.Details{Message: "only a query may carry its filter in field 44"}
+
+// compileOps compiles the texts in the operations of m. It leaves malformed operations to later checks.
+func (s *session) compileOps(m *aerospike.Message) error {
+	if !mayHaveText(m.Ops) {
+		return nil
+	}
+	var compiled []byte
+	done := 0 // bytes of m.Ops that compiled stands for
+	for rest := m.Ops; len(rest) > 0; {
+		op, tail, ok := kv.CutOp(rest)
+		if !ok {
+			break
+		}
+		value, err := s.compiler(ael.Value).Op(&op)
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(value, op.Value) {
+			if s.nc != nil && !s.afford(len(m.Ops)-done-len(tail)+len(value)) {
+				return ael.ErrNoMemory
+			}
+			compiled = append(compiled, m.Ops[done:len(m.Ops)-len(rest)]...)
+			compiled, done = aerospike.AppendOp(compiled, op.Code, op.Particle, op.Name, value), len(m.Ops)-len(tail)
+		}
+		rest = tail
+	}
+	if compiled != nil {
+		m.Ops = append(compiled, m.Ops[done:]...)
+	}
+	return nil
+}
+
+// mayHaveText reports whether any of the operations can hold an expression. Unlike kv.CutOp, it does
+// not allocate, so plain reads and writes pay next to nothing.
+func mayHaveText(ops []byte) bool {
+	const codeAt = 4 // after the length of the rest
+	for at := 0; at+codeAt < len(ops); at += codeAt + int(binary.BigEndian.Uint32(ops[at:])) {
+		switch ops[at+codeAt] {
+		case bins.OpExpRead, bins.OpExpWrite, bins.OpCDTRead, bins.OpCDTModify:
+			return true
+		}
+	}
+	return false
+}
+
+// compileQuery compiles the texts of a query or job, except for FieldQueryText.
+func (s *session) compileQuery(m *aerospike.Message) error {
+	for _, field := range [...]aerospike.FieldType{aerospike.FieldFilter, aerospike.FieldIndexExpression} {
+		sent, use := m.Fields.Get(field), ael.Value
+		if field == aerospike.FieldFilter {
+			use = ael.Filter
+		}
+		compiled, err := s.compiler(use).Expression(sent)
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(compiled, sent) {
+			m.Fields, m.FieldCount = m.Fields.Without(field)
+			m.AddField(field, compiled)
+		}
+	}
+	return s.compileOps(m)
+}
+
+// maxIndexText bounds the text of an index, which is kept in the table's settings.
+const maxIndexText = 16 << 10
+
+// compileIndex is indexDefinition for a command whose expression may be text. The index is defined by
+// the compiled form, so spaces and comments do not matter. The original is kept for listings.
+func (s *session) compileIndex(q *question) (setting.Index, error) {
+	source, err := base64.StdEncoding.DecodeString(q.keys["exp"])
+	if err != nil || len(source) == 0 {
+		return indexDefinition(q, s.front.level())
+	}
+	compiled, err := s.compiler(ael.Value).Expression(source)
+	switch {
+	case err != nil:
+		return setting.Index{}, err
+	case bytes.Equal(compiled, source):
+		source = nil
+	case len(source) > maxIndexText:
+		return setting.Index{}, fmt.Errorf("the expression of an index may have at most %d bytes", maxIndexText)
+	}
+	definition := question{keys: maps.Clone(q.keys)}
+	definition.keys["exp"] = base64.StdEncoding.EncodeToString(compiled)
+	x, err := indexDefinition(&definition, s.front.level())
+	x.Source = string(source)
+	return x, err
+}

@@ -1,0 +1,71 @@
+package aerospike
+
+import (
+	"sync"
+
+	"github.com/arionkv/arion/front/aerospike/ael"
+)
+
+const (
+	// textCacheBytes bounds the memory of a textCache.
+	textCacheBytes = 16 << 20
+	// textOverhead is about the memory of an entry or a condition, beside its strings.
+	textOverhead = 256
+)
+
+type textKey struct {
+	text string
+	use  ael.Use
+}
+
+// compiledText is the outcome of a compilation. Mistakes are cached too, because every row of a
+// batch may repeat one.
+type compiledText struct {
+	program *ael.Program
+	err     error
+}
+
+// A textCache holds the texts that were used recently, in two generations. When the young generation
+// is full, it replaces the old one. A text that is found in the old generation is copied to the young.
+// The zero textCache is ready to use.
+type textCache struct {
+	mu         sync.RWMutex
+	young, old map[textKey]compiledText
+	youngBytes int
+}
+
+func (c *textCache) get(text []byte, use ael.Use) (compiledText, bool) {
+	c.mu.RLock()
+	found, ok := c.young[textKey{string(text), use}]
+	if ok {
+		c.mu.RUnlock()
+		return found, true
+	}
+	found, ok = c.old[textKey{string(text), use}]
+	c.mu.RUnlock()
+	if ok {
+		c.put(textKey{string(text), use}, found)
+	}
+	return found, ok
+}
+
+func (c *textCache) put(key textKey, value compiledText) {
+	size := textOverhead + len(key.text)
+	if p := value.program; p != nil {
+		size += len(p.Expression)
+		for _, condition := range p.Conditions {
+			size += textOverhead + len(condition.Value) + len(condition.Index.Context) + len(condition.Index.Expression)
+		}
+	}
+	if size > textCacheBytes/2 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.young == nil || c.youngBytes+size > textCacheBytes/2 {
+		c.old, c.young = c.young, map[textKey]compiledText{}
+		c.youngBytes = 0
+	}
+	c.young[key] = value
+	c.youngBytes += size
+}
