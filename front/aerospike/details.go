@@ -62,6 +62,21 @@ var resultMessages = map[uint8]string{
 	aerospike.QueryDuplicate:   "a job with this id is already running",
 }
 
+// subcodeMessages holds the messages of the evaluator's failures, by result code and subcode.
+var subcodeMessages = map[[2]uint8]string{
+	{bins.Parameter, bins.SubBitOffset}:       "the bit offset is out of bounds",
+	{bins.Parameter, bins.SubBitSize}:         "the number of bits is out of bounds",
+	{bins.Parameter, bins.SubBinCount}:        "the record has too many bins",
+	{bins.Parameter, bins.SubPattern}:         "the regular expression is not valid",
+	{bins.Parameter, bins.SubUTF8}:            "an argument is not valid UTF-8",
+	{bins.NotApplicable, bins.SubIndex}:       "the index is out of bounds",
+	{bins.NotApplicable, bins.SubRank}:        "the rank is out of bounds",
+	{bins.NotApplicable, bins.SubBoundedList}: "the write lies beyond the end of a bounded list",
+	{bins.NotApplicable, bins.SubConversion}:  "the string cannot be converted to a number",
+	{bins.NotApplicable, bins.SubUTF8}:        "the value is not valid UTF-8",
+	{bins.NotApplicable, bins.SubBase64}:      "the string is not valid base64",
+}
+
 // fail records why the command fails, for its next answer, and returns code.
 func (c *command) fail(code uint8, cause aerospike.Details) uint8 {
 	c.cause = cause

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 )
 
@@ -55,4 +56,18 @@ func TestEachRowOfABatchHasItsOwnDetails(t *testing.T) {
 
 	answers, _ = c.stream(rows)
 	require.Nil(t, detailsOf(answers[0]), "the level of an earlier request must not stay")
+}
+
+func TestFailedOperationsHaveTheirSubcode(t *testing.T) {
+	_, c := alone(t)
+	c.expect(aerospike.OK, add("s", 0, 0).op(bins.OpWrite, bins.ParticleList, "l", "\x91\x01"))
+	want := aerospike.Details{Subcode: bins.SubIndex, Message: "the index is out of bounds"}
+	const getNinth, removeNinth = "\x93\x13\x07\x09", "\x93\x20\x00\x09"
+	for _, m := range []request{
+		about("s", 0).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpCDTRead, bins.ParticleBytes, "l", getNinth),
+		add("s", 0, 0).op(bins.OpCDTModify, bins.ParticleBytes, "l", removeNinth),
+	} {
+		m.RaiseDetailLevel(aerospike.DetailMessage)
+		require.Equal(t, want.Encode(aerospike.DetailMessage), c.call(m).Fields.Get(aerospike.FieldErrorDetails))
+	}
 }

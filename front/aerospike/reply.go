@@ -78,7 +78,11 @@ func (c *command) reply(o *kv.Operated) {
 	if c.txn != nil {
 		m.AddTxn(c.txn.told)
 	}
-	addDetails(&m, c.request.DetailLevel(), c.cause)
+	cause := c.cause
+	if o.Subcode != 0 {
+		cause = aerospike.Details{Subcode: o.Subcode, Message: subcodeMessages[[2]uint8{o.Code, o.Subcode}]}
+	}
+	addDetails(&m, c.request.DetailLevel(), cause)
 	c.answer = append(m.AppendHeader(c.answer[:0]), m.Fields...)
 	if o.Code != aerospike.OK {
 		return
