@@ -112,6 +112,9 @@ func (r *request) serve(ctx context.Context) error {
 	if err := r.params.allowOnly(e.params); err != nil {
 		return err
 	}
+	if err := refuseEmptyFlags(r.http.URL.RawQuery); err != nil {
+		return err
+	}
 	if err := r.takeIdempotencyKey(); err != nil {
 		return err
 	}

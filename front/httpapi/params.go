@@ -76,6 +76,25 @@ func (p params) refuseEmpty(names []string) error {
 	return nil
 }
 
+// riskyFlags are the flags that make a write change more records when they are true.
+var riskyFlags = []string{"all", "create"}
+
+// refuseEmptyFlags rejects "all=" and "create=", which is how shells and HTTP libraries send an unset variable.
+// A bare "all" means true. Parsed parameters do not preserve that difference, so this reads the raw query.
+func refuseEmptyFlags(query string) error {
+	for pair := range strings.SplitSeq(query, "&") {
+		escaped, empty := strings.CutSuffix(pair, "=")
+		if !empty {
+			continue
+		}
+		name, err := url.QueryUnescape(escaped)
+		if err == nil && slices.Contains(riskyFlags, name) {
+			return errInvalid.because("%s is empty; give %[1]s=true or %[1]s=false, or leave it out", name)
+		}
+	}
+	return nil
+}
+
 // integer returns a parameter that must lie between least and most, or absent if it is not given.
 func (p params) integer(name string, absent, least, most int64) (int64, error) {
 	if !p.has(name) {
