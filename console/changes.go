@@ -34,22 +34,23 @@ type changeView struct {
 
 // changes answers ?table=NAME&cursor=C with what changed after the cursor, or from now on. The server keeps nothing between calls.
 func (v *visitor) changes(w http.ResponseWriter, r *http.Request) {
+	table := r.URL.Query().Get("table")
+	if table == "" {
+		refuse(w, http.StatusBadRequest, errors.New("the parameter table is required"))
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
 	defer cancel()
-	view, err := v.follow(ctx, r.URL.Query().Get("table"), client.ChangesCursor(r.URL.Query().Get("cursor")))
+	view, err := v.follow(ctx, table, client.ChangesCursor(r.URL.Query().Get("cursor")))
 	switch {
 	case err == nil:
 		answer(w, http.StatusOK, view)
-	case errors.Is(err, errHidden), errors.Is(err, client.ErrDenied):
-		refuse(w, http.StatusForbidden, err)
 	case errors.Is(err, client.ErrDisabled):
 		refuse(w, http.StatusConflict, errors.New("the table keeps no changes: set its changes.keep"))
 	case errors.Is(err, client.ErrChangesLost):
 		refuse(w, http.StatusGone, err)
-	case errors.Is(err, client.ErrInvalidArgument):
-		refuse(w, http.StatusBadRequest, err)
 	default:
-		refuse(w, http.StatusBadGateway, err)
+		refuse(w, statusOf(err), err)
 	}
 }
 

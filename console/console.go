@@ -21,6 +21,7 @@ import (
 	"context"
 	"embed"
 	"encoding/json"
+	"errors"
 	"io/fs"
 	"net/http"
 	"time"
@@ -153,6 +154,20 @@ func answer(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the browser may be gone, which concerns nobody
+}
+
+// statusOf returns the status of a failed read from the cluster. Monitoring counts a 502 as a failure
+// of the servers, so the caller's own mistakes get a 4xx status.
+func statusOf(err error) int {
+	switch {
+	case errors.Is(err, errHidden), errors.Is(err, client.ErrDenied):
+		return http.StatusForbidden
+	case errors.Is(err, client.ErrTableNotFound), errors.Is(err, client.ErrNotFound):
+		return http.StatusNotFound
+	case errors.Is(err, client.ErrInvalidArgument):
+		return http.StatusBadRequest
+	}
+	return http.StatusBadGateway
 }
 
 // refuse answers with the reason.

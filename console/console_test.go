@@ -18,6 +18,7 @@ import (
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
@@ -119,6 +120,25 @@ func TestHeatCall(t *testing.T) {
 		require.Contains(t, s.request(API+"heat?minutes=1440", "").Body.String(), `"maps":[]`)
 		for _, minutes := range []string{"", "0", "-1", "1441", "1h"} {
 			require.Equal(t, http.StatusBadRequest, s.request(API+"heat?minutes="+minutes, "").Code)
+		}
+	})
+}
+
+func TestMistakesOfTheCallerAreNotServerErrors(t *testing.T) {
+	scenario(t, "statuses", unsecured, func(t *testing.T, s *site) {
+		s.says(map[string]string{"replica.heat": "null", ops.HistoryCommand: "{}"})
+		for call, status := range map[string]int{
+			"heat?minutes=5&table=temp":       http.StatusOK,
+			"heat?minutes=5&table=missing":    http.StatusNotFound,
+			"history?minutes=5&table=temp":    http.StatusOK,
+			"history?minutes=5&table=missing": http.StatusNotFound,
+			"history?minutes=5&node=missing":  http.StatusNotFound,
+			"changes?table=missing":           http.StatusNotFound,
+			"changes?table=":                  http.StatusBadRequest,
+			"changes":                         http.StatusBadRequest,
+		} {
+			w := s.request(API+call, "")
+			require.Equal(t, status, w.Code, "%s: %s", call, w.Body)
 		}
 	})
 }

@@ -25,5 +25,5 @@ func (v *visitor) heat(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	refuse(w, http.StatusBadGateway, err)
+	refuse(w, statusOf(err), err)
 }

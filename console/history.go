@@ -27,12 +27,12 @@ func (v *visitor) history(w http.ResponseWriter, r *http.Request) {
 	}
 	cluster, err := v.ask(r.Context())
 	if err != nil {
-		refuse(w, http.StatusBadGateway, err)
+		refuse(w, statusOf(err), err)
 		return
 	}
 	c, points, err := cluster.History(r.Context(), minutes, query.Get("table"), query.Get("node"))
 	if err != nil {
-		refuse(w, http.StatusBadGateway, err)
+		refuse(w, statusOf(err), err)
 		return
 	}
 	answer(w, http.StatusOK, historyView{First: 60 * c.First, Last: 60 * (c.First + int64(c.Count-1)*c.Step), Step: 60 * c.Step, Points: points})

@@ -49,6 +49,7 @@ components:
     by: &by {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
     ifMatch: &ifMatch {name: If-Match, in: header, schema: {type: string}, description: "The ETag that the record must have, or * if it must exist."}
     ifNoneMatch: &ifNoneMatch {name: If-None-Match, in: header, schema: {type: string}, description: "For a write, * if the record must not exist. For a get, the ETags that the client has."}
+    keyCheck: &keyCheck {name: Arion-Key-Check, in: header, schema: {type: string, pattern: "^[0-9a-fA-F]{8}([.][0-9a-fA-F]{8})?$"}, description: "The CRC-32 of the URL's hash key and, after a dot, of its sort key. The request is refused if a proxy has changed the keys."}
   headers:
     ETag: &etag {schema: {type: string}, description: "The record's version, in quotes."}
   responses:
@@ -57,6 +58,11 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Failure"}
+    consoleError: &consoleError
+      description: The call has failed.
+      content: &consoleFailure
+        application/json:
+          schema: {$ref: "#/components/schemas/ConsoleFailure"}
     value: &value
       description: The value.
       headers:
@@ -100,6 +106,7 @@ components:
         error: {type: string, description: "The cause, for people."}
         at: {type: string, description: "For a transaction, the JSON pointer of the condition or operation at which it has ended."}
         id: {type: string, description: "For a transaction with the status 504, the id by which to repeat it or to ask for its outcome."}
+    ConsoleFailure: {type: object, required: [error], properties: {error: {type: string, description: "The cause, for people."}}}
     StoredRecord:
       type: object
       description: Each key and value is present either as UTF-8 text or in base64.
@@ -156,7 +163,7 @@ components:
         sort_key_base64: {$ref: "#/components/schemas/Base64"}
         value: {type: string, description: Of a put.}
         value_base64: {$ref: "#/components/schemas/Base64"}
-        ttl: {type: integer, minimum: 1, description: "Seconds, for a put or an increment."}
+        ttl: {type: integer, minimum: 1, maximum: 1576800000, description: "Seconds, for a put or an increment."}
         document: {$ref: "#/components/schemas/Document"}
         by: {type: integer, format: int64, description: What an increment adds; 1 if it is left out.}
         decimal: {type: boolean, description: An increment reads a stored 010 as ten instead of eight.}
@@ -166,7 +173,7 @@ components:
         args: {type: array, items: {}, description: The parameters of set.}
         if: {type: string, description: A filter that the record must pass.}
         if_args: {type: array, items: {}, description: The parameters of if.}
-        if_version: {type: string, description: 'For a put or a delete: the version that the record must have, or "0" if it must not exist.'}
+        if_version: {type: string, description: 'For a put, an update or a delete: the version that the record must have, or "0" if it must not exist.'}
     Operations:
       type: array
       minItems: 1
@@ -515,7 +522,7 @@ components:
         scan: {type: boolean}
         part: {type: integer, minimum: 0}
         parts: {type: integer, minimum: 1, maximum: 65536}
-        limit: {type: integer, minimum: 1}
+        limit: {type: integer, minimum: 1, maximum: 2147483647}
     Order:
       type: object
       properties:
@@ -526,16 +533,21 @@ components:
       properties:
         group_by: {type: array, minItems: 1, items: {type: string}, description: "Up to four paths."}
         aggregates: {type: array, minItems: 1, items: {type: string}, description: "count(*), or count, sum, min, max or avg of a path."}
+    PageOptions:
+      type: object
+      properties:
+        fields: {type: array, minItems: 1, items: {type: string}, description: "The paths to return."}
+        keys_only: {type: boolean}
+        max_bytes: {type: integer, minimum: 1, maximum: 16777216}
+        cursor: {type: string}
     Query:
       allOf:
         - {$ref: "#/components/schemas/Selection"}
         - {$ref: "#/components/schemas/Order"}
+        - {$ref: "#/components/schemas/PageOptions"}
         - type: object
           properties:
-            fields: {type: array, minItems: 1, items: {type: string}, description: "The paths to return."}
-            keys_only: {type: boolean}
-            max_bytes: {type: integer, minimum: 1}
-            cursor: {type: string}
+            limit: {type: integer, minimum: 1, maximum: 10000, description: The most records of the page; 100 if it is left out.}
     AggregateQuery:
       allOf:
         - {$ref: "#/components/schemas/Selection"}
@@ -543,7 +555,9 @@ components:
         - {$ref: "#/components/schemas/Grouping"}
     ExplainedQuery:
       allOf:
-        - {$ref: "#/components/schemas/Query"}
+        - {$ref: "#/components/schemas/Selection"}
+        - {$ref: "#/components/schemas/Order"}
+        - {$ref: "#/components/schemas/PageOptions"}
         - {$ref: "#/components/schemas/Grouping"}
     DeleteQuery:
       allOf:
@@ -706,7 +720,7 @@ paths:
       operationId: createIndex
       summary: Start to build an index, unless it exists as described.
       parameters: [*table, *indexInPath]
-      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/IndexDefinition"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/IndexDefinition"}}}}
       responses: {"204": {description: It is done.}, default: *error}
     delete:
       operationId: dropIndex
@@ -717,89 +731,89 @@ paths:
     get:
       operationId: getRecordByPath
       summary: Read a record.
-      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyInPath, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyInPath, *ifMatch, *ifNoneMatch, *keyCheck]
       responses: &ofGet {"200": *value, "304": {description: The record has not changed.}, default: *error}
     put:
       operationId: putRecordByPath
       summary: Write a record.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *newValue
       responses: &ofWrite {"204": *written, default: *error}
     patch:
       operationId: setTTLByPath
       summary: Change the TTL of a record.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *newTTL, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *newTTL, *ifMatch, *keyCheck]
       responses: *ofWrite
     delete:
       operationId: deleteRecordByPath
       summary: Delete a record, if there is one.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ifMatch, *keyCheck]
       responses: *ofWrite
   /tables/{table}/records/{hash_key}/{sort_key}/increment:
     post:
       operationId: incrementByPath
       summary: Add to a number, which starts at 0. Without ttl the record keeps its own.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *by, *decimal, *ttl]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *by, *decimal, *ttl, *keyCheck]
       responses: &ofIncrement {"200": *sum, default: *error}
   /tables/{table}/record:
     get:
       operationId: getRecord
       summary: Read a record with any keys.
-      parameters: [*table, *tableID, *maxAge, *hashKey, *sortKey, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *maxAge, *hashKey, *sortKey, *ifMatch, *ifNoneMatch, *keyCheck]
       responses: *ofGet
     put:
       operationId: putRecord
       summary: Write a record with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *newValue
       responses: *ofWrite
     patch:
       operationId: setTTL
       summary: Change the TTL of a record with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *newTTL, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *newTTL, *ifMatch, *keyCheck]
       responses: *ofWrite
     delete:
       operationId: deleteRecord
       summary: Delete a record with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ifMatch, *keyCheck]
       responses: *ofWrite
   /tables/{table}/record/increment:
     post:
       operationId: increment
       summary: Add to a number with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *by, *decimal, *ttl]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *by, *decimal, *ttl, *keyCheck]
       responses: *ofIncrement
   /tables/{table}/records/{hash_key}:
     get:
       operationId: listRecordsByPath
       summary: List the records of a hash key, in the order of their sort keys.
       parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts,
-        *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents]
+        *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents, *keyCheck]
       responses: &ofList {"200": *page, default: *error}
     delete:
       operationId: deleteRangeByPath
       summary: Delete a range of the records of a hash key, or all of them, in one atomic step.
       parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix,
-        &all {name: all, in: query, schema: {type: boolean}, description: Required in place of a range to delete every record of the hash key.}]
+        &all {name: all, in: query, schema: {type: boolean}, description: Required in place of a range to delete every record of the hash key.}, *keyCheck]
       responses: &ofDeleteRange {"204": {description: The range is empty now.}, default: *error}
   /tables/{table}/records:
     get:
       operationId: listRecords
       summary: Scan the table, or list the records of any hash key.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents, *keyCheck]
       responses: *ofList
     delete:
       operationId: deleteRange
       summary: Delete a range of the records of any hash key but the empty one.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *all]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *all, *keyCheck]
       responses: *ofDeleteRange
   /tables/{table}/count:
     get:
       operationId: countRecords
       summary: Count the records of a hash key or of the table.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *keyCheck]
       responses: &ofCount
         "200":
           description: The whole count, never a part of it.
@@ -816,7 +830,7 @@ paths:
         &args {name: args, in: query, schema: {type: string}, description: A JSON array with a value for each question mark.},
         &index {name: index, in: query, schema: {type: string}, description: The index to read. By default it is chosen by the filter.},
         &scan {name: scan, in: query, schema: {type: boolean}, description: Read the whole table if no index fits.},
-        {name: fields, in: query, schema: {type: string}, description: "The paths to return, with commas."}]
+        {name: fields, in: query, schema: {type: string}, description: "The paths to return, with commas."}, *keyCheck]
       responses: *ofList
     post:
       operationId: query
@@ -829,7 +843,7 @@ paths:
       operationId: countQueryByURL
       summary: Count the records that a query finds.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *where, *args, *index, *scan]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *where, *args, *index, *scan, *keyCheck]
       responses: *ofCount
     post:
       operationId: countQuery
@@ -881,7 +895,8 @@ paths:
         &if {name: if, in: query, schema: {type: string}, description: A filter that the record must pass.},
         &ifArgs {name: if_args, in: query, schema: {type: string}, description: A JSON array with the parameters of if.},
         &create {name: create, in: query, schema: {type: boolean}, description: A missing record starts as an empty object.},
-        &return {name: return, in: query, schema: {type: boolean}, description: Answer with the updated value.}]
+        &return {name: return, in: query, schema: {type: boolean}, description: Answer with the updated value.},
+        *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: &update {content: {application/json: {schema: {$ref: "#/components/schemas/Update"}}}}
       responses: &ofUpdate
         "200": {description: The updated value., headers: {ETag: *etag}, content: {application/json: {schema: {$ref: "#/components/schemas/Document"}}}}
@@ -892,7 +907,8 @@ paths:
       operationId: updateRecord
       summary: Change fields of a record whose keys are given in the query or in the body.
       parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *args, *set, *if, *ifArgs, *create, *return,
-        {name: hash_key, in: query, schema: {type: string}}, {name: sort_key, in: query, allowEmptyValue: true, schema: {type: string}}]
+        {name: hash_key, in: query, schema: {type: string}}, {name: sort_key, in: query, allowEmptyValue: true, schema: {type: string}},
+        *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *update
       responses: *ofUpdate
   /tables/{table}/batch:
@@ -901,6 +917,7 @@ paths:
       summary: Run several operations, independently, or atomically on one hash key.
       parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *maxAge, *base64, *documents]
       requestBody:
+        required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Batch"}
@@ -911,6 +928,7 @@ paths:
       summary: Run operations on up to 100 hash keys at one instant, if all conditions hold.
       parameters: [*table, *tableID, *idempotencyKey, *base64, *documents]
       requestBody:
+        required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Transaction"}
@@ -1029,18 +1047,21 @@ paths:
       operationId: login
       summary: Gives a browser a cookie, by which the next calls are made in the name of a user.
       requestBody:
+        required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Login"}
       responses:
         "200": {description: The cookie is set.}
-        "401": {description: "Wrong user, password or token."}
+        "401": {description: "Wrong user, password or token.", content: *consoleFailure}
+        default: *consoleError
   /logout:
     post:
       operationId: logout
       summary: Ends what login began.
       responses:
         "200": {description: The cookie is gone.}
+        default: *consoleError
   /cluster:
     get:
       operationId: getCluster
@@ -1051,6 +1072,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Cluster"}
+        default: *consoleError
   /history:
     get:
       operationId: getHistory
@@ -1065,7 +1087,9 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/History"}
-        "400": {description: A parameter is missing or out of range.}
+        "400": {description: A parameter is missing or out of range., content: *consoleFailure}
+        "404": {description: The table or the node does not exist., content: *consoleFailure}
+        default: *consoleError
   /heat:
     get:
       operationId: getHeat
@@ -1079,6 +1103,9 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Heat"}
+        "400": {description: A parameter is missing or out of range., content: *consoleFailure}
+        "404": {description: The table does not exist., content: *consoleFailure}
+        default: *consoleError
   /changes:
     get:
       operationId: getConsoleChanges
@@ -1092,15 +1119,19 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/ConsoleChanges"}
-        "403": {description: "The caller may not read the table, or the cluster hides contents."}
-        "409": {description: The table keeps no changes.}
-        "410": {description: The changes after the cursor are no longer kept.}
+        "400": {description: "The parameter table is missing, or the cursor is invalid.", content: *consoleFailure}
+        "403": {description: "The caller may not read the table, or the cluster hides contents.", content: *consoleFailure}
+        "404": {description: The table does not exist., content: *consoleFailure}
+        "409": {description: The table keeps no changes., content: *consoleFailure}
+        "410": {description: The changes after the cursor are no longer kept., content: *consoleFailure}
+        default: *consoleError
   /settings:
     get:
       operationId: listSettings
       summary: What can be set for a table.
       responses:
         "200": {description: "Name, form, default and meaning of each, and the input with which the console edits it."}
+        default: *consoleError
   /run:
     post:
       operationId: runCommand
@@ -1113,6 +1144,7 @@ paths:
         flag, - is an empty input, and hex:41 is one byte. The words after the word --literal are taken
         as they are. Programs that work with records are better served by /tables.
       requestBody:
+        required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/Command"}
@@ -1123,13 +1155,16 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/CommandResult"}
+        default: *consoleError
   /complete:
     post:
       operationId: completeCommand
       summary: What the last word of a line may become.
       requestBody:
+        required: true
         content:
           application/json:
             schema: {$ref: "#/components/schemas/PartialLine"}
       responses:
         "200": {description: "The last word, and the words that fit."}
+        default: *consoleError

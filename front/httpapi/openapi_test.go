@@ -20,7 +20,8 @@ type schema struct {
 }
 
 type content struct {
-	Content map[string]struct{ Schema *schema }
+	Required bool
+	Content  map[string]struct{ Schema *schema }
 }
 
 type described struct {
@@ -121,7 +122,8 @@ func (s *schema) members() []string {
 	for _, part := range s.AllOf {
 		names = append(names, part.members()...)
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names) // a part of allOf may narrow a member of another part
 }
 
 func TestEveryOperationHasAnIDOfItsOwn(t *testing.T) {
@@ -134,6 +136,28 @@ func TestEveryOperationHasAnIDOfItsOwn(t *testing.T) {
 		for method, operation := range methods {
 			require.False(t, taken[operation.OperationID], "%s %s", method, path)
 			taken[operation.OperationID] = true
+		}
+	}
+}
+
+func TestOpenAPIHasHeadersRequiredBodiesAndErrors(t *testing.T) {
+	var api struct {
+		Paths map[string]map[string]described
+	}
+	openapi.Load(t, &api)
+	optionalBody := strings.Fields(`putRecord putRecordByPath updateRecord updateRecordByPath createTable
+		readChanges pollGroup commitGroup leaveGroup`)
+	for path, methods := range api.Paths {
+		for _, o := range methods {
+			has := map[string]bool{}
+			for _, p := range o.Parameters {
+				has[p.Name] = true
+			}
+			require.Equal(t, has["hash_key"], has[keyCheckHeader], o.OperationID)
+			require.Equal(t, has["sort_key"] && !strings.HasSuffix(path, "/increment"), has["If-Match"], o.OperationID)
+			needsBody := o.RequestBody.Content != nil && !slices.Contains(optionalBody, o.OperationID)
+			require.Equal(t, needsBody, o.RequestBody.Required, o.OperationID)
+			require.Contains(t, o.Responses["default"].Content, "application/json", o.OperationID)
 		}
 	}
 }

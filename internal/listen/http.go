@@ -111,7 +111,7 @@ func Scheme(r *http.Request) string {
 // Match implements Front.
 func (f *HTTP) Match(first []byte) bool {
 	switch string(first) {
-	case "GET ", "HEAD", "POST", "PUT ", "PATC", "DELE", "OPTI":
+	case "GET ", "HEAD", "POST", "PUT ", "PATC", "DELE", "OPTI", "TRAC", "QUER":
 		return true
 	}
 	return false

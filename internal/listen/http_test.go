@@ -47,7 +47,7 @@ func TestEvictionDoesNotWaitForADeafPeer(t *testing.T) {
 func TestHandlerKnowsMethodAndScheme(t *testing.T) {
 	handler := func(w http.ResponseWriter, r *http.Request) { w.Header().Set("Seen", r.Method+" "+Scheme(r)) }
 	simulate(t, Options{TLS: testCertificate()}, handler, func(t *testing.T, s *Server) {
-		for _, method := range strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS") {
+		for _, method := range strings.Fields("GET HEAD POST PUT PATCH DELETE OPTIONS TRACE QUERY") {
 			require.Contains(t, s.visit(1, method+getRoot[3:]).got.String(), "Seen: "+method+" http\r\n")
 		}
 		secure := s.connectTLS(1).(*tls.Conn)
