@@ -75,6 +75,15 @@ dataOf(await arion.POST("/tables/{table}/record/update", {
   body: { ...order, set: "total += ?", args: [50], return: true },
 }));
 
+// The body of a single record is its raw value. By default, openapi-fetch would store "Ada" with its quotes,
+// and would fail to parse a value that is not JSON. Such calls therefore need bodySerializer and parseAs.
+const name = { path, query: { hash_key: order.hash_key, sort_key: "name" } };
+const put = await arion.PUT("/tables/{table}/record", { params: name, body: "Ada", bodySerializer: (body) => body });
+if (put.error) {
+  throw new Error(JSON.stringify(put.error));
+}
+console.log("name", dataOf(await arion.GET("/tables/{table}/record", { params: name, parseAs: "text" })));
+
 let cursor: string | undefined;
 do {
   const page: components["schemas"]["Page"] = dataOf(await arion.POST("/tables/{table}/query", {
