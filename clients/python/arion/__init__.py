@@ -7,6 +7,7 @@ orders.set("customer:17", "order/1042", {"status": "open", "total": 250})
 from . import aio
 from ._blocking import Batch, Client, Query, Table, Transaction, connect
 from ._feed import Change, ChangePage
+from ._models import model_codec
 from ._query import Group, Page, Tally
 from ._values import ALL_DECIMAL_JSON, BYTES, DECIMAL_JSON, JSON, TEXT, Codec, Duration, Key, Record
 from .errors import (
@@ -78,4 +79,5 @@ __all__ = [
     "WrongType",
     "aio",
     "connect",
+    "model_codec",
 ]

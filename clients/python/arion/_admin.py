@@ -5,7 +5,8 @@ import math
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import timedelta
-from typing import Self, Unpack
+from operator import itemgetter
+from typing import Any, Self, Unpack
 from urllib.parse import urlencode
 
 from ._async_transport import AsyncTransport
@@ -21,9 +22,8 @@ from .errors import ArionError, Denied, InvalidArgument, TableNotFound, TableRep
 INDEX_POLL_SECONDS = 0.2
 
 
-def _list(cluster: Cluster, target: str, member: str) -> Steps[list[Object]]:
-    answer = yield from cluster.read(Request("GET", target, attempt_timeout=PAGED))
-    return list(answer[member])
+def _member(cluster: Cluster, target: str, member: str) -> Steps[Any]:
+    return cluster.read(Request("GET", target, attempt_timeout=PAGED), itemgetter(member))
 
 
 def _create(cluster: Cluster, target: str, body: bytes = b"") -> Steps[None]:
@@ -51,7 +51,7 @@ def _remove(cluster: Cluster, collection: str, name: str, params: str = "", tabl
             raise
         member, removed = ("id", table_id) if table_id else ("name", name)
         with suppress(ArionError):
-            left = yield from _list(cluster, collection, collection.rpartition("/")[2])
+            left = yield from _member(cluster, collection, collection.rpartition("/")[2])
             if all(item[member] != removed for item in left):
                 return
         raise
@@ -70,6 +70,9 @@ class ClientSteps:
         self._transport = self._transport_type()
         self._cluster = Cluster(servers, self._transport.run, **options)
 
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {self._cluster}>"
+
     def _handle(self, name: str, codec: Codec, max_age: Duration) -> Handle:
         return Handle(self._cluster, "tables/" + segment(name), codec, math.floor(seconds(max_age) * 1000))
 
@@ -82,7 +85,7 @@ class ClientSteps:
     @public
     def tables(self) -> Steps[list[Object]]:
         """List the tables, each with its name, id, model, partitions, replicas and settings."""
-        return _list(self._cluster, "tables", "tables")
+        return _member(self._cluster, "tables", "tables")
 
     @public
     def create_table(
@@ -105,8 +108,8 @@ class ClientSteps:
         if reserve is not None:
             confirm += "&" + urlencode({"reserve": _setting_text(reserve)})
         try:
-            table = yield from self._cluster.read(Request("GET", "tables/" + segment(name), attempt_timeout=PAGED))
-            yield from _remove(self._cluster, "tables", name, confirm, table["id"])
+            table_id = yield from _member(self._cluster, "tables/" + segment(name), "id")
+            yield from _remove(self._cluster, "tables", name, confirm, table_id)
         except InvalidArgument:  # Servers of 0.12 take no table_id here.
             yield from _remove(self._cluster, "tables", name, confirm)
         except Denied:  # The user may lack only the right to see the table.
@@ -118,7 +121,7 @@ class AdminSteps(OnTable):
     @public
     def indexes(self) -> Steps[list[Object]]:
         """List the indexes, each with its name, paths, whether it is ready, and the percent that is built."""
-        return _list(self._cluster, self._table.path + "/indexes", "indexes")
+        return _member(self._cluster, self._table.path + "/indexes", "indexes")
 
     @public
     def create_index(self, name: str, *paths: str, sort_key_prefix: str = "", wait: bool = True) -> Steps[None]:
@@ -127,11 +130,11 @@ class AdminSteps(OnTable):
         yield from _create(self._cluster, target, to_json({"paths": paths, "sort_key_prefix": sort_key_prefix}))
         while wait:
             try:
-                index = yield from self._cluster.read(Request("GET", target, attempt_timeout=PAGED))
+                ready = yield from _member(self._cluster, target, "ready")
             except ArionError as error:
                 error.args = (f"the index was created, but was not seen to become ready: {error}",)
                 raise
-            if index["ready"]:
+            if ready:
                 return
             yield INDEX_POLL_SECONDS
 
@@ -143,7 +146,7 @@ class AdminSteps(OnTable):
     @public
     def groups(self) -> Steps[list[Object]]:
         """List the consumer groups, each with its name, state, lag_seconds and workers."""
-        return _list(self._cluster, self._table.path + "/groups", "groups")
+        return _member(self._cluster, self._table.path + "/groups", "groups")
 
     @public
     def create_group(self, name: str, start: Start = "now") -> Steps[None]:

@@ -19,6 +19,7 @@ from ._transport import (
     Transport,
     limit_unacknowledged,
     probing,
+    raise_if_from_signal,
     time_left,
 )
 
@@ -39,6 +40,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
         self._waiter: asyncio.Future[None] | None = None
         self._wake_at = 0.0
         self._timer: asyncio.TimerHandle | None = None  # It serves many requests, since a timer is costly.
+        self._timer_at = 0.0  # uvloop's handle has no when() if its delay rounds to 0 ms.
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
@@ -84,6 +86,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
             self._timer.cancel()
         self._timer = None
         if self._loop.time() < self._wake_at:
+            self._timer_at = self._wake_at
             self._timer = self._loop.call_at(self._wake_at, self._check_time)
         else:
             self._wake()
@@ -97,7 +100,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
         if not self.reader.response and not self._error:
             self._wake_at = self._loop.time() + step.next_wait()
             self._waiter = self._loop.create_future()
-            if not self._timer or self._timer.when() > self._wake_at:
+            if not self._timer or self._timer_at > self._wake_at:
                 self._check_time()
             await self._waiter
         if self._error and not self.reader.response:
@@ -136,6 +139,11 @@ class _LoopPool:
             connection.close()
             if isinstance(error, OSError):
                 self.idle.discard(step.server)
+            elif isinstance(error, Exception):
+                # Event loops also report broken connections in other ways, as uvloop does with RuntimeError.
+                # The request may have been sent, so the call must treat this as a lost reply.
+                raise_if_from_signal(error)
+                raise ConnectionError(f"the connection has failed: {error!r}") from error
             raise
         if connection.reader.keep_alive:
             self.idle.put(step.server, connection)

@@ -119,9 +119,9 @@ class BatchSteps(Operations[V]):
             raise
 
 
-class MultiGetSteps(OnTable):
+class MultiGetSteps(OnTable, Generic[V]):
     @public
-    def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, Any]]:
+    def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, V]]:
         """Return the values of those sort keys that exist. The reads are independent, as in a batch."""
         if isinstance(sort_keys, str | bytes):
             raise TypeError("sort_keys is a list of keys")

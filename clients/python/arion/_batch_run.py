@@ -3,12 +3,13 @@
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from ._cluster import DOUBTFUL_CODES, MAX_OPERATIONS, PAGED, TRANSIENT, VERDICTS, Request, Write
 from ._later_writes import UnfinishedWrites, current_writer, record_of
 from ._records import Handle, OnTable
-from ._transport import Steps
+from ._transport import Response, Steps
 from ._values import Object, bytes_member, decode, to_json
 from .errors import ArionError, DecodeError, PartialError, UnknownOutcome, _error_of
 
@@ -147,21 +148,28 @@ class BatchRun(OnTable):
             places, body = part.rest()
             call.skipped = places[0]
             request = Request("POST", self._table.path + "/batch", body, attempt_timeout=PAGED)
-            response = yield from call.complete(self._table.aged(request))
+            results = yield from call.parsed(self._table.aged(request), partial(self._results, part, places))
             self._table_id, call.pinned = call.table_id, True
-            was_in_doubt = call.in_doubt
             retry = None
-            for i, answer in zip(places, json.loads(response.body)["results"], strict=True):
-                if i in part.settled:
-                    continue
-                call.in_doubt |= call.writes and answer.get("code") in DOUBTFUL_CODES
-                result = self._result(part.operations[i]["op"], answer, was_in_doubt)
+            for i, (result, doubtful) in results.items():
+                call.in_doubt |= call.writes and doubtful
                 if isinstance(result, TRANSIENT) and result.code:
                     retry = retry or result
                 else:
                     part.settled[i] = result
             if retry:
                 yield from call.recover(retry)
+
+    def _results(self, part: _Part, places: Sequence[int], response: Response) -> dict[int, tuple[Any, bool]]:
+        """Return the result of each unsettled operation by its place, and whether its outcome is unknown."""
+        return {
+            i: (
+                self._result(part.operations[i]["op"], answer, part.call.in_doubt),
+                answer.get("code") in DOUBTFUL_CODES,
+            )
+            for i, answer in zip(places, json.loads(response.body)["results"], strict=True)
+            if i not in part.settled
+        }
 
     def _result(self, op: str, answer: Object, in_doubt: bool) -> Any:
         if "code" in answer:

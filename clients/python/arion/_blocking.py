@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 
 @with_methods
-class Query(QuerySteps, Blocking):
+class Query(QuerySteps[V], Blocking):
     """Selects records. Nothing is read until it is used, and a loop holds one page at a time."""
 
     def split(self, parts: int) -> list[Self]:
@@ -30,7 +30,7 @@ class Query(QuerySteps, Blocking):
         queries: list[Self] = self._cluster.run(self._split(parts))
         return queries
 
-    def __iter__(self) -> Iterator[Record]:
+    def __iter__(self) -> Iterator[Record[V]]:
         cursor, taken = None, 0
         while True:
             page = self._cluster.run(self._next_page(cursor, taken))
@@ -51,10 +51,10 @@ class Transaction(TransactionSteps[V], Blocking):
 
 
 @with_methods
-class Table(TableSteps[Query, Batch[V], V], Blocking):
+class Table(TableSteps[Query[V], Batch[V], V], Blocking):
     """A handle on a table, from `Client.table`."""
 
-    _query_type = Query
+    _query_type: type[Query] = Query
     _batch_type: type[Batch] = Batch
 
     def transact(self, function: Callable[[Transaction[V]], T]) -> T:
@@ -80,7 +80,7 @@ class Table(TableSteps[Query, Batch[V], V], Blocking):
     def consume(
         self,
         group: str,
-        handler: Callable[[Change], object],
+        handler: Callable[[Change[V]], object],
         *,
         stop: threading.Event | None = None,
         **options: Unpack[FeedOptions],

@@ -32,6 +32,7 @@ class public(Generic[P, T]):
         self.steps = steps
         self._blocking = _described_as(blocking, steps)
         self._awaited = _described_as(awaited, steps)
+        del self._awaited.__wrapped__  # Newer versions of unittest.mock would follow it, and find no coroutine.
 
     @overload
     def __get__(self, instance: None, owner: type) -> Self: ...

@@ -17,7 +17,7 @@ from urllib.parse import quote
 
 from . import errors
 from ._servers import Servers
-from ._transport import CONNECT_TIMEOUT, NotSent, Response, Send, Server, Steps
+from ._transport import CONNECT_TIMEOUT, NotSent, Response, Send, Server, Steps, T, raise_if_from_signal
 from ._values import Duration, Object, seconds
 
 DEFAULT_TIMEOUT = 30.0
@@ -119,21 +119,27 @@ class Cluster:
     def __getstate__(self) -> Object:
         return self.__dict__ | {"table_ids": {}}  # The receiver has to ask for the cluster's time too.
 
-    def read(self, request: Request) -> Steps[Object]:
-        """Return the JSON answer to a request that changes no record."""
-        response = yield from Call(self).complete(request)
-        return json.loads(response.body) if response.body else {}
+    def read(self, request: Request, parse: Callable[[Object], T]) -> Steps[T]:
+        """Send a request that changes no record, and return what `parse` makes of its JSON answer."""
+        return Call(self).parsed(request, lambda response: parse(json.loads(response.body)))
+
+    def __str__(self) -> str:
+        return ",".join(name.given.address for name in self.servers.names)
 
     def table_id(self, table: str, deadline: float | None = None) -> Steps[int]:
         table_id = self.table_ids.get(table)
         if table_id is None:
             call = Call(self)
             call.deadline = deadline or call.deadline
-            response = yield from call.complete(Request("GET", table + "/identity"))
-            identity = json.loads(response.body)
-            self.servers.clock_offset = identity["time_ms"] / 1000 - time.monotonic()
-            table_id = self.table_ids[table] = int(identity["table_id"])
+            table_id, now = yield from call.parsed(Request("GET", table + "/identity"), _identity_of)
+            self.servers.clock_offset = now - time.monotonic()
+            self.table_ids[table] = table_id
         return table_id
+
+
+def _identity_of(response: Response) -> tuple[int, float]:
+    identity = json.loads(response.body)
+    return int(identity["table_id"]), identity["time_ms"] / 1000
 
 
 def _failure_of(response: Response, server: Server) -> errors.ArionError:
@@ -171,11 +177,27 @@ class Call:
         self._unfit: frozenset[int] = frozenset()  # names that will not take the request, however often it is sent
 
     def complete(self, request: Request) -> Steps[Response]:
+        return self.parsed(request, lambda response: response)
+
+    def parsed(self, request: Request, parse: Callable[[Response], T]) -> Steps[T]:
+        """Complete the call, and return what `parse` makes of its response."""
         while True:
             try:
-                return (yield from self.attempt(request))
+                response = yield from self.attempt(request)
+                return self._parse(response, parse)
             except errors.ArionError as error:
                 yield from self.recover(error)
+
+    def _parse(self, response: Response, parse: Callable[[Response], T]) -> T:
+        """Treat a malformed success, such as a proxy's own page, as a lost reply, and move on to the other servers."""
+        try:
+            return parse(response)
+        except (ValueError, LookupError, TypeError, AttributeError) as cause:
+            raise_if_from_signal(cause)
+            self.in_doubt |= self.writes
+            self._unfit |= {self._name}
+            message = f"{self._server} has sent a malformed answer ({cause!r:.100}): {response.body[:200]!r}"
+            raise errors.Unavailable(message) from cause
 
     def attempt(self, request: Request) -> Steps[Response]:
         if len(request.target) > MAX_URL:

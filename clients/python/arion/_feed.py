@@ -7,15 +7,16 @@ import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
-from typing import Any, Literal, NamedTuple, TypedDict, Unpack
+from dataclasses import InitVar, dataclass, field
+from typing import Any, Generic, Literal, NamedTuple, TypedDict, Unpack
 from urllib.parse import urlencode
 
 from ._calls import public
 from ._cluster import PAGED, QUICK, Call, Cluster, Request, check_options, log, segment
+from ._json import Envelope
 from ._records import Handle, OnTable
-from ._transport import Steps
-from ._values import Codec, Object, bytes_member, decode, key_member, to_json
+from ._transport import Response, Steps
+from ._values import JSON, Codec, Object, V, bytes_member, decode, key_member, to_json
 from .errors import ArionError, Unavailable
 
 # The lease is Lease in kv/feed/group. It leaves time to fail over in a renewal.
@@ -25,6 +26,8 @@ POLL_SECONDS = 1
 # A worker commits, stops and hands over slots only between pages. So it asks for what it handles in about this time.
 PAGE_SECONDS = 5.0
 FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
+# A cancelled worker tries to leave its group only for this long, because its caller is waiting.
+CANCELLED_LEAVE_SECONDS = 1.0
 
 Start = Literal["now", "oldest", "copy"]
 
@@ -36,11 +39,11 @@ class FeedOptions(TypedDict, total=False):
     where: str
     args: Sequence[Any]
     departures: bool
-    limit: int
+    limit: int | None
 
 
 @dataclass
-class Change:
+class Change(Envelope, Generic[V]):
     """A change of a record. `id` is the same in each delivery, and `details` has all that the server has sent."""
 
     id: str
@@ -48,27 +51,30 @@ class Change:
     hash_key: str
     sort_key: str
     details: Object = field(repr=False)
-    _codec: Codec = field(repr=False, compare=False)
+    _codec: InitVar[Codec[Any]] = JSON  # See Record.
+
+    def __post_init__(self, _codec: Codec[Any]) -> None:
+        vars(self)["_codec"] = _codec
 
     @property
-    def value(self) -> Any:
+    def value(self) -> V | Any:
         """The value of a put, and otherwise None."""
         return self._decode("value")
 
     @property
-    def old_value(self) -> Any:
+    def old_value(self) -> V | Any:
         """The value before the change, if there was one and the table keeps old values."""
         return self._decode("old_value")
 
     def _decode(self, member: str) -> Any:
         raw = bytes_member(self.details, member)
-        return None if raw is None else decode(self._codec, raw)
+        return None if raw is None else decode(vars(self)["_codec"], raw)
 
 
-class ChangePage(NamedTuple):
+class ChangePage(NamedTuple, Generic[V]):
     """Some changes, and the cursor behind them."""
 
-    changes: list[Change]
+    changes: list[Change[V]]
     cursor: str
 
 
@@ -82,10 +88,15 @@ def _read(
     check_options(options, FeedOptions)
     # The first request does not wait: if its reply were lost, "now" would be later for the next attempt.
     params: Object = {**options, "wait": 0 if cursor is None else min(wait, int(call.cluster.timeout / 2))}
+    if options.get("limit") is None:
+        params.pop("limit", None)
     if "args" in options:
         params["args"] = to_json(options["args"])
     request = request._replace(body=to_json(_progress(cursor)))
-    response = yield from call.complete(request.with_params(urlencode(params)))
+    return (yield from call.parsed(request.with_params(urlencode(params)), lambda response: _page_of(response, codec)))
+
+
+def _page_of(response: Response, codec: Codec) -> ChangePage:
     answer = json.loads(response.body)
     changes = [
         Change(item["id"], item["change"], key_member(item, "hash_key"), key_member(item, "sort_key"), item, codec)
@@ -94,9 +105,11 @@ def _read(
     return ChangePage(changes, answer["cursor"])
 
 
-class FeedSteps(OnTable):
+class FeedSteps(OnTable, Generic[V]):
     @public
-    def changes(self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]) -> Steps[ChangePage]:
+    def changes(
+        self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]
+    ) -> Steps[ChangePage[V]]:
         """Return the changes after a cursor, waiting some seconds for one. Without a cursor, begin at `start`.
 
         The options are start ("now", "oldest" or "copy"), limit, and for a filter where, args and departures.
@@ -122,7 +135,8 @@ class Worker(OnTable):
         super().__init__(table)
         self._path = f"{table.path}/groups/{segment(group)}"
         self._name = urlencode({"worker": f"{socket.gethostname()[:60]}-{secrets.token_hex(6)}"})
-        self._max_limit = options.get("limit", DEFAULT_LIMIT)
+        limit = options.get("limit")
+        self._max_limit = DEFAULT_LIMIT if limit is None else limit
         self._options = options.copy()
         self._options["limit"] = min(self._max_limit, FIRST_LIMIT)
         self._cursor: str | None = None  # behind the last page that was handled whole
@@ -192,11 +206,13 @@ class Worker(OnTable):
         elif error.code in ("fenced", "no_group"):
             self._lost = page
 
-    def leave(self) -> Steps[None]:
+    def leave(self, cancelled: bool = False) -> Steps[None]:
         if self._cursor is None and self._page is None:
             return
         body = to_json(_progress(self._cursor) | {"failure": self._failure})
-        call = _WorkerCall(self._cluster, PAGED, lambda: not self._has_lease())
+        timeout = CANCELLED_LEAVE_SECONDS if cancelled else PAGED
+        cluster = self._cluster.with_timeout(timeout) if cancelled else self._cluster  # Attempts get shorter too.
+        call = _WorkerCall(cluster, timeout, lambda: not self._has_lease())
         yield from self._report(call, self._request("leave", body))
 
     def _report(self, call: Call, request: Request) -> Steps[ArionError | None]:

@@ -1,5 +1,6 @@
 """Ranges, scans and queries, with their counts, aggregates and changes by filter."""
 
+import importlib
 import inspect
 import json
 import secrets
@@ -7,13 +8,16 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, Self, TypedDict
+from numbers import Integral
+from typing import Any, Generic, NamedTuple, Self, TypedDict
 
 from ._batch import BatchSteps
 from ._calls import Blocking, public
 from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
+from ._frames import column_names, row_of
+from ._models import ModelCodec
 from ._records import Handle, OnTable
-from ._transport import NEEDS_AIO, Returned, Steps
+from ._transport import NEEDS_AIO, Response, Returned, Steps
 from ._values import (
     ALL_DECIMAL_JSON,
     DECIMAL_JSON,
@@ -21,6 +25,7 @@ from ._values import (
     Key,
     Object,
     Record,
+    V,
     bytes_member,
     key_member,
     put_member,
@@ -39,39 +44,41 @@ from .errors import (
 PAGE_RECORDS = 1000
 MAX_PAGE_RECORDS = 10_000
 PAGE_BYTES = 1 << 20
+# These options only shape a list of records.
+SHAPING = ("order_by", "reverse", "fields", "keys_only")
 
 
 class Selection(TypedDict, total=False):
-    """The keyword arguments of `Table.query`, `Table.range` and `Table.scan`."""
+    """The keyword arguments of `Table.query`, `Table.range` and `Table.scan`. For a read, None means absent."""
 
     hash_key: Key
-    hash_key_prefix: Key
-    hash_key_suffix: Key
-    hash_key_contains: Key
-    sort_key_from: Key
-    sort_key_below: Key
-    sort_key_prefix: Key
-    sort_key_suffix: Key
-    sort_key_contains: Key
-    index: str
-    scan: bool
-    order_by: str | Sequence[str]
-    reverse: bool
-    fields: str | Sequence[str]
-    keys_only: bool
-    limit: int
+    hash_key_prefix: Key | None
+    hash_key_suffix: Key | None
+    hash_key_contains: Key | None
+    sort_key_from: Key | None
+    sort_key_below: Key | None
+    sort_key_prefix: Key | None
+    sort_key_suffix: Key | None
+    sort_key_contains: Key | None
+    index: str | None
+    scan: bool | None
+    order_by: str | Sequence[str] | None
+    reverse: bool | None
+    fields: str | Sequence[str] | None
+    keys_only: bool | None
+    limit: int | None
 
 
 @dataclass
-class Page:
+class Page(Generic[V]):
     """Some records of a query. There may be more as long as `cursor` is set, even after an empty page."""
 
-    records: list[Record]
+    records: list[Record[V]]
     cursor: str | None
     index: str | None
     examined: int
 
-    def __iter__(self) -> Iterator[Record]:
+    def __iter__(self) -> Iterator[Record[V]]:
         return iter(self.records)
 
 
@@ -105,30 +112,39 @@ def _as_list(items: Any) -> Any:
 def members_of(options: Selection, **fixed: Any) -> Object:
     check_options(options, Selection)
     members: Object = {}
-    for name, value in dict(**options, **fixed).items():
-        if name.startswith(("hash_key", "sort_key")):
+    given: Object = {**options}
+    for name, value in dict(**given, **fixed).items():
+        if name == "hash_key" and value is None:
+            raise TypeError("hash_key is None; give a key, or leave it out to select all hash keys")
+        if name.startswith(("hash_key", "sort_key")) and value is not None:
             put_member(members, name, value)
         else:
             members[name] = deepcopy(_as_list(value) if name in ("order_by", "fields") else value)
-    limit = options.get("limit", 1)
-    if not isinstance(limit, int) or limit < 1:
+    limit = options.get("limit")
+    if limit is not None and not (isinstance(limit, Integral) and int(limit) >= 1):
         raise InvalidArgument(f"the limit must be a positive integer, unlike {limit!r}")
     return members
 
 
-class QuerySteps(OnTable):
+class QuerySteps(OnTable, Generic[V]):
     _was_read = False
+    _unset: Sequence[str] = ()  # the options that were given as None
 
     def __init__(self, table: Handle, members: Object, table_id: int = 0) -> None:
         super().__init__(table)
-        self._members = members
+        self._unset = [name for name, value in members.items() if value is None and name in Selection.__annotations__]
+        self._members = {name: value for name, value in members.items() if name not in self._unset}
         self._table_id = table_id  # unless 0, the only table that the query may use
+
+    def __repr__(self) -> str:
+        members = "".join(f", {name}={value!r}" for name, value in self._members.items() if value != ())
+        return f"<{type(self).__name__} of {self._table.name!r}{members}>"
 
     def _split(self, parts: int) -> Steps[list[Self]]:
         if parts < 1 or self._members.keys() & {"parts", "limit"}:
             raise InvalidArgument("a query without a limit can be split once, into one part or more")
         table_id = yield from self._current_table_id()
-        members = (self._members | {"part": part, "parts": parts} for part in range(parts))
+        members = (self._members | dict.fromkeys(self._unset) | {"part": part, "parts": parts} for part in range(parts))
         return [type(self)(self._table, each, table_id) for each in members]
 
     def _current_table_id(self) -> Steps[int]:
@@ -142,15 +158,14 @@ class QuerySteps(OnTable):
 
     def _unordered(self) -> Object:
         """Return the members without those that only shape a list of records."""
-        shaping = ("order_by", "reverse", "fields", "keys_only")
-        return {name: value for name, value in self._members.items() if name not in shaping}
+        return {name: value for name, value in self._members.items() if name not in SHAPING}
 
     @public
-    def page(self, cursor: str | None = None) -> Steps[Page]:
+    def page(self, cursor: str | None = None) -> Steps[Page[V]]:
         """Return the first page, or the one after a cursor. It has at most `limit` records, by default 1,000."""
         return self._next_page(cursor, 0)
 
-    def _next_page(self, cursor: str | None, taken: int) -> Steps[Page]:
+    def _next_page(self, cursor: str | None, taken: int) -> Steps[Page[V]]:
         self._was_read = True
         ordered = "order_by" in self._members  # Without an index, each page reads all records that match.
         limit = MAX_PAGE_RECORDS if ordered and taken else PAGE_RECORDS
@@ -159,11 +174,13 @@ class QuerySteps(OnTable):
         members = self._members | {"limit": limit, "cursor": cursor or ""}
         if not ordered:
             members["max_bytes"] = PAGE_BYTES
-        answer = yield from self._cluster.read(self._request("/query", members, SLOW if ordered else PAGED))
+        return self._cluster.read(self._request("/query", members, SLOW if ordered else PAGED), self._page)
+
+    def _page(self, answer: Object) -> Page[V]:
         records = [self._record(found) for found in answer["records"]]
         return Page(records, answer.get("cursor"), answer.get("index"), answer["examined"])
 
-    def _record(self, found: Object) -> Record:
+    def _record(self, found: Object) -> Record[V]:
         keys = key_member(found, "hash_key"), key_member(found, "sort_key")
         version = int(found.get("version", 0))
         return Record(*keys, bytes_member(found, "value"), version, found.get("ttl"), self._table.codec)
@@ -171,30 +188,58 @@ class QuerySteps(OnTable):
     def _ends(self, page: Page, taken: int) -> bool:
         return page.cursor is None or taken == self._members.get("limit")
 
+    def _rows(self, keys: bool) -> Steps[list[Object]]:
+        rows: list[Object] = []
+        cursor = None
+        while True:
+            page = yield from self._next_page(cursor, len(rows))
+            rows += (row_of(record, keys) for record in page)
+            if self._ends(page, len(rows)):
+                return rows
+            cursor = page.cursor
+
+    @public
+    def to_pandas(self, *, keys: bool = True) -> Steps[Any]:
+        """Return all records as a pandas DataFrame: hash_key, sort_key, and a column for each field."""
+        pandas = importlib.import_module("pandas")
+        rows = yield from self._rows(keys)
+        return pandas.DataFrame(rows, columns=column_names(rows, keys))
+
+    @public
+    def to_polars(self, *, keys: bool = True) -> Steps[Any]:
+        """Return all records as a Polars DataFrame: hash_key, sort_key, and a column for each field."""
+        polars = importlib.import_module("polars")
+        rows = yield from self._rows(keys)
+        # By default, Polars would infer the types from the first 100 rows only.
+        return polars.DataFrame(rows, schema=column_names(rows, keys), infer_schema_length=None)
+
     @public
     def count(self) -> Steps[int]:
         """Return the number of records, which the servers count."""
-        answer = yield from self._cluster.read(self._request("/query/count", self._unordered()))
-        return int(answer["count"])
+        return self._cluster.read(self._request("/query/count", self._unordered()), lambda answer: int(answer["count"]))
 
     @public
     def aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
         """Return aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
         given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
         members = self._members | {name: items for name, items in given.items() if items}
-        response = yield from Call(self._cluster).complete(self._request("/query/aggregate", members))
-        codec = self._table.codec if self._table.codec in (DECIMAL_JSON, ALL_DECIMAL_JSON) else JSON
+        return Call(self._cluster).parsed(self._request("/query/aggregate", members), self._groups)
+
+    def _groups(self, response: Response) -> list[Group]:
+        codec = self._table.codec
+        if codec not in (DECIMAL_JSON, ALL_DECIMAL_JSON):
+            codec = DECIMAL_JSON if isinstance(codec, ModelCodec) else JSON
         return [Group(row["keys"], row["values"], row["skipped"]) for row in codec.decode(response.body)["groups"]]
 
     @public
     def explain(self) -> Steps[Object]:
         """Return the `index` that the query would use, the `reason`, the `order` and the number of `shards`."""
-        return self._cluster.read(self._request("/query/explain", self._members, PAGED))
+        return self._cluster.read(self._request("/query/explain", self._members, PAGED), dict)
 
     @public
     def update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
         """Update each record that passes the filter, at most once."""
-        self._check_progress(progress)
+        self._check_change(progress)
         if "limit" in self._members:
             return self._change_first({"op": "update", "set": actions, "args": args}, progress)
         return self._change("/query/update", {"set": actions, "set_args": args}, progress)
@@ -202,7 +247,7 @@ class QuerySteps(OnTable):
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
         """Delete each record that passes the filter, with all its fields."""
-        self._check_progress(progress)
+        self._check_change(progress)
         if self._members.get("fields") and not self._was_read:  # Otherwise the option has served that read.
             message = 'delete() ignores fields= and deletes whole records; update("remove NAME") removes a field'
             warnings.warn(message, stacklevel=3)
@@ -210,8 +255,11 @@ class QuerySteps(OnTable):
             return self._change_first({"op": "delete"}, progress)
         return self._change("/query/delete", {}, progress)
 
-    def _check_progress(self, progress: object) -> None:
-        """Before any record is changed, refuse a callback that this client cannot run."""
+    def _check_change(self, progress: object) -> None:
+        """Refuse a None that could widen the change, and a callback that this client cannot run."""
+        for name in self._unset:
+            if name not in SHAPING or ("limit" in self._members and name in ("order_by", "reverse")):
+                raise InvalidArgument(f"{name} is None; for a change by filter, give it a value or leave it out")
         if isinstance(self, Blocking) and inspect.iscoroutinefunction(progress):
             raise TypeError(NEEDS_AIO)
 
@@ -292,10 +340,14 @@ class QuerySteps(OnTable):
         return tally
 
 
+def _tally_of(response: Response) -> Object:
+    answer: Object = json.loads(response.body)
+    return answer | {name: int(answer[name]) for name in ("changed", "skipped", "failed", "unknown")}
+
+
 def _change_page(call: Write, request: Request) -> Steps[Object]:
     while True:
-        response = yield from call.complete(request._replace(attempt_timeout=SLOW))
-        answer: Object = json.loads(response.body)
+        answer = yield from call.parsed(request._replace(attempt_timeout=SLOW), _tally_of)
         if not answer.get("stopped") or not isinstance(_error_of(answer), TRANSIENT):
             return answer
         call.in_doubt = True

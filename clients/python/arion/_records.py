@@ -3,14 +3,14 @@
 import operator
 import re
 from collections.abc import Callable, Sequence
-from typing import Any, Generic, NamedTuple
+from typing import Any, Generic, NamedTuple, cast
 from urllib.parse import quote_from_bytes, unquote
 from zlib import crc32
 
 from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
 from ._later_writes import noting
-from ._transport import Response, Steps
+from ._transport import Response, Steps, T
 from ._values import (
     Codec,
     Duration,
@@ -37,6 +37,10 @@ class Handle(NamedTuple):
     codec: Codec
     max_age_ms: int = 0
 
+    @property
+    def name(self) -> str:
+        return unquote(self.path.removeprefix("tables/"))
+
     def request(
         self, method: str, resource: str, keys: tuple[Key, Key], params: str = "", body: bytes = b"", headers: str = ""
     ) -> Request:
@@ -47,15 +51,17 @@ class Handle(NamedTuple):
     def aged(self, request: Request) -> Request:
         return request.with_params(f"max_age_ms={self.max_age_ms}") if self.max_age_ms else request
 
-    def fetch(self, request: Request) -> Steps[Response | None]:
+    def fetch(self, request: Request, parse: Callable[[Response], T]) -> Steps[T | None]:
         try:
-            return (yield from Call(self.cluster).complete(request))
+            return (yield from Call(self.cluster).parsed(request, parse))
         except RecordNotFound:
             return None
 
-    def write(self, request: Request, operations: Callable[[], list[Object]]) -> Steps[Response]:
+    def write(
+        self, request: Request, parse: Callable[[Response], T], operations: Callable[[], list[Object]]
+    ) -> Steps[T]:
         """Send a write. `operations` describes it as a batch would, and is called only after a batch has failed."""
-        return noting(Write(self.cluster, self.path).complete(request), self.cluster, self.path, operations)
+        return noting(Write(self.cluster, self.path).parsed(request, parse), self.cluster, self.path, operations)
 
 
 class OnTable:
@@ -83,14 +89,29 @@ def _key_check(hash_key: Key, sort_key: Key | None = None) -> str:
     return f"Arion-Key-Check: {sums.hex('.', 4)}\r\n"
 
 
+def _body_of(response: Response) -> bytes:
+    return response.body
+
+
 def version_of(response: Response) -> int:
     return int((response.header(b"etag") or b"0").removeprefix(b"W/").strip(b'"'))
+
+
+def _sum_of(response: Response) -> int:
+    return int(response.body)
 
 
 def _precondition(version: int | None) -> str:
     if version is None:
         return ""
     return "If-None-Match: *\r\n" if version == 0 else f'If-Match: "{version:d}"\r\n'
+
+
+def _document_of(response: Response) -> bytes:
+    """Return the result of an update. Without this check, a proxy's page would be reported as an applied update."""
+    if not response.body.startswith(b"{") and not version_of(response):
+        raise ValueError("it has neither a document nor a version")
+    return response.body
 
 
 def _ttl_param(ttl: Duration | None) -> str:
@@ -114,32 +135,38 @@ class RecordSteps(OnTable, Generic[V]):
     @property
     def name(self) -> str:
         """The name of the table."""
-        return unquote(self._table.path.removeprefix("tables/"))
+        return self._table.name
 
-    def _fetch(self, hash_key: Key, sort_key: Key) -> Steps[Response | None]:
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r} on {self._cluster}>"
+
+    def _fetch(self, hash_key: Key, sort_key: Key, parse: Callable[[Response], T]) -> Steps[T | None]:
         table = self._table
-        return table.fetch(table.aged(table.request("GET", "record", (hash_key, sort_key))))
+        return table.fetch(table.aged(table.request("GET", "record", (hash_key, sort_key))), parse)
 
-    def _write(self, request: Request, hash_key: Key, sort_key: Key, **operation: object) -> Steps[Response]:
-        return self._table.write(request, lambda: [with_keys(operation, hash_key, sort_key)])
+    def _write(
+        self, request: Request, parse: Callable[[Response], T], hash_key: Key, sort_key: Key, **operation: object
+    ) -> Steps[T]:
+        return self._table.write(request, parse, lambda: [with_keys(operation, hash_key, sort_key)])
 
+    # Any stands for the default. With None in its place, type checkers would reject the use of a record that the
+    # program knows to exist.
     @public
-    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[V | Any]:
         """Return a record's value, or `default` if there is no record."""
-        response = yield from self._fetch(hash_key, sort_key)
-        return decode(self._table.codec, response.body) if response else default
+        raw = yield from self._fetch(hash_key, sort_key, _body_of)
+        return default if raw is None else decode(self._table.codec, raw)
 
     @public
-    def get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record | None]:
+    def get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record[V] | None]:
         """Return a record with its version and TTL, or None."""
-        response = yield from self._fetch(hash_key, sort_key)
-        if not response:
-            return None
-        left = response.header(b"arion-ttl")
-        ttl = int(left) if left else None
-        return Record(
-            key_text(hash_key), key_text(sort_key), response.body, version_of(response), ttl, self._table.codec
-        )
+        keys = key_text(hash_key), key_text(sort_key)
+
+        def record_of(response: Response) -> Record[V]:
+            left = response.header(b"arion-ttl")
+            return Record(*keys, response.body, version_of(response), int(left) if left else None, self._table.codec)
+
+        return self._fetch(hash_key, sort_key, record_of)
 
     @public
     def set(
@@ -149,20 +176,19 @@ class RecordSteps(OnTable, Generic[V]):
         table = self._table
         body, headers = table.codec.encode(value), _precondition(if_version)
         request = table.request("PUT", "record", (hash_key, sort_key), _ttl_param(ttl), body, headers)
-        response = yield from table.write(request, lambda: [_as_put(hash_key, sort_key, body, ttl)])
-        return version_of(response)
+        return (yield from table.write(request, version_of, lambda: [_as_put(hash_key, sort_key, body, ttl)]))
 
     @public
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
         """Delete a record, if there is one."""
         request = self._table.request("DELETE", "record", (hash_key, sort_key), headers=_precondition(if_version))
-        yield from self._write(request, hash_key, sort_key, op="delete")
+        yield from self._write(request, _body_of, hash_key, sort_key, op="delete")
 
     @public
     def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
         """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
         request = self._table.request("PATCH", "record", (hash_key, sort_key), _ttl_param(ttl) or "&ttl=none")
-        yield from self._write(request, hash_key, sort_key, op="expire")
+        yield from self._write(request, _body_of, hash_key, sort_key, op="expire")
 
     @public
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
@@ -170,8 +196,7 @@ class RecordSteps(OnTable, Generic[V]):
         by = operator.index(by)
         params = f"&by={by:d}&decimal" + _ttl_param(ttl)
         request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
-        response = yield from self._write(request, hash_key, sort_key, op="increment", by=by)
-        return int(response.body)
+        return (yield from self._write(request, _sum_of, hash_key, sort_key, op="increment", by=by))
 
     @public
     def update(
@@ -183,19 +208,16 @@ class RecordSteps(OnTable, Generic[V]):
         where: str | None = None,
         where_args: Sequence[Any] = (),
         create: bool = False,
-    ) -> Steps[Any]:
+    ) -> Steps[V]:
         """Change fields of a document atomically, if it passes the filter `where`, and return the new value."""
         members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
         body = to_json(with_keys(members, hash_key, sort_key))
         request = Request("POST", self._table.path + "/record/update", body)
-        response = yield from self._write(request, hash_key, sort_key, op="update")
+        raw = yield from self._write(request, _document_of, hash_key, sort_key, op="update")
         try:
-            return decode(self._table.codec, response.body)
+            return cast(V, decode(self._table.codec, raw))
         except DecodeError as error:
             error.args, error.applied = (f"the update was applied, but {error}",), True
-            raise
-        except Exception as error:
-            error.add_note("The update was applied, but the codec has failed on its result.")
             raise
 
     @public
@@ -206,4 +228,6 @@ class RecordSteps(OnTable, Generic[V]):
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
         target = f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}"
         request = Request("DELETE", target, headers=_key_check(hash_key))
-        yield from self._table.write(request, lambda: [{**bounds, "op": "delete_range", "hash_key": hash_key}])
+        yield from self._table.write(
+            request, _body_of, lambda: [{**bounds, "op": "delete_range", "hash_key": hash_key}]
+        )

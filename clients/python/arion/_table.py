@@ -14,7 +14,7 @@ Q = TypeVar("Q", bound=QuerySteps)
 B = TypeVar("B", bound=BatchSteps)
 
 
-class TableSteps(RecordSteps[V], MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps, Generic[Q, B, V]):
+class TableSteps(RecordSteps[V], MultiGetSteps[V], OutcomeSteps, FeedSteps[V], AdminSteps, Generic[Q, B, V]):
     _query_type: type[Q]
     _batch_type: type[B]
 

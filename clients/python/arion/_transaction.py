@@ -11,7 +11,7 @@ from urllib.parse import quote
 from ._batch import Operations
 from ._batch_run import get_of
 from ._calls import public
-from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write, log
+from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Request, Write, log
 from ._later_writes import noting
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
@@ -64,16 +64,16 @@ class TransactionSteps(Operations[V]):
                 table_id = yield from self._cluster.table_id(self._table.path)
                 self._table_id = self._table_id or table_id
                 request = self._table.request("GET", "record", (hash_key, sort_key), f"&table_id={self._table_id}")
-                response = yield from self._table.fetch(request)
+                found = yield from self._table.fetch(request, lambda response: (response.body, version_of(response)))
             except ArionError as error:
                 self._failed_read = error  # It ends the run even if the function catches it.
                 raise
-            self._reads.append(with_keys({"version": str(version_of(response) if response else 0)}, hash_key, sort_key))
-            self._seen[record] = response.body if response else None
+            self._seen[record], version = found or (None, 0)
+            self._reads.append(with_keys({"version": str(version)}, hash_key, sort_key))
         return self._seen[record]
 
     @public
-    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[V | Any]:
         """Return a value as the transaction has read or written it, or `default` if there is no record."""
         raw = yield from self._read(hash_key, sort_key)
         return default if raw is None else decode(self._table.codec, raw)
@@ -149,7 +149,8 @@ class TransactionSteps(Operations[V]):
         key = secrets.token_hex(16)
         call = Write(self._cluster, self._table.path, self._table_id, key)
         call.writes = bool(writes)
-        steps = call.complete(Request("POST", self._table.path + "/transaction", to_json(body)))
+        request = Request("POST", self._table.path + "/transaction", to_json(body))
+        steps = call.parsed(request, lambda response: json.loads(response.body))
         try:
             yield from noting(steps, self._cluster, self._table.path, lambda: writes)
         except UnknownOutcome as error:
@@ -163,5 +164,4 @@ class OutcomeSteps(OnTable):
         """Settle the UnknownOutcome of a transaction, within ten minutes. If it is not done, it never will be."""
         table_id, _, key = quote(transaction_id, safe="").partition(".")
         target = f"{self._table.path}/transaction/outcome?table_id={table_id}&id={key}"
-        response = yield from Call(self._cluster).complete(Request("POST", target, attempt_timeout=PAGED))
-        return bool(json.loads(response.body)["done"])
+        return self._cluster.read(Request("POST", target, attempt_timeout=PAGED), lambda answer: bool(answer["done"]))

@@ -157,7 +157,7 @@ def limit_unacknowledged(connection: socket.socket) -> None:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
 
 
-def raise_if_from_signal(error: OSError) -> None:
+def raise_if_from_signal(error: Exception) -> None:
     """Pass on an error of the program's signal handler, such as a TimeoutError, which looks like a socket's own.
 
     A handler is known by its argument: it is called with the frame that it has interrupted.

@@ -3,14 +3,17 @@
 import json
 import math
 from base64 import b64decode, b64encode
-from collections.abc import Callable
-from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from collections.abc import Callable, Iterable
+from dataclasses import InitVar, dataclass
+from datetime import timedelta
 from decimal import Decimal
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Generic
+from typing import TYPE_CHECKING, Any, Generic, cast
 
-from .errors import DecodeError, InvalidArgument
+from ._json import Envelope
+from ._json import to_json as to_json  # Codecs that were pickled by 1.1 refer to it in this module.
+from ._transport import raise_if_from_signal
+from .errors import InvalidArgument, _decode_error
 
 # The type of a table's values. Only type checkers need its default, which Python 3.11 cannot express.
 if TYPE_CHECKING:
@@ -27,52 +30,12 @@ Duration = timedelta | float
 Object = dict[str, Any]
 
 
-class _HasDecimal(Exception):
-    """The json module cannot write a Decimal without rounding it."""
-
-
-def _convert(value: object) -> str:
-    if isinstance(value, Decimal):
-        raise _HasDecimal
-    if isinstance(value, datetime):
-        if value.utcoffset() is None:
-            raise InvalidArgument(f"the time {value} has no zone")
-        # This is the form of Go's typed.TimeKey, which sorts as the times do.
-        return value.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "000Z"
-    hints: dict[type, str] = {bytes: "; to store bytes, use db.table(name, arion.BYTES)", set: "; give a list"}
-    hint = hints.get(type(value), "")
-    raise TypeError(f"JSON has no {type(value).__name__}{hint}")
-
-
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
-
-
-def _json_text(value: Any) -> str:
-    try:
-        return _encode(value)
-    except _HasDecimal:
-        pass
-    if isinstance(value, dict):
-        names = (name if isinstance(name, str) else _encode(name) for name in value)
-        members = (f"{_encode(name)}:{_json_text(item)}" for name, item in zip(names, value.values(), strict=True))
-        return "{" + ",".join(members) + "}"
-    if not isinstance(value, Decimal):
-        return "[" + ",".join(map(_json_text, value)) + "]"
-    if not value.is_finite():
-        raise InvalidArgument(f"JSON has no {value}")
-    return str(value)
-
-
-def to_json(value: Any) -> bytes:
-    return _json_text(value).encode()
-
-
 @dataclass(frozen=True)
 class Codec(Generic[V]):
     """Converts between a program's values and the stored bytes."""
 
     encode: Callable[[V], bytes]
-    decode: Callable[[bytes], Any]
+    decode: Callable[[bytes], V]
 
 
 def _from_json(raw: bytes) -> Any:
@@ -92,19 +55,21 @@ def _to_bytes(value: Any) -> bytes:
 
 
 # Lambdas would keep tables and records from being pickled.
-JSON = Codec(to_json, _from_json)
-DECIMAL_JSON = Codec(to_json, _from_decimal_json)
-ALL_DECIMAL_JSON = Codec(to_json, _from_all_decimal_json)
+JSON: Codec[Any] = Codec(to_json, _from_json)
+DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_decimal_json)
+ALL_DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_all_decimal_json)
 TEXT: Codec[str] = Codec(str.encode, bytes.decode)
-BYTES: Codec[bytes | bytearray | memoryview] = Codec(_to_bytes, bytes)
+# Reads return bytes, while Any lets writes take every kind of buffer.
+BYTES: Codec[bytes | Any] = Codec(_to_bytes, bytes)
 
 
-def decode(codec: Codec, raw: bytes) -> Any:
+def decode(codec: Codec[V], raw: bytes) -> V:
     try:
         return codec.decode(raw)
-    except ValueError as error:
+    except Exception as error:
+        raise_if_from_signal(error)
         message = f"the value does not fit the codec ({error}); db.table(name, arion.BYTES) reads any value"
-        raise DecodeError(message) from error
+        raise _decode_error(type(error), message, vars(error)) from error
 
 
 def key_bytes(key: Key) -> bytes:
@@ -162,7 +127,7 @@ def ttl_seconds(ttl: Duration) -> int:
 
 
 @dataclass
-class Record:
+class Record(Envelope, Generic[V]):
     """A record that was read. `record["total"]` is short for `record.value["total"]`.
 
     `raw` has the stored bytes, unless only keys were asked for. `ttl` has the whole seconds that were left, unless
@@ -174,15 +139,23 @@ class Record:
     raw: bytes | None
     version: int
     ttl: int | None
-    _codec: Codec = field(repr=False, compare=False)
+    # Libraries that serialize dataclasses ignore an InitVar. With a default, dataclasses.replace still copies it.
+    _codec: InitVar[Codec[Any]] = JSON
+
+    def __post_init__(self, _codec: Codec[Any]) -> None:
+        vars(self)["_codec"] = _codec
 
     @cached_property
-    def value(self) -> Any:
+    def value(self) -> V:
         """The value is decoded on first use, so that a loop can pass over records of another kind."""
-        return None if self.raw is None else decode(self._codec, self.raw)
+        return cast(V, None if self.raw is None else decode(vars(self)["_codec"], self.raw))
+
+    def keys(self) -> Iterable[str]:
+        """Return the names of the document's fields, so that `dict(record)` copies the document."""
+        return list(cast(Object, self.value).keys())
 
     def __getitem__(self, name: str) -> Any:
-        return self.value[name]
+        return cast(Object, self.value)[name]
 
     def __contains__(self, name: str) -> bool:
-        return name in self.value
+        return name in cast(Object, self.value)

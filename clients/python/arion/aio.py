@@ -24,7 +24,7 @@ T = TypeVar("T")
 
 
 @with_methods
-class Query(QuerySteps, Awaited):
+class Query(QuerySteps[V], Awaited):
     """Like `arion.Query`, with calls that are awaited."""
 
     async def split(self, parts: int) -> list[Self]:
@@ -32,7 +32,7 @@ class Query(QuerySteps, Awaited):
         queries: list[Self] = await self._cluster.run(self._split(parts))
         return queries
 
-    async def __aiter__(self) -> AsyncIterator[Record]:
+    async def __aiter__(self) -> AsyncIterator[Record[V]]:
         cursor, taken = None, 0
         while True:
             page = await self._cluster.run(self._next_page(cursor, taken))
@@ -65,11 +65,11 @@ class _CheckedTransaction(Transaction):
         super().__init__(table)
         self._claims: list[Coroutine[Any, Any, None]] = []
 
-    def claim(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:
+    def claim(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:  # pyright: ignore[reportIncompatibleVariableOverride]
         self._claims.append(super().claim(value, owner))
         return self._claims[-1]
 
-    def release(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:
+    def release(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:  # pyright: ignore[reportIncompatibleVariableOverride]
         self._claims.append(super().release(value, owner))
         return self._claims[-1]
 
@@ -79,10 +79,10 @@ class _CheckedTransaction(Transaction):
 
 
 @with_methods
-class Table(TableSteps[Query, Batch[V], V], Awaited):
+class Table(TableSteps[Query[V], Batch[V], V], Awaited):
     """A handle on a table, from `Client.table`."""
 
-    _query_type = Query
+    _query_type: type[Query] = Query
     _batch_type: type[Batch] = Batch
 
     async def transact(self, function: Callable[[Transaction[V]], Awaitable[T]]) -> T:
@@ -105,7 +105,7 @@ class Table(TableSteps[Query, Batch[V], V], Awaited):
     async def consume(
         self,
         group: str,
-        handler: Callable[[Change], Awaitable[object]],
+        handler: Callable[[Change[V]], Awaitable[object]],
         *,
         stop: asyncio.Event | None = None,
         **options: Unpack[FeedOptions],
@@ -121,15 +121,19 @@ class Table(TableSteps[Query, Batch[V], V], Awaited):
                 await transport.run(worker.renew(lambda: False))
 
         renewer = asyncio.create_task(renew())
+        cancelled = False
         try:
             while not stopped():
                 for change in await transport.run(worker.poll(stopped)):
                     with worker.handling(change):
                         await handler(change)
+        except asyncio.CancelledError:
+            cancelled = True
+            raise
         finally:
             renewer.cancel()
             with closing(transport):
-                await transport.run(worker.leave())
+                await transport.run(worker.leave(cancelled))
 
 
 @with_methods

@@ -3,6 +3,7 @@
 A failed write has changed nothing, except with UnknownOutcome, PartialError, and a DecodeError that is `applied`.
 """
 
+from functools import lru_cache
 from typing import Any
 
 
@@ -140,4 +141,29 @@ def _error_of(failure: dict[str, Any]) -> ArionError:
     error = _BY_CODE.get(failure["code"], ArionError)(failure["error"])
     error.code = failure["code"]
     error.at = failure.get("at", "")
+    return error
+
+
+@lru_cache(maxsize=64)
+def _decode_error_type(cause: type[Exception]) -> type[DecodeError]:
+    """Return a DecodeError that is also of the codec's exception type, because programs catch either of them."""
+    if issubclass(cause, ValueError | ArionError):
+        return DecodeError
+    members = {
+        "__init__": Exception.__init__,
+        "__str__": Exception.__str__,
+        "__reduce__": lambda self: (_decode_error, (cause, str(self), vars(self))),
+    }
+    try:
+        kind = type("DecodeError", (DecodeError, cause), members)
+        kind("")
+    except TypeError:  # The type cannot be subclassed, or its __new__ needs other arguments.
+        return DecodeError
+    return kind
+
+
+def _decode_error(cause: type, message: str, attributes: dict[str, Any]) -> DecodeError:
+    error = _decode_error_type(cause)(message)
+    if type(error) is not DecodeError:
+        vars(error).update(attributes)
     return error

@@ -1,6 +1,7 @@
 import asyncio
 import signal
 import socket
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -68,7 +69,9 @@ def test_every_address_of_a_name_is_tried(
         monkeypatch.setattr(
             socket, "getaddrinfo", lambda host, *rest: found if host == "localhost" else resolve(host, *rest)
         )
-        db = module.connect("localhost")
+        if uvloop := sys.modules.get("uvloop"):  # It has its own resolver.
+            monkeypatch.setattr(uvloop.Loop, "getaddrinfo", lambda *_, **__: asyncio.sleep(0, found))
+        db = module.connect(f"localhost:{dead.getsockname()[1]}")
         db._cluster.patience = 0.05
         assert run(db.table(arion_table.name).scan().count()) == 0
 
