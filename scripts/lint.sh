@@ -43,6 +43,7 @@ for module in "${!packages[@]}"; do
 done
 
 mapfile -t python < <(since A '*.py')
-mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)(tests/|test_[^/]*$)')
+# The FastAPI example needs its libraries, so TestPythonWithCurrentTools runs mypy on it.
+mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)(tests/|test_[^/]*$|fastapi_orders.py$)')
 if ((${#python[@]})); then scripts/tool.sh ruff check --no-cache --select E,F,W,I,B,UP --line-length 160 "${python[@]}"; fi
 if ((${#source[@]})); then scripts/tool.sh mypy --strict --follow-imports=silent --allow-untyped-calls --cache-dir=.build/mypy "${source[@]}"; fi

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,23 +34,39 @@ func outputOf(t *testing.T, dir string, env []string, program string, args ...st
 	return string(out)
 }
 
-func pytest(t *testing.T, selection string) {
+const noBytecode = "PYTHONDONTWRITEBYTECODE=1"
+
+// pytest runs the package's tests. bytecode is the variable that keeps Python's caches out of the source tree.
+func pytest(t *testing.T, python, bytecode string, args ...string) {
 	const servers, balancers = 4, 2
 	onebox := ports.Reserve(t, servers)
 	env := []string{
-		"ARION_BIN=" + cluster.Binary(t), "PYTHONDONTWRITEBYTECODE=1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
+		"ARION_BIN=" + cluster.Binary(t), "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
 		fmt.Sprintf("ARION_TEST_PORTS=%d-%d", onebox, onebox+servers-1),
 		fmt.Sprint("ARION_CLUSTER_PORT=", ports.Reserve(t, servers+balancers)),
-		launch.SmallDisk,
+		launch.SmallDisk, bytecode,
 	}
-	t.Log(outputOf(t, root+"clients/python", env, systemPython(),
-		"-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", t.TempDir(), "tests", "-k", selection))
+	command := []string{"-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", t.TempDir(), "tests"}
+	t.Log(outputOf(t, root+"clients/python", env, python, append(command, args...)...))
 }
 
 // The package's tests include the examples of its pages.
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
-	pytest(t, "not test_cluster")
+	pytest(t, systemPython(), noBytecode, "-k", "not test_cluster")
+}
+
+// This runs the same tests on the newest Python under uvloop, and adds those that need pydantic, FastAPI,
+// data frames, the type checkers and schemathesis.
+func TestPythonWithCurrentTools(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it installs Python and packages from PyPI")
+	}
+	t.Parallel()
+	printed := strings.Split(strings.TrimSpace(outputOf(t, root, nil, "scripts/python-tools.sh")), "\n")
+	python := printed[len(printed)-1]
+	cache := "PYTHONPYCACHEPREFIX=" + filepath.Join(filepath.Dir(python), "..", "pycache")
+	pytest(t, python, cache, "--current", "--durations=8", "-k", "not test_cluster")
 }
 
 func TestPythonThroughKills(t *testing.T) {
@@ -57,7 +74,7 @@ func TestPythonThroughKills(t *testing.T) {
 		t.Skip("it waits for elections and leases")
 	}
 	t.Parallel()
-	pytest(t, "test_cluster")
+	pytest(t, systemPython(), noBytecode, "-k", "test_cluster")
 }
 
 func TestGoReadsWhatPythonWrote(t *testing.T) {
@@ -118,4 +135,5 @@ func TestTypeScriptExample(t *testing.T) {
 	outputOf(t, dir, nil, "npm", "run", "build")
 	printed := outputOf(t, dir, nil, "node", "orders.js", "http://"+ports.Address(t), losingProxy(t, startTemp(t)))
 	require.Contains(t, printed, `order/1042 {"status":"open","total":300}`)
+	require.Contains(t, printed, "name Ada\n")
 }

@@ -1,3 +1,5 @@
+import asyncio
+import functools
 import os
 import socket
 import socketserver
@@ -5,12 +7,31 @@ import subprocess
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
 import arion
 
 pytest_plugins = ["arion.testing"]
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--current", action="store_true", help="use uvloop, and add the tests of the folder current")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if config.getoption("--current"):
+        import uvloop
+
+        asyncio.run = functools.partial(asyncio.run, loop_factory=uvloop.new_event_loop)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """These tests need the packages of scripts/python-tools.sh."""
+    return (
+        True if collection_path == Path(__file__).with_name("current") and not config.getoption("--current") else None
+    )
 
 
 class Proxy(socketserver.ThreadingTCPServer):
