@@ -136,7 +136,7 @@ test-quick: setup ## run the tests that need no cluster, without the race detect
 
 .PHONY: test-deep
 test-deep: setup-test ## run the linters, the second compiler, the race detector, the long runs, and the tests that need large installations
-	@scripts/beside.sh '$(MAKE) lint purego test-other-go' $(MAKE) test-drivers test-race
+	@scripts/beside.sh '$(MAKE) lint purego test-other-go' $(MAKE) test-drivers test-race test-published
 
 .PHONY: test-other-go
 test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
@@ -156,6 +156,11 @@ test-drivers: setup-test setup-console ## run the part of test-deep that drives 
 test-race: setup-test ## run the part of test-deep that uses the race detector
 	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
+
+.PHONY: test-published
+test-published: $(if $(ARION_BIN),setup,build) ## run the part of test-deep that installs clients from PyPI and Maven Central; NEWEST=1 takes their newest releases
+	@scripts/bootstrap.sh python3 python3-venv $$(command -v javac >/dev/null || echo default-jdk-headless) $$(command -v mvn >/dev/null || echo maven)
+	scripts/test-published.sh
 
 .PHONY: test-spared
 test-spared: TEST_TIMEOUT = 120m

@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-stages=(build failover upgrade compare stored migration engine clients package image machines helm faults splits spared asan source ci)
+stages=(build failover upgrade compare stored migration engine clients published package image machines helm faults splits spared asan source ci)
 # The arguments of make for each stage that tests the program.
 declare -A targets=(
   [failover]='test-failover LINK=static'
@@ -18,6 +18,7 @@ declare -A targets=(
   [migration]=test-migration
   [engine]=test-engine
   [clients]=test-clients
+  [published]='test-published NEWEST=1 WHEELS=bin/packages'
   [package]=test-deb
   [image]=test-image
   [machines]=test-machines

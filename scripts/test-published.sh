@@ -1,0 +1,197 @@
+#!/usr/bin/env bash
+# Runs the programs of test/published with client packages from PyPI and Maven Central, which it installs into
+# .build/published. It continues after a failure, and keeps the servers' logs in that case.
+#
+#   test-published.sh [SETUP]... [CLIENT]...    the default is all of each
+#
+# SETUP is one (a single replica server), three (separate processes), container (the image's onebox) or tls (with a login).
+# CLIENT is aerospike, aerospike-15, aerospike-sdk, oxia, pegasus, ikv, java, or manual (the `pip install` lines of the manual).
+#
+#   NEWEST=1     install the newest releases instead of the pinned ones
+#   ARION_BIN    the program to test, instead of bin/arion; ARION works too
+#   WHEELS       a directory with the package for IKV; by default that package is made from the program
+#   PORT         the first of the ports that it takes; the default is 35701
+#   PYTHON       Python 3.11 or 3.12, as the older packages need; the default is python3
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/.." && pwd)
+tests=$root/test/published
+port=${PORT:-35701}
+python=${PYTHON:-python3}
+all_setups=(one three container tls)
+all_clients=(aerospike aerospike-15 oxia pegasus ikv java manual aerospike-sdk) # the last one kills a server
+jvm_flags=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)                            # these start faster
+
+fail() {
+  printf 'error: %s\n' "$1" >&2
+  exit 1
+}
+
+setups=() clients=()
+for word; do
+  if [[ " ${all_setups[*]} " == *" $word "* ]]; then
+    setups+=("$word")
+  elif [[ " ${all_clients[*]} " == *" $word "* ]]; then
+    clients+=("$word")
+  else
+    fail "'$word' is neither a set-up (${all_setups[*]}) nor a client (${all_clients[*]})"
+  fi
+done
+((${#setups[@]})) || setups=("${all_setups[@]}")
+((${#clients[@]})) || clients=("${all_clients[@]}")
+wants() { [[ " ${clients[*]} " == *" $1 "* ]]; }
+
+work=$(mktemp -d)
+onebox=
+export ARION=${ARION:-${ARION_BIN:-$root/bin/arion}} CLUSTER_SCRIPT=$root/scripts/cluster.sh
+export ARION_META=127.0.0.1:$port REPLICA_PORT=$((port + 200)) PASSWORD=a-password-for-tests
+export PYTHONDONTWRITEBYTECODE=1 PIP_DISABLE_PIP_VERSION_CHECK=1
+export SETUP CLUSTER_DIR TOKEN WHEEL
+
+# --- installing -------------------------------------------------------------
+
+installed=$root/.build/published/pinned
+requirements=$(<"$tests/requirements.txt")
+maven_versions=()
+if [[ -n ${NEWEST:-} ]]; then
+  installed=$root/.build/published/newest
+  rm -rf "$installed"
+  requirements=$(sed 's/==.*//' <<<"$requirements")
+  maven_versions=(--update-snapshots -D{aerospike,spring-data,oxia}.version=RELEASE)
+fi
+
+# once NAME INPUT COMMAND... runs a command that fills $installed/NAME, unless it has succeeded for the same input.
+once() {
+  local dir=$installed/$1
+  [[ -e $dir/input && $(<"$dir/input") == "$2" ]] && return
+  echo "== installing $1"
+  rm -rf "$dir"
+  mkdir -p "$dir"
+  "${@:3}" "$dir"
+  echo "$2" >"$dir/input"
+}
+
+# make_venv REQUIREMENTS DIRECTORY
+make_venv() {
+  "$python" -m venv "$2"
+  "$2/bin/pip" install --quiet --requirement <(echo "$1")
+}
+
+fetch_jars() {
+  MAVEN_OPTS="${jvm_flags[*]} ${MAVEN_OPTS:-}" mvn --batch-mode --quiet --file "$tests/java/pom.xml" "${maven_versions[@]}" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies -DoutputDirectory="$1"
+}
+
+compile_java() { javac "${jvm_flags[@]/#/-J}" -proc:none -parameters -cp "$installed/jars/*" -d "$1" "$tests"/java/*.java; }
+
+install() {
+  "$python" -c 'import sys; sys.exit(sys.version_info[:2] not in [(3, 11), (3, 12)])' ||
+    fail "aerospike 15 and pypegasus3 need Python 3.11 or 3.12, but $python is $("$python" --version): set PYTHON"
+  once python "$requirements" make_venv "$requirements"
+  "$installed/python/bin/pip" freeze | grep -iE '^(aerospike|oxia|pypegasus)' | paste -sd ' '
+  if wants aerospike-15; then once aerospike-15 aerospike==15.1.0 make_venv aerospike==15.1.0; fi
+  if wants java; then
+    once jars "$(<"$tests/java/pom.xml")" fetch_jars
+    once classes "$(cat "$tests"/java/* | sha256sum)" compile_java
+    (cd "$installed/jars" && echo aerospike-client-*.jar spring-data-aerospike-*.jar oxia-client-[0-9]*.jar)
+  fi
+  if wants ikv || wants manual; then
+    [[ -n ${WHEELS:-} ]] || "$root/scripts/wheel.sh" --for-tests "$ARION" "$work/wheel" >"$work/output" 2>&1 ||
+      fail "could not make the wheel: $(<"$work/output")"
+    WHEEL=$(realpath -e "${WHEELS:-$work/wheel}"/arion_ikv-*.whl)
+    "$installed/python/bin/pip" install --quiet --force-reinstall "$WHEEL"
+  fi
+}
+
+# --- set-ups ----------------------------------------------------------------
+
+start_onebox() {
+  "$ARION" onebox --dir "$CLUSTER_DIR" --meta-port "$port" --replica-port "$REPLICA_PORT" "$@" >"$CLUSTER_DIR.log" 2>&1 &
+  onebox=$!
+  env -u ARION_META "$ARION" onebox health --wait 2m "$ARION_META" >/dev/null || fail "the onebox did not start; see $CLUSTER_DIR.log"
+}
+
+start_processes() {
+  "$CLUSTER_SCRIPT" start --dir "$CLUSTER_DIR" --metas 1 --meta-port "$port" --replica-port "$REPLICA_PORT" "$@" >/dev/null
+  as_root table create test --model bins >/dev/null
+  as_root table create default --model ordered >/dev/null
+}
+
+as_root() {
+  local login=()
+  [[ $SETUP != tls ]] || login=(--cert "$CLUSTER_DIR/certs/clients/root")
+  "$ARION" "${login[@]}" "$@"
+}
+
+start() {
+  case $SETUP in
+    one) start_onebox --replicas 1 ;;
+    container) start_onebox --container ;;
+    three) start_processes ;;
+    tls)
+      start_processes --secure
+      as_root grant app admin '*' >/dev/null
+      ARION_NEW_PASSWORD=$PASSWORD as_root user passwd app >/dev/null
+      TOKEN=$(as_root token create app 2>/dev/null | grep -o 'arion_[^[:space:]]*')
+      ;;
+  esac
+}
+
+stop() {
+  if [[ -n $onebox ]]; then
+    kill "$onebox" 2>/dev/null || true
+    wait "$onebox" || true
+    onebox=
+  elif [[ -e ${CLUSTER_DIR:-}/cluster.conf ]]; then
+    "$CLUSTER_SCRIPT" --dir "$CLUSTER_DIR" stop
+  fi
+}
+
+finish() {
+  local status=$?
+  stop
+  rm -rf "$work/wheel"
+  if ((status == 0)); then rm -rf "$work"; else echo "the logs of the servers are in $work" >&2; fi
+}
+
+# --- testing ----------------------------------------------------------------
+
+# applies CLIENT succeeds if the client is tested in the current set-up.
+applies() {
+  case $1 in
+    oxia | pegasus) [[ $SETUP != tls ]] ;; # they have no TLS
+    manual) [[ $SETUP == container || $SETUP == tls ]] ;;
+  esac
+}
+
+# unittest ENVIRONMENT MODULE
+unittest() { PYTHONPATH=$tests timeout 900 "$installed/$1/bin/python" -m unittest "$2"; }
+
+test_client() {
+  case $1 in
+    aerospike-15) unittest aerospike-15 test_aerospike ;;
+    java) timeout 300 java "${jvm_flags[@]}" -cp "$installed/classes:$installed/jars/*" published.Main ;;
+    *) unittest python "test_${1//-/_}" ;;
+  esac
+}
+
+trap finish EXIT
+install
+failures=()
+cd "$work" # pypegasus3 writes its log into the current directory
+for SETUP in "${setups[@]}"; do
+  CLUSTER_DIR=$work/$SETUP
+  start
+  for client in "${clients[@]}"; do
+    applies "$client" || continue
+    began=$SECONDS result=ok
+    if ! test_client "$client" >"$work/output" 2>&1 </dev/null; then
+      cat "$work/output"
+      result=FAIL
+      failures+=("$client/$SETUP")
+    fi
+    printf '%-4s %-9s %-13s %3d s\n' $result "$SETUP" "$client" $((SECONDS - began))
+  done
+  stop
+done
+((${#failures[@]} == 0)) || fail "these have failed: ${failures[*]}"
