@@ -12,6 +12,7 @@ AGES = list(range(20, 40))
 # Every form in which the SDK sends a filter. Each selects the ages in MATCHES.
 FILTERS = {
     "expression": Exp.gt(Exp.int_bin("age"), Exp.int_val(35)),
+    "text": "$.age > 35",
 }
 MATCHES = [36, 37, 38, 39]
 
