@@ -25,7 +25,7 @@ var deepTests = map[string]selection{
 	),
 	"test/docs": only(
 		"TestCommandsOfPagesSucceed", "TestGoExamplesRun", "TestPythonThroughKills", "TestTypeScriptExample",
-		"TestOtherSetups",
+		"TestOtherSetups", "TestPythonWithCurrentTools",
 	),
 	"test/oxia": only(
 		"TestAgainstModel", "TestClientsDependOnTheLeaderAlone", "TestClientsThatNeverRetry", "TestExample",
