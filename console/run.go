@@ -21,7 +21,10 @@ import (
 // An administrative command takes two requests. The first has no Confirm field and is answered with
 // the plan from a dry run. The second repeats the command with Confirm set, which is fed to the
 // shell's confirmation prompt. The server keeps no state in between, so the plan is computed anew.
-// Writes to records need no confirmation.
+// Writes to records need no confirmation, unless a person has written ambiguous arguments.
+//
+// Text with several commands takes a request for each, so that each can have its own confirmation. All these requests
+// carry the whole text, because a command may depend on those that follow it.
 //
 // A command that fails still yields HTTP status 200, with the failure in runAnswer.Exit.
 
@@ -46,6 +49,8 @@ type runRequest struct {
 	Width int  `json:"width"`
 	// Confirm lets a change happen: the name that the plan asks for, perhaps empty.
 	Confirm *string `json:"confirm"`
+	// At, if given, allows any number of commands in Line. It is the index of the one to run.
+	At *int `json:"at"`
 }
 
 // runAnswer has one of Text, Result and Plan.
@@ -56,6 +61,10 @@ type runAnswer struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	// Plan says what a change would do. Nothing has happened.
 	Plan *plan `json:"plan,omitempty"`
+	// Next is the At of the following command. It is 0 if there is none, or if an error has ended the text.
+	Next int `json:"next,omitempty"`
+	// Warnings describe the ambiguous arguments of a change that has run. Text includes them instead.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 type plan struct {
@@ -67,11 +76,16 @@ type plan struct {
 // run runs one command of the shell. One that changes the cluster is only planned until
 // the request confirms it.
 func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
-	req, words, err := readRun(w, r)
+	req, commands, err := readRun(w, r)
 	if err != nil {
 		refuse(w, http.StatusBadRequest, err)
 		return
 	}
+	if len(commands) == 0 { // only comments
+		answer(w, http.StatusOK, runAnswer{Table: req.Table})
+		return
+	}
+	words := commands[0]
 	if unhides(parse.Texts(words)) {
 		refuse(w, http.StatusForbidden, errUnhide)
 		return
@@ -81,6 +95,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	s, release := v.sessionFor(command.Name(parse.Texts(words)))
 	defer release(s)
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
+	s.Queued = commands[1:]
 	s.HideKeys = namingKeys[command.Name(parse.Texts(words))] && v.maySeeRecords(ctx) != nil
 	if req.Confirm == nil && command.Changes(parse.Texts(words)) {
 		if p := planOf(ctx, s, words); p != nil {
@@ -104,7 +119,23 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		s.Printer = &render.Printer{Out: out, Err: out, Format: render.Table, Width: req.Width, Cut: 1 << 10}
 	}
 	s.Printer.MaxSorted = maxOutput
+	var ambiguities []string
+	asksFirst := req.Text && req.At != nil && req.Confirm == nil // the Shell page; programs only get the warnings
+	s.AcceptAmbiguous = func(warnings []string) bool {
+		ambiguities = warnings
+		return !asksFirst
+	}
 	a := runAnswer{Exit: s.Run(ctx, words), Table: s.Table}
+	if asksFirst && len(ambiguities) > 0 {
+		answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: ambiguousPlan(words, ambiguities)})
+		return
+	}
+	if !req.Text {
+		a.Warnings = ambiguities
+	}
+	if req.At != nil && len(s.Queued) > 0 && !s.Stops(a.Exit) && !s.Quit() {
+		a.Next = *req.At + len(commands) - len(s.Queued) // check_and_mutate consumes the lines of its mutations
+	}
 	v.auditCommand(r, parse.Texts(words), &a)
 	switch {
 	case out.full:
@@ -118,27 +149,39 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, a)
 }
 
-// readRun decodes a request and returns the words of its command. Words take precedence over Line,
-// which is split by the shell's rules and must hold exactly one command.
-func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, words []parse.Word, err error) {
+// readRun decodes a request and returns its command, followed by the later ones of its text. Words take precedence
+// over Line, which is split by the shell's rules. Without At, Line must hold exactly one command.
+func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, commands [][]parse.Word, err error) {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req); err != nil {
 		return req, nil, fmt.Errorf("the request is not the JSON expected: %w", err)
 	}
 	before, after, _ := parse.CutLiteral(req.Words)
+	var words []parse.Word
 	for _, text := range before {
 		words = append(words, parse.Word{Text: text})
 	}
 	if words = append(words, after...); len(words) > 0 {
-		return req, words, nil
+		return req, [][]parse.Word{words}, nil
 	}
-	commands, err := parse.Line(req.Line)
+	commands, err = parse.Line(req.Line)
 	switch {
 	case err != nil:
 		return req, nil, err
-	case len(commands) != 1:
+	case req.At == nil && len(commands) != 1:
 		return req, nil, errors.New("give one command")
+	case req.At == nil || *req.At == 0:
+		return req, commands, nil
+	case *req.At < 0 || *req.At >= len(commands):
+		return req, nil, fmt.Errorf("the line has no command with the index %d", *req.At)
 	}
-	return req, commands[0], nil
+	return req, commands[*req.At:], nil
+}
+
+func ambiguousPlan(words []parse.Word, warnings []string) *plan {
+	return &plan{
+		Would:  "run " + command.Name(parse.Texts(words)) + " as it is written",
+		Radius: "Warning: " + strings.Join(warnings, ". Warning: ") + ".",
+	}
 }
 
 // planOf runs the command with --dry-run and returns its plan, or nil if it produces none. The
@@ -222,6 +265,7 @@ func (v *visitor) newSession(dialer client.Option) *command.Session {
 // arrives just after visitor.close has emptied the pool.
 func (v *visitor) release(s *command.Session) {
 	s.Table, s.Allow, s.More, s.Queued, s.Printer = "", nil, nil, nil, nil
+	s.AcceptAmbiguous, s.Quitting = nil, false
 	select {
 	case v.sessions <- s:
 	default:

@@ -194,3 +194,61 @@ func TestBurstOfCommandsLeavesFewSessions(t *testing.T) {
 	require.Len(t, v.sessions, idleSessions)
 	require.True(t, taken[v.session()])
 }
+
+// paste runs text as the Shell page does. It confirms plans if agree is set, and returns them and the output.
+func (s *site) paste(text string, agree bool) (plans []plan, output string) {
+	for req := (runRequest{Line: text, Table: "temp", Text: true, At: new(0)}); ; {
+		body, err := json.Marshal(req)
+		require.NoError(s.t, err)
+		a := fetch[runAnswer](s, "run", string(body))
+		output += a.Text
+		switch {
+		case a.Plan != nil:
+			plans, req.Confirm = append(plans, *a.Plan), &a.Plan.Confirm
+			if !agree {
+				return plans, output
+			}
+		case a.Next == 0:
+			return plans, output
+		default:
+			req = runRequest{Line: text, Table: a.Table, Text: true, At: &a.Next}
+		}
+	}
+}
+
+func TestPastedTextRunsAsAtThePrompt(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, tc := range []struct {
+		text         string
+		added, plans int
+	}{
+		{"set a 1 v\nget a missing\nset a 2 v; set a 3 v", 3, 0},
+		{"multi_del a 1\nget a 2", -1, 0},
+		{"set b 1 v\nnonsense\nset b 2 v", 1, 0},
+		{"-- only a comment\n", 0, 0},
+		{"check_and_mutate c -c s -t exist\nset a 1 60\nok\nset c 2 v", 1, 0},
+		{"delete from temp\nwher n = 1", 0, 0},
+		{"set d 1 {\"n\":1}\ndelete from temp\nwhere n = 1\nmulti_set d 1 [1, 2, 3]\nset d 5 v", 3, 2},
+	} {
+		before := s.kv.Len("temp")
+		plans, output := s.paste(tc.text, true)
+		require.Len(t, plans, tc.plans, "%q: %s", tc.text, output)
+		require.Equal(t, tc.added, s.kv.Len("temp")-before, "%q: %s", tc.text, output)
+	}
+	for _, body := range []string{`{"line":"ls","at":1}`, `{"line":"ls","at":-1}`, `{"line":"ls\nget 'k","at":0}`} {
+		require.Equal(t, http.StatusBadRequest, s.request(API+"run", body).Code, body)
+	}
+}
+
+func TestAmbiguousWriteAsksPeopleAndWarnsPrograms(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	plans, _ := s.paste("set autocommit = 0\nset k s v", false)
+	require.Len(t, plans, 1)
+	require.Contains(t, plans[0].Radius, "is not SQL's SET")
+	require.Zero(t, s.kv.Len("temp"))
+
+	a := s.run("set autocommit = 0", nil)
+	require.Equal(t, command.ExitOK, a.Exit)
+	require.Len(t, a.Warnings, 1)
+	require.Equal(t, 1, s.kv.Len("temp"))
+}

@@ -459,6 +459,7 @@ components:
         text: {type: boolean, description: answer as the shell does to people}
         width: {type: integer, description: columns for text}
         confirm: {type: string, description: "the word that the plan asks for, perhaps empty"}
+        at: {type: integer, minimum: 0, description: "allows several commands in line, and is the index of the one to run"}
     CommandResult:
       type: object
       properties:
@@ -466,6 +467,8 @@ components:
         table: {type: string, description: the table in use now}
         result: {type: object, description: "what the shell prints with -o json, see docs/reference/shell.md"}
         text: {type: string}
+        next: {type: integer, description: "the at of the following command; absent after the last one, and after an error"}
+        warnings: {type: array, items: {type: string}, description: the ambiguous arguments of a change that has run}
         plan:
           type: object
           properties: {would: {type: string}, radius: {type: string}, confirm: {type: string, description: what to repeat}}

@@ -13,9 +13,10 @@ export function Shell({cluster, place: [command = '']}) {
   const [busy, setBusy] = useState(false);
   const [fitting, setFitting] = useState([]);
   const [back, setBack] = useState(0);
+  const [shown, setShown] = useState(0); // the length of the running entry's output
   const input = useRef(), end = useRef();
   useEffect(() => { input.current.focus(); }, []);
-  useEffect(() => { end.current.scrollIntoView({block: 'nearest'}); }, [log.length, busy]);
+  useEffect(() => { end.current.scrollIntoView({block: 'nearest'}); }, [log.length, busy, shown]);
 
   const enter = async e => {
     e.preventDefault();
@@ -24,22 +25,34 @@ export function Shell({cluster, place: [command = '']}) {
     setLine(''); setBack(0); setFitting([]); setBusy(true);
     const entry = {prompt: table, line, text: ''};
     log.push(entry);
-    const request = {line, table, text: true, width: Math.max(40, Math.floor(input.current.form.clientWidth / 8.5))};
+    const width = Math.max(40, Math.floor(input.current.form.clientWidth / 8.5));
     try {
-      let answer = await execute(request);
-      if (answer.plan) answer = await agree(answer.plan, confirm => execute({...request, confirm})) || {text: 'Left as it was.', table};
-      entry.text = answer.text || '';
-      table = answer.table;
+      // As at the prompt, the commands run in order until one fails or is not confirmed.
+      let at = 0;
+      do {
+        const request = {line, at, table, text: true, width};
+        let answer = await execute(request);
+        const declined = {text: at ? 'The remaining commands did not run.' : 'Left as it was.', table};
+        if (answer.plan) answer = await agree(answer.plan, confirm => execute({...request, confirm})) || declined;
+        entry.text += answer.text || '';
+        table = answer.table;
+        at = answer.next;
+        setShown(entry.text.length);
+      } while (at);
     } catch (error) {
-      entry.text = error.message;
+      entry.text += error.message;
     }
     setBusy(false);
     setTimeout(() => input.current && input.current.focus());
   };
 
   const key = async e => {
+    if (e.isComposing) return;
+    if (e.key === 'Enter' && !e.shiftKey) return enter(e);
+    // Within text of several lines, the arrows move the cursor.
+    const beyond = e.key === 'ArrowUp' ? line.slice(0, e.target.selectionStart) : line.slice(e.target.selectionEnd);
     const old = {ArrowUp: back + 1, ArrowDown: back - 1}[e.key];
-    if (old !== undefined && old >= 0 && old <= typed.length) {
+    if (old !== undefined && !beyond.includes('\n') && old >= 0 && old <= typed.length) {
       e.preventDefault();
       setBack(old);
       setLine(old === 0 ? '' : typed[typed.length - old]);
@@ -55,12 +68,12 @@ export function Shell({cluster, place: [command = '']}) {
   };
 
   return html`<h1>Shell</h1>
-    <p class="quiet">The commands of <code>arion shell</code>; Tab completes, <code>help</code> lists them.
+    <p class="quiet">The commands of <code>arion shell</code>; Tab completes, Shift+Enter adds a line, <code>help</code> lists them.
       ${cluster.may_change && html` Here they only read: ${cluster.may_change}.`}</p>
-    <form class="terminal" onSubmit=${enter} onClick=${() => String(getSelection()) || input.current.focus()}>
+    <form class="terminal" onClick=${() => String(getSelection()) || input.current.focus()}>
       <div role="log">${log.map(x => html`<pre tabindex="0"><b>${x.prompt}> ${x.line}</b>${'\n' + x.text.trimEnd()}</pre>`)}</div>
       ${fitting.length > 0 && html`<p class="fitting">${fitting.join('  ')}</p>`}
-      <label>${table}> <input ref=${input} aria-label="Command" value=${line} readOnly=${busy} autocomplete="off" autocapitalize="off" spellcheck="false"
+      <label>${table}> <textarea ref=${input} aria-label="Command" rows=${line.split('\n').length} value=${line} readOnly=${busy} autocomplete="off" autocapitalize="off" spellcheck="false"
         onInput=${e => setLine(e.target.value)} onKeyDown=${key} /></label>
       <span ref=${end}></span>
     </form>`;

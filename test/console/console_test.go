@@ -305,7 +305,7 @@ func TestDeadNode(t *testing.T) {
 	}
 	s.open("")
 	s.do(chromedp.Click(`//a[normalize-space()="node list -d"]`))
-	s.do(chromedp.SendKeys(`//input[@aria-label="Command"]`, "\r"))
+	s.do(chromedp.SendKeys(`//textarea[@aria-label="Command"]`, "\r"))
 	s.shows("3 nodes, 2 alive")
 }
 
@@ -365,7 +365,7 @@ func TestLogin(t *testing.T) {
 	s.open("data/users")
 	s.shows("denied")
 	s.open("shell/drop users")
-	s.do(chromedp.SendKeys(`//input[@aria-label="Command"]`, "\r"))
+	s.do(chromedp.SendKeys(`//textarea[@aria-label="Command"]`, "\r"))
 	s.do(chromedp.SendKeys("dialog input", "users"))
 	s.press("Confirm")
 	s.shows("ERR_ACL_DENY")
