@@ -123,6 +123,9 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	}
 	log.WithFields(logrus.Fields{"role": role, "address": srv.Addr()}).Info("serving")
 
+	if role == "replica" {
+		go server.ResumeAfterHook(ctx, cfg, log)
+	}
 	systemd.Report(ctx, srv.Ready, first, log)
 	<-ctx.Done()
 	log.Info("stopping")

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -17,6 +20,9 @@ const (
 	drainTimeout     = 30 * time.Second
 	drainCallTimeout = 10 * time.Second
 	drainPoll        = 200 * time.Millisecond
+	// connectTimeout covers the restart of a cluster's only meta server. It is short, because the meta servers never
+	// return when the whole cluster stops.
+	connectTimeout = 20 * time.Second
 )
 
 // Drain moves the leaders off the running replica server with these settings, ahead of its stop,
@@ -24,11 +30,11 @@ const (
 //
 // It leaves the node's mark in the catalog as it found it. Nobody resumes a restarted pod, so
 // marks left by a rolling update would leave leaders nowhere to go; and a drain that an operator
-// has begun must outlast the restart.
+// has begun must outlast the restart. If it cannot remove its mark, ResumeAfterHook does.
 func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
-	cluster, conn, err := administer(ctx, cfg, nil)
+	cluster, conn, err := administer(ctx, cfg, 0, nil)
 	if err != nil {
 		return "", err
 	}
@@ -41,9 +47,16 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	if len(drains.Jobs()) > 0 {
 		return drains.Text(), nil
 	}
+	until := "its next start or "
+	if durable.ReplaceFile(hookPath(cfg), nil) != nil { // on a full disk, for example, the leaders should still move
+		until = ""
+	}
 	defer func() { // also after a failure: the mark may have been set all the same
 		if _, failed := cluster.ResumeNode(context.WithoutCancel(ctx), addr); failed != nil {
-			err = errors.Join(err, fmt.Errorf("the node may get no leaders until `arion node resume %s`: %w", addr, failed))
+			failed = fmt.Errorf("the node may get no leaders until %s`arion node resume %s`: %w", until, addr, failed)
+			err = errors.Join(err, failed)
+		} else if until != "" {
+			err = errors.Join(err, os.Remove(hookPath(cfg)))
 		}
 	}()
 	if _, err := cluster.DrainNode(ctx, addr, true); err != nil {
@@ -58,7 +71,7 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 func AwaitSpare(ctx context.Context, cfg *config.Config, patience time.Duration, say func(string)) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	cluster, conn, err := administer(ctx, cfg, say)
+	cluster, conn, err := administer(ctx, cfg, connectTimeout, say)
 	if err != nil {
 		return err
 	}
@@ -70,18 +83,36 @@ func AwaitSpare(ctx context.Context, cfg *config.Config, patience time.Duration,
 	return err
 }
 
-// administer connects to the cluster as the server with these settings. The caller closes the client.
-func administer(ctx context.Context, cfg *config.Config, say func(string)) (*admin.Admin, *client.Client, error) {
+// administer connects to the cluster as the server with these settings. It retries for retryFor while no meta server
+// can be reached. The caller closes the client.
+func administer(
+	ctx context.Context, cfg *config.Config, retryFor time.Duration, say func(string),
+) (*admin.Admin, *client.Client, error) {
 	trust, err := node.OpenTrust(cfg.TLS)
 	if err != nil {
 		return nil, nil, err
 	}
 	metas := node.Metas(cfg)
-	conn, err := client.Open(ctx, metas, client.WithTLS(trust.Dialer()))
+	conn, err := openWithin(ctx, retryFor, func() (*client.Client, error) {
+		return client.Open(ctx, metas, client.WithTLS(trust.Dialer()))
+	})
 	if err != nil {
 		return nil, nil, err
 	}
 	return admin.New(conn).With(admin.Options{Metas: metas, Timeout: drainCallTimeout, Progress: say}), conn, nil
+}
+
+// openWithin repeats open for at most retryFor while no meta server answers.
+func openWithin(
+	ctx context.Context, retryFor time.Duration, open func() (*client.Client, error),
+) (*client.Client, error) {
+	for deadline := time.Now().Add(retryFor); ; {
+		conn, err := open()
+		unreachable := errors.Is(err, client.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
+		if !unreachable || !time.Now().Before(deadline) || !wait.Sleep(ctx, drainPoll) {
+			return conn, err
+		}
+	}
 }
 
 // awaitDrain waits until every leader that can move has moved, and the shards can spare the node.

@@ -39,6 +39,7 @@ func TestDrain(t *testing.T) {
 			defer cancel()
 			cluster, cfg := fakekv.Start(t, fakekv.Options{}), config.Default()
 			cfg.Meta.Servers, cfg.RPC.Listen = cluster.Metas(), "10.0.0.1:34801"
+			cfg.Node.Dir = t.TempDir()
 			var commands []string
 			cluster.Script(fakekv.Match{RPC: frame.RPCCLICall}, len(tc.answers), fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
 				var c admin.Command

@@ -1,0 +1,62 @@
+package server
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/ops/metacmd"
+)
+
+// hookFile exists in a node's directory while the stop hook may have left the node drained. That happens if the meta
+// servers stop before the hook has resumed the node, or if the hook is killed. The catalog does not record who drained
+// a node, so only this file tells the hook's drain from an operator's.
+const hookFile = "drained-by-hook"
+
+const resumeRetry = time.Second
+
+func hookPath(cfg *config.Config) string { return filepath.Join(cfg.Node.Dir, hookFile) }
+
+// ResumeAfterHook takes a starting replica server back into service if its stop hook could not. It retries until it
+// succeeds or ctx ends.
+func ResumeAfterHook(ctx context.Context, cfg *config.Config, log logrus.FieldLogger) {
+	if _, err := os.Stat(hookPath(cfg)); err != nil {
+		return
+	}
+	log.Info("the stop hook may have left this node drained; it will be resumed once the meta servers answer")
+	for {
+		err := resumeNode(ctx, cfg)
+		if err == nil {
+			break
+		}
+		log.WithError(err).Debug("cannot resume this node yet")
+		if !wait.Sleep(ctx, resumeRetry) {
+			return
+		}
+	}
+	if err := os.Remove(hookPath(cfg)); err != nil {
+		log.WithError(err).Warn("cannot remove the stop hook's file; the next start will also end a drain of the leaders")
+	}
+}
+
+// resumeNode ends a drain of the node's leaders. The hook never moves replicas, so a full drain is an operator's.
+func resumeNode(ctx context.Context, cfg *config.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	cluster, conn, err := administer(ctx, cfg, 0, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	drains, err := admin.Call(ctx, cluster, metacmd.NodeDrainStatus, cfg.RPCAddress())
+	if err == nil && len(drains) == 1 && drains[0].State == "relieved" {
+		_, err = cluster.ResumeNode(ctx, cfg.RPCAddress())
+	}
+	return err
+}
