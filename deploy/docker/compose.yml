@@ -15,7 +15,6 @@ x-server: &server
   restart: unless-stopped
   # Leaders move to other servers before one stops.
   stop_grace_period: 1m
-  ulimits: {nofile: 1048576}
 
 x-settings: &settings
   ARION_NODE_DIR: /data

@@ -121,3 +121,8 @@ func TestComposeBuildsTheImageOnce(t *testing.T) {
 	}
 	require.Len(t, builders, 1)
 }
+
+// An engine that may not raise its own limits, such as a rootless one, starts no container that asks for more.
+func TestComposeRaisesNoLimits(t *testing.T) {
+	require.NotContains(t, read(t, "../../deploy/docker/compose.yml"), "ulimits")
+}

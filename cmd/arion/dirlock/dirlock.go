@@ -30,12 +30,12 @@ type Lock struct{ file *os.File }
 // release the lock.
 func Acquire(dir string) (*Lock, error) {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+		return nil, explainPermission(err)
 	}
 	path := filepath.Join(dir, FileName)
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
-		return nil, err
+		return nil, explainPermission(err)
 	}
 	err = lock(file)
 	for wait := time.Now().Add(endWait); errors.Is(err, syscall.EWOULDBLOCK) && ending(holder(path)) && time.Now().Before(wait); err = lock(file) {
