@@ -340,3 +340,10 @@ func TestAScriptUsesAHashThatIsTooLargeForACopy(t *testing.T) {
 	require.Equal(t, "*[:42 :0 :1 :1 :1 :19]", c.do("EVAL", source, "1", "h").String())
 	c.script("HINCRBY h n 0 -> :42 \n HEXISTS h large0 -> :0 \n EXPIRETIME h -> :4100000000 \n HEXPIRETIME h FIELDS 1 n -> *[:4000000000]")
 }
+
+func TestAParsedNaNHasTheSignOfItsText(t *testing.T) {
+	t.Parallel()
+	c := start(t, gatetest.Options{}).dial()
+	const source = "return (tostring(tonumber('nan')) .. ' ' .. tostring(tonumber('-nan')) == 'nan -nan') and 1 or 0"
+	require.Equal(t, ":1", c.do("EVAL", source, "0").String())
+}

@@ -16,7 +16,8 @@ local function text(v)
   return v
 end
 
-local special = { inf = 1 / 0, infinity = 1 / 0, nan = -(0 / 0) }
+-- The sign of 0 / 0 depends on the processor.
+local special = { inf = 1 / 0, infinity = 1 / 0, nan = math.abs(0 / 0) }
 
 local function float(v)
   local n = tonumber(v)
