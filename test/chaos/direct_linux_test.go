@@ -93,7 +93,7 @@ func skipWithoutDirectGets(t *testing.T, dir string) {
 	require.NoError(t, err)
 	_, err = unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT)
 	require.NoError(t, errors.Join(f.Close(), os.Remove(f.Name())))
-	if errors.Is(err, unix.ENOTSUP) {
+	if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS) {
 		t.Skip("this file system cannot tell what is in the page cache")
 	}
 }

@@ -172,7 +172,7 @@ func (s *shop) eachTable(visit func(fd int)) {
 func (s *shop) awaitView() {
 	s.eachTable(func(fd int) {
 		_, err := unix.Preadv2(fd, [][]byte{{0}}, 0, unix.RWF_NOWAIT)
-		if errors.Is(err, unix.ENOTSUP) {
+		if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS) {
 			s.t.Skip("this file system cannot tell what is in the page cache")
 		}
 	})

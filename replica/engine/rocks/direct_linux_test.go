@@ -41,7 +41,8 @@ func openDirectWith(t *testing.T, dir string, c Config) *store {
 	f, err := os.Open(filepath.Join(dir, "CURRENT"))
 	require.NoError(t, err)
 	defer f.Close()
-	if _, err := unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT); errors.Is(err, unix.ENOTSUP) {
+	_, err = unix.Preadv2(int(f.Fd()), [][]byte{{0}}, 0, unix.RWF_NOWAIT)
+	if errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS) {
 		t.Skip("this file system cannot tell what is in the page cache")
 	}
 	return s
