@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
@@ -116,4 +117,30 @@ func totalOf(r inventory.Counted) (total setcount.Amount) {
 		total = total.Plus(a)
 	}
 	return total
+}
+
+// resultForAbsentSet turns NoIndex into NotFound if this node has no record of the request's set. Like the original,
+// jobs and aggregations report the missing set first, and clients take that for an empty result.
+func (s *session) resultForAbsentSet(fields aerospike.Fields, code uint8) uint8 {
+	set := string(fields.Get(aerospike.FieldSet))
+	if code != aerospike.NoIndex || set == "" {
+		return code
+	}
+	v := s.view()
+	t := v.table(string(fields.Get(aerospike.FieldNamespace)))
+	if t == nil {
+		return code
+	}
+	s.infoBegan = time.Now()
+	s.updateCounts(*t)
+	replicas, err := s.counts(t)
+	if err != nil || s.front.o.Inventory.CountAccuracies()[t.ID] == setcount.Invalid {
+		return code
+	}
+	for _, r := range replicas {
+		if _, has := r.Sets[set]; has {
+			return code
+		}
+	}
+	return aerospike.NotFound
 }

@@ -85,7 +85,7 @@ func (s *session) background(m *aerospike.Message) uint8 {
 		j.plan, code = s.agree(m.Fields)
 	}
 	if code != aerospike.OK {
-		return s.fail(code, j.worker.cause)
+		return s.fail(s.resultForAbsentSet(m.Fields, code), j.worker.cause)
 	}
 	if j.noModule = j.kind == "background-udf" && !f.callOf(j.request.Fields).Registered(); j.noModule {
 		f.o.Log.WithFields(j.logFields()).Warn("a background job names a module that is not registered, and will change nothing")

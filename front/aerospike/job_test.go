@@ -119,6 +119,7 @@ func TestJobWithAnUnknownModuleSaysSo(t *testing.T) {
 
 func TestRefusedJobs(t *testing.T) {
 	s, c := alone(t)
+	c.fill(1)
 	sound := inSet("s").adding(1).asJob(1)
 	c.expect(aerospike.Parameter, inSet("s").asJob(1))
 	c.expect(aerospike.Parameter, sound.with(aerospike.FieldFilter, "\x93"))
@@ -133,6 +134,20 @@ func TestRefusedJobs(t *testing.T) {
 	require.NoError(t, errors.Join(os.Remove(s.jobs.dir), os.WriteFile(s.jobs.dir, nil, 0o600)))
 	c.expect(aerospike.ServerError, sound, "after a crash it would pass for done")
 	require.Empty(t, c.ask("query-show"))
+}
+
+func TestJobsAndAggregationsReportAMissingSetBeforeAMissingIndex(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	c.fill(1)
+	indexed := func(m request) request { return m.with(aerospike.FieldIndexRange, rangeOfN(0, 1)) }
+	job := func(set string) request { return indexed(inSet(set)).adding(1).asJob(1) }
+	s.Await("the first census", func() bool { return c.call(job("unwritten")).Result == aerospike.NotFound })
+	c.expect(aerospike.NoIndex, job("s"))
+	c.expect(aerospike.NoIndex, job(""))
+	c.expect(aerospike.NotFound, indexed(scan("unwritten")).naming("sum"))
+	c.expect(aerospike.NoIndex, indexed(scan("s")).naming("sum"))
+	c.expect(aerospike.NoIndex, indexed(scan("unwritten")), "an ordinary query")
 }
 
 func TestBusyJobsWaitAndCanBeAborted(t *testing.T) {
