@@ -136,7 +136,7 @@ test-quick: setup ## run the tests that need no cluster, without the race detect
 
 .PHONY: test-deep
 test-deep: setup-test ## run the linters, the second compiler, the race detector, the long runs, and the tests that need large installations
-	@scripts/beside.sh '$(MAKE) lint purego test-other-go' $(MAKE) test-drivers test-race test-published
+	@scripts/beside.sh '$(MAKE) --keep-going lint purego test-other-go site' $(MAKE) test-drivers test-race test-published
 
 .PHONY: test-other-go
 test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
