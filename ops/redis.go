@@ -1,10 +1,17 @@
 package ops
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
 
 // redisLimits reports the tables on which transactions or scripts of Redis's clients have recently failed at a limit.
-// Several caches hide the error from their applications.
+// Several caches hide the error from their applications. A command that Arion lacks counts as a limit too.
 func (d *doctor) redisLimits() {
+	d.redisUnknownCommands()
 	failures := map[[2]string]float64{}
 	for _, n := range d.now.Nodes {
 		for _, x := range n.Metrics.Samples["arion_redis_recent_limit_failures"] {
@@ -21,4 +28,46 @@ func (d *doctor) redisLimits() {
 			"the servers' logs name the client and the limit; send smaller batches")
 		report("script", "scripts of Redis's clients fail at a limit", "the servers' logs name the client, the script and the limit")
 	}
+}
+
+// redisUnknownCommands reports the commands that Redis's clients have recently sent although Arion lacks them. Some
+// libraries hide the error, so that a rate limit lets everything through or a cache serves stale values.
+func (d *doctor) redisUnknownCommands() {
+	byTable := map[string]map[string]float64{}
+	for _, n := range d.now.Nodes {
+		for _, x := range n.Metrics.Samples["arion_redis_recent_unknown_commands"] {
+			table := x.Labels["table"]
+			if byTable[table] == nil {
+				byTable[table] = map[string]float64{}
+			}
+			byTable[table][x.Labels["command"]] += x.Value
+		}
+	}
+	report := func(subject string, counts map[string]float64) {
+		if len(counts) > 0 {
+			d.find(Warning, subject, "Redis clients send unsupported commands, and some libraries hide the error",
+				mostFrequentCommands(counts)+"; each was last sent within an hour",
+				"the servers' logs name the client; docs/reference/redis.md lists the libraries that work")
+		}
+	}
+	for _, t := range d.now.Tables {
+		report("table "+t.Name, byTable[t.Name])
+	}
+	report("Redis databases without a table", byTable[""])
+}
+
+// mostFrequentCommands lists names with their counts.
+func mostFrequentCommands(counts map[string]float64) string {
+	const maxListed = 10
+	names := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
+	})
+	var list []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		list = append(list, fmt.Sprintf("%s (%.0f)", name, counts[name]))
+	}
+	if len(names) > maxListed {
+		list = append(list, fmt.Sprintf("and %d more", len(names)-maxListed))
+	}
+	return strings.Join(list, ", ")
 }

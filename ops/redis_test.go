@@ -18,3 +18,17 @@ func TestFailuresOfRedisClientsAreAddedUpByTable(t *testing.T) {
 		"warning|table " + table + "|scripts of Redis's clients|2 so far",
 	}, Findings(now, now))
 }
+
+func TestUnknownRedisCommandsAreListedByName(t *testing.T) {
+	now := healthy(t, end)
+	table := now.Tables[0].Name
+	sent := func(table, command string) string {
+		return fmt.Sprintf("arion_redis_recent_unknown_commands{table=%q,command=%q} 2", table, command)
+	}
+	told(t, &now.Nodes[0].Server, sent(table, "ZADD"), sent("dropped", "LPUSH"), sent("", "SUBSCRIBE"))
+	told(t, &now.Nodes[1].Server, sent(table, "ZADD"), sent(table, "SADD"))
+	requireFindings(t, []string{
+		"warning|table " + table + "|unsupported commands|ZADD (4), SADD (2);",
+		"warning|Redis databases without a table|unsupported commands|SUBSCRIBE (2);",
+	}, Findings(now, now))
+}

@@ -212,6 +212,8 @@ func sessionCommands() []*command {
 		{name: "select", arity: 2, traits: noMulti, serve: serveSelect},
 		{name: "ping", arity: -1, serve: servePing},
 		{name: "echo", arity: 2, serve: serveEcho},
+		{name: "publish", arity: 3, serve: servePublish},
+		{name: "role", arity: 1, serve: serveRole},
 		{name: "time", arity: 1, serve: serveTime},
 		(&command{name: "client", arity: -2}).withSubcommands(clientCommands),
 		{name: "info", arity: -1, serve: serveInfo},

@@ -42,6 +42,17 @@ func servePing(s *session, args [][]byte) {
 
 func serveEcho(s *session, args [][]byte) { s.out.Bytes(args[1]) }
 
+// servePublish answers that no client has received the message, which is true because none can subscribe.
+func servePublish(s *session, _ [][]byte) { s.out.Int(0) }
+
+// serveRole answers as a master without replicas, since every server accepts writes.
+func serveRole(s *session, _ [][]byte) {
+	s.out.Array(3)
+	s.out.String("master")
+	s.out.Int(0) // the replication offset
+	s.out.Array(0)
+}
+
 func serveQuit(s *session, _ [][]byte) {
 	s.quit = true
 	s.out.OK()
@@ -90,7 +101,7 @@ func serveSelect(s *session, args [][]byte) {
 	}
 	switch _, err := s.findTable(string(args[1])); {
 	case errors.Is(err, route.ErrNoTable):
-		s.out.Error(errRange)
+		s.out.Error(errRange + ": " + s.noTableText(string(args[1])))
 	case err != nil:
 		s.out.Error(s.errorText(err))
 	default:

@@ -72,16 +72,21 @@ func (s *session) callError(c *route.Call) string {
 	return "ERR the records cannot be read: " + c.Status.String()
 }
 
+// noTableText explains why a database cannot be used.
+func (s *session) noTableText(database string) string {
+	if s.guard.On() { // the gate does not reveal tables on which the user has no right
+		return fmt.Sprintf("no table that this user may use has the setting %s=%s", setting.RedisDatabase, database)
+	}
+	return fmt.Sprintf("no table has the setting %s=%s", setting.RedisDatabase, database)
+}
+
 // errorText is the reply for an error of the gate. Only UNKNOWN leaves open what has happened.
 //
 // The codes TRYAGAIN, LOADING and READONLY are not used. Clients answer them by sending a whole
 // pipeline again, including the increments in it that have succeeded.
 func (s *session) errorText(err error) string {
 	if errors.Is(err, route.ErrNoTable) {
-		if s.guard.On() { // the gate does not reveal tables on which the user has no right
-			return fmt.Sprintf("ERR no table that this user may use has the setting %s=%s", setting.RedisDatabase, s.database)
-		}
-		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
+		return "ERR " + s.noTableText(s.database)
 	}
 	if route.IsReplaced(err) {
 		return string(errReplaced)

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -24,37 +25,76 @@ const incidentLife = time.Hour
 
 // incidents counts those of a server.
 type incidents struct {
-	total  *prometheus.CounterVec
-	recent *prometheus.GaugeVec
-
-	mu     sync.Mutex
-	timers map[[2]string]*time.Timer // which end the series of recent, by table and kind
+	total        *prometheus.CounterVec
+	recent       recentCounts // by table and kind
+	totalUnknown prometheus.Counter
+	unknown      recentCounts // by table and command
 }
 
 func (n *incidents) init(reg prometheus.Registerer) {
 	n.total = obs.Counters(reg, "arion_redis_limit_failures_total", "Requests of Redis's clients that have failed at a limit, by kind: transaction or script.", "kind")
-	n.recent = obs.Registered(reg, prometheus.NewGaugeVec(prometheus.GaugeOpts{
+	n.recent.init(reg, prometheus.GaugeOpts{
 		Name: "arion_redis_recent_limit_failures", Help: "Transactions and scripts of Redis's clients that have failed at a limit, since the table's last hour without any.",
-	}, []string{"table", "kind"}))
-	n.timers = map[[2]string]*time.Timer{}
+	}, "kind")
+	n.totalUnknown = obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "arion_redis_unknown_commands_total",
+		Help: "Unsupported commands from Redis's clients and their scripts, without the probes of handshakes.",
+	}))
+	n.unknown.init(reg, prometheus.GaugeOpts{
+		Name: "arion_redis_recent_unknown_commands",
+		Help: "Unsupported commands from Redis's clients, by name. A series ends after an hour without that command.",
+	}, "command")
 }
 
 func (n *incidents) count(table, kind string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.total.WithLabelValues(kind).Inc()
-	n.recent.WithLabelValues(table, kind).Inc()
-	series := [2]string{table, kind}
-	if timer := n.timers[series]; timer != nil {
-		timer.Reset(incidentLife)
-		return
+	n.recent.add(table, kind, math.MaxInt)
+}
+
+// countUnknown returns the name under which it has counted the command.
+func (n *incidents) countUnknown(table, name string) string {
+	n.totalUnknown.Inc()
+	counted := n.unknown.add(table, name, maxUnknownNames)
+	if counted {
+		return name
 	}
-	n.timers[series] = time.AfterFunc(incidentLife, func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.recent.DeleteLabelValues(table, kind)
-		delete(n.timers, series)
-	})
+	n.unknown.add(table, otherCommands, math.MaxInt)
+	return otherCommands
+}
+
+// recentCounts is a gauge by table and one more label, whose series end incidentLife after their last increment.
+type recentCounts struct {
+	*prometheus.GaugeVec
+
+	mu     sync.Mutex
+	timers map[[2]string]*time.Timer
+}
+
+func (r *recentCounts) init(reg prometheus.Registerer, opts prometheus.GaugeOpts, label string) {
+	r.GaugeVec = obs.Registered(reg, prometheus.NewGaugeVec(opts, []string{"table", label}))
+	r.timers = map[[2]string]*time.Timer{}
+}
+
+// add increments a series, unless it would be a new one beyond maxSeries.
+func (r *recentCounts) add(table, label string, maxSeries int) (counted bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	series := [2]string{table, label}
+	switch timer := r.timers[series]; {
+	case timer != nil:
+		timer.Reset(incidentLife)
+	case len(r.timers) >= maxSeries:
+		return false
+	default:
+		r.timers[series] = time.AfterFunc(incidentLife, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.DeleteLabelValues(table, label)
+			delete(r.timers, series)
+		})
+	}
+	r.WithLabelValues(table, label).Inc()
+	return true
 }
 
 // noteLimit counts and logs an incident of the session.

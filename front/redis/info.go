@@ -42,6 +42,7 @@ func (f *Front) sections() [][]string {
 	return [][]string{
 		{
 			"Server", "redis_version:" + compatibleVersion, "redis_mode:standalone", "server_name:arion", "arion_version:" + version.Release,
+			fmt.Sprint("arch_bits:", strconv.IntSize),
 			fmt.Sprint("uptime_in_seconds:", int64(time.Since(f.started)/time.Second)),
 		},
 		{"Clients", fmt.Sprint("connected_clients:", f.connected.Load()), "blocked_clients:0"},

@@ -14,7 +14,10 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
+const (
+	errNoScript       = "NOSCRIPT No matching script. Please use EVAL."
+	errReadOnlyScript = "ERR Write commands are not allowed from read-only scripts."
+)
 
 func scriptCommands() []*command {
 	eval := func(name string, t traits) *command {
@@ -45,6 +48,8 @@ type eval struct {
 
 	// unsupported is the reply to the run's last command that Redis might have carried out, and Arion has not.
 	unsupported []byte
+	// unknown has the names of the last run's commands that Arion lacks.
+	unknown []string
 	// ended is the limit that has ended the last run, or nil.
 	ended error
 }
@@ -98,7 +103,7 @@ func (e *eval) run(vs views, w *resp.Writer) {
 		return
 	}
 	restore := vs.save()
-	e.unsupported = nil
+	e.unsupported, e.unknown = nil, nil
 	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, Allows: e.allows, MaxDuration: e.s.front.o.Router.Patience(), Command: func(args [][]byte, v3 bool) ([]byte, error) {
 		w := resp.Writer{V3: v3}
 		err := e.command(vs, args, &w)
@@ -121,17 +126,23 @@ func (e *eval) command(vs views, args [][]byte, w *resp.Writer) error {
 	}
 	switch c := findCommand(args[0]); {
 	case c == nil:
+		e.rememberUnknown(reportedName(args[0]))
 		refuse("ERR Unknown Redis command called from script: '%s' is not supported by Arion", args[0])
 	case !c.takes(len(args)):
 		w.Error("ERR Wrong number of args calling Redis command from script")
-	case c.name == "time" || c.name == "ping" || c.name == "echo":
+	case e.readOnly && c.name == "publish":
+		w.Error(errReadOnlyScript)
+	case c.name == "time" || c.name == "ping" || c.name == "echo" || c.name == "publish":
 		own := session{front: e.s.front, out: *w}
 		c.serve(&own, args)
 		*w = own.out
 	case c.plan == nil && c.compose == nil || c.is(noMulti):
+		if c.op != 0 { // Redis allows all commands on keys in scripts
+			e.rememberUnknown(reportedName(args[0]) + " in a script")
+		}
 		refuse("ERR This Redis command is not allowed from script: '%s'", args[0])
 	case e.readOnly && c.op.Write():
-		w.Error("ERR Write commands are not allowed from read-only scripts.")
+		w.Error(errReadOnlyScript)
 	default:
 		for _, key := range c.keys(args) {
 			if vs.of(key) == nil {

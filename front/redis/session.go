@@ -308,6 +308,7 @@ func (s *session) execute(args [][]byte, pipelined bool) {
 	if c != nil {
 		s.front.calls[c.index].Inc()
 	}
+	s.noteIfUnknown(c, args)
 	switch refusal := s.refusal(c, args); {
 	case refusal != "":
 		s.batch.finish()

@@ -32,7 +32,7 @@ func TestWhatClientsSendOnConnecting(t *testing.T) {
 		CONFIG GET save app* -> %[$appendonly $yes $save $]
 		INFO persistence -> =txt:# Persistence...
 		COMMAND GETKEYS MSET a 1 b 2 -> *[$a $b]
-		SELECT 1 -> -ERR DB index is out of range
+		SELECT 1 -> -ERR DB index is out of range: no table has the setting redis.database=1
 		SELECT 0 -> +OK
 		LPUSH list x -> -ERR unknown command 'LPUSH': not supported by Arion
 		GET k -> _

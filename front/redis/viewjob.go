@@ -101,6 +101,9 @@ func (j *job) noteEndedScripts() {
 		if e == nil || e.script == nil {
 			continue
 		}
+		for _, name := range e.unknown {
+			j.s.noteUnknown(name, e.script.Digest)
+		}
 		if isLimit(j.err) || errors.Is(j.err, errScriptsBusy) {
 			e.ended = j.err
 		}
