@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -19,6 +20,17 @@ import (
 func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
+	err := c.runAdminCall(ctx, rpc, arg, call)
+	if code.Of(err) == code.NetworkFailure && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return timeouts.Mark(err) // a call that must not be repeated keeps only the text of its cause
+	}
+	if timeouts.Is(err) {
+		return timeouts.Mark(c.withMismatch(err))
+	}
+	return err
+}
+
+func (c *Client) runAdminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
 	defer c.work.begin().end()
 	task := taskOf(ctx)
 	task.join(c)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/arionkv/arion/client/internal/compound"
 )
 
 // AsyncOn runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
@@ -14,22 +16,25 @@ import (
 // The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
 // and of the changes that they make through package admin.
 //
+// The context of f ends when f returns, which cancels its unfinished reads and the later steps of its chains. Writes
+// that f has already issued complete if it returns no error, and are cancelled otherwise. Work that must continue in
+// either case needs context.WithoutCancel.
+//
 // A Wait whose context has ended can return while f still runs. So let f itself close what it uses, such as a Bins.
 func AsyncOn[T any](ctx context.Context, c *Client, f func(context.Context) (T, error)) *Deferred[T] {
 	if c == nil {
 		return Fail[T](invalid("async", "", "the client is nil"))
 	}
-	s := admitted[T](ctx, c)
-	s.d.chain.foreign = true
-	return s.start(ctx, mayLinger(f))
+	if write, ok := ctx.(compound.Write); ok {
+		return admitted[T](write.Context, c).start(write.Context, true, mayLinger(f))
+	}
+	return admitted[T](ctx, c).startForeign(ctx, f)
 }
 
 // Async is AsyncOn for a function that belongs to no client until it makes its first call. A Drain that comes sooner
 // does not wait for it, so prefer AsyncOn.
 func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
-	s := new(spawned[T])
-	s.d.chain.foreign = true
-	return s.start(ctx, mayLinger(f))
+	return new(spawned[T]).startForeign(ctx, f)
 }
 
 // mayLinger wraps a spawned function that runs code of the application, and so may outlive its context. A cancelled
@@ -54,18 +59,20 @@ type spawned[T any] struct {
 	task task
 }
 
-func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
+// startForeign starts a function of the application.
+func (s *spawned[T]) startForeign(ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
+	s.d.chain.foreign, s.d.chain.hasEffects = true, true
+	return s.start(ctx, false, mayLinger(f))
+}
+
+func (s *spawned[T]) start(ctx context.Context, write bool, f func(context.Context) (T, error)) *Deferred[T] {
 	ch := &s.d.chain
-	stop := s.task.start(ctx, ch)
+	end := s.task.start(ctx, ch, write)
 	ch.arrived = time.Now() // the result is due no earlier, even if the deadline has passed
-	intended := ch.writes.Load()
 	go func() {
 		s.d.resolveWith(func() (T, error) {
-			defer stop()
-			v, err := f(&s.task)
-			stop() // so that no chain which f has left running can write after the error is decided
-			ch.writes.Add(-intended)
-			if ch.foreign {
+			v, err := s.run(f, end)
+			if ch.foreign { // the context has ended, so no chain that f has left running can start a write now
 				err = ch.errorOfWhole(err)
 			}
 			return v, err
@@ -74,26 +81,37 @@ func (s *spawned[T]) start(ctx context.Context, f func(context.Context) (T, erro
 	return &s.d
 }
 
+// run calls f, and ends its task even after a panic.
+func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause error)) (T, error) {
+	var cause error
+	defer func() { end(cause) }()
+	if s.task.slot.Load() != nil {
+		defer s.task.releaseSlots()
+		defer time.AfterFunc(longestStart, s.task.releaseSlots).Stop()
+	}
+	v, err := f(&s.task)
+	if err == nil && s.d.chain.foreign {
+		cause = errReturned
+	}
+	return v, err
+}
+
 // inBackground is AsyncOn for a read that takes several calls.
 func inBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
-	return admitted[T](ctx, t.c).start(ctx, f)
+	return admitted[T](ctx, t.c).start(ctx, false, f)
 }
 
-// writeInBackground is inBackground for a write. It counts as one while it runs, even before its first request.
+// writeInBackground is inBackground for a write.
 func writeInBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
-	s := admitted[T](ctx, t.c)
-	s.d.chain.writes.Store(1)
-	return s.start(ctx, f)
+	return admitted[T](ctx, t.c).start(ctx, true, f)
 }
 
-// admitted waits until the client has room, like a single call. That keeps a fast caller from piling up goroutines.
+// admitted returns a function's Deferred once the client has room for it.
 func admitted[T any](ctx context.Context, c *Client) *spawned[T] {
 	s := new(spawned[T])
 	s.d.chain.exec = c.exec
 	s.d.chain.join(c)
-	if c.cfg.overload == Block && c.limit.Acquire(ctx, 1) == nil { // if ctx has ended, the function reports it
-		c.limit.Release(1)
-	}
+	s.task.admit(ctx, c)
 	return s
 }
 

@@ -146,6 +146,7 @@ func decodeCheck(c *pendingCall, body []byte) (CheckResult, error) {
 		return CheckResult{}, c.badStatus(r.Status)
 	}
 	out := CheckResult{Passed: r.Status == 0, Exist: r.Returned && r.Exist}
+	c.unchanged = !out.Passed
 	if out.Exist {
 		out.Value = append([]byte{}, r.Value...)
 	}

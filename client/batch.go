@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -60,7 +61,7 @@ func (e *BatchError) Error() string {
 func (e *BatchError) Unwrap() error { return e.First }
 
 // Timeout reports whether the first failure is a timeout, for os.IsTimeout.
-func (e *BatchError) Timeout() bool { return isTimeout(e.First) }
+func (e *BatchError) Timeout() bool { return timeouts.Is(e.First) }
 
 // BatchGet reads records of any hash keys: one call per partition, all at the
 // same time. Results come in the order of keys. The error is a *BatchError if an
@@ -73,7 +74,7 @@ func (t *Table) BatchGet(ctx context.Context, keys []Key) ([]GetResult, error) {
 // BatchGetAsync is BatchGet without waiting.
 func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetResult] {
 	t = t.Pinned()
-	b := newBatch(ctx, t, "batch-get", make([]GetResult, len(keys)),
+	b := newBatch(ctx, t, "batch-get", false, make([]GetResult, len(keys)),
 		func(r *GetResult) error {
 			if errors.Is(r.Err, ErrNotFound) {
 				return nil
@@ -114,7 +115,7 @@ type batch[T any] struct {
 	t     *Table
 	op    string
 	ctx   task
-	stop  context.CancelFunc
+	stop  func(cause error)
 	d     *Deferred[[]T]
 	out   []T
 	errOf func(*T) error
@@ -125,24 +126,13 @@ type batch[T any] struct {
 
 // newBatch returns a batch with one reference held. The caller must call end after it has started
 // all parts. errOf says whether an item counts as failed.
-func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf func(*T) error) *batch[T] {
+func newBatch[T any](ctx context.Context, t *Table, op string, write bool, out []T, errOf func(*T) error) *batch[T] {
 	b := &batch[T]{t: t, op: op, out: out, errOf: errOf}
 	b.d = &Deferred[[]T]{chain: chain{exec: t.c.exec}}
-	b.stop = b.ctx.start(ctx, &b.d.chain)
+	b.stop = b.ctx.start(ctx, &b.d.chain, write)
 	b.ctx.join(t.c)
 	b.open.Add(1)
 	return b
-}
-
-// stopper cancels the parts, which then end the whole.
-type stopper context.CancelFunc
-
-func (s stopper) cancel(cause error) {
-	// A cause is the error of the caller's context, which the parts watch themselves. Cancelling
-	// them here could overtake its deadline, and report a time-out as ErrCanceled.
-	if cause == nil {
-		s()
-	}
 }
 
 // end releases one reference, and the last one fires the Deferred. An item with an unknown outcome
@@ -151,7 +141,7 @@ func (b *batch[T]) end() {
 	if b.open.Add(-1) > 0 {
 		return
 	}
-	b.stop()
+	b.stop(nil)
 	failed := BatchError{Op: b.op, Table: b.t.name, Total: len(b.out)}
 	for i := range b.out {
 		if err := b.errOf(&b.out[i]); err != nil {
@@ -379,7 +369,7 @@ func divideGroups(groups [][]int, maxBytes int, sizeOf func(int) int) (divided [
 type writeBatch struct{ *batch[error] }
 
 func newWriteBatch(ctx context.Context, t *Table, op string, n int) writeBatch {
-	return writeBatch{newBatch(ctx, t, op, make([]error, n), func(e *error) error { return *e })}
+	return writeBatch{newBatch(ctx, t, op, true, make([]error, n), func(e *error) error { return *e })}
 }
 
 // part takes a reference for the call that writes the entries at indexes. The function that it

@@ -122,6 +122,10 @@ type pendingCall struct {
 	sameCount int32
 	// transactionID is set for a Transaction that writes.
 	transactionID string
+	// writesElse says that a Txn writes even if its condition fails.
+	writesElse bool
+	// unchanged is set by the decoder of a write whose condition has failed, so that nothing was stored.
+	unchanged bool
 
 	start    wheel.Time
 	deadline wheel.Time
@@ -223,7 +227,7 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 		return
 	}
 	if watch && ctx.Done() != nil {
-		c.stop = context.AfterFunc(ctx, func() { c.cancel(ctx.Err()) })
+		c.stop = context.AfterFunc(ctx, func() { c.contextEnded(ctx) })
 	}
 	c.dispatchAndUnlock(now)
 }
@@ -495,6 +499,13 @@ func (c *pendingCall) Wake(now wheel.Time) {
 		c.t.c.wheel.Arm(&c.timer, c.deadline)
 	}
 	c.mu.Unlock()
+}
+
+// contextEnded cancels the call, unless it is a write that outlives the function that has issued it.
+func (c *pendingCall) contextEnded(ctx context.Context) {
+	if !c.op.write || !hasReturned(ctx) {
+		c.cancel(ctx.Err())
+	}
 }
 
 // cancel gives the call up.

@@ -24,7 +24,6 @@ func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 		switch node := todo[0].(type) {
 		case nil:
 		case *gathering:
-			leaf(node)
 			for _, ch := range node.members {
 				todo = append(todo, ch)
 			}
@@ -80,26 +79,8 @@ type chainTimeout struct {
 
 func startTimeout(ch *chain, timeout time.Duration) *chainTimeout {
 	t := &chainTimeout{chain: ch, deadline: time.Now().Add(timeout)}
-	ch.mu.Lock()
-	defer ch.mu.Unlock()
-	t.timer = time.AfterFunc(min(timeout, shareOfHold(timeout)), t.tick)
+	t.timer = time.AfterFunc(timeout, t.expire)
 	return t
-}
-
-// tick first releases the errors that gatherings hold back, and then, at the deadline, cancels the chain.
-func (t *chainTimeout) tick() {
-	t.chain.mu.Lock()
-	left := time.Until(t.deadline)
-	early := left > 0 && !t.reached
-	if early {
-		t.timer.Reset(left)
-	}
-	t.chain.mu.Unlock()
-	if early {
-		t.chain.releaseErrors()
-		return
-	}
-	t.expire()
 }
 
 func (t *chainTimeout) expire() {
@@ -122,6 +103,9 @@ func (t *chainTimeout) reach(err error) error {
 	t.chain.cancelled = t.chain.cancelled && !expired
 	t.chain.mu.Unlock()
 	if !expired || !isCancellation(err) {
+		for _, d := range doubtsOf(err) {
+			d.endDelayBy(t.deadline.Add(callbackGrace))
+		}
 		return err
 	}
 	return amended(err, func(e *Error) {

@@ -43,6 +43,8 @@ type chain struct {
 	// handled says that err will not go unnoticed: it is returned to a caller, or another Deferred has it.
 	handled bool
 	unread  *unreadFailure
+	// hasEffects says that the chain is more than a read, so that a cancellation loses a write or a step.
+	hasEffects bool
 
 	// The rest lets a survey tell what has happened so far.
 	foreign  bool // a function of the application brings the first result
@@ -117,6 +119,7 @@ func (ch *chain) add(c callback) {
 func (ch *chain) enqueue(c callback) (ready *chain) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
+	ch.hasEffects = ch.hasEffects || c.kind == onValue || c.isAsync()
 	if ch.first.deferred == nil {
 		ch.first = c
 	} else {
@@ -146,22 +149,25 @@ func (ch *chain) joinLocked(c *Client) {
 	}
 }
 
-// inherit takes over what another chain knows about the calls behind its result.
-func (ch *chain) inherit(from *chain) {
+// inherit takes over what another chain knows about the calls behind its result. It returns the work that the other
+// chain has left running.
+func (ch *chain) inherit(from *chain) []*gatheredWork {
 	from.mu.Lock()
 	owner, ctx := from.owner, from.ctx
-	leftRunning := from.leftRunning
+	leftRunning, hasEffects := from.leftRunning, from.hasEffects
 	from.mu.Unlock()
 	ch.writes.Add(min(from.writes.Load(), 1))
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	ch.joinLocked(owner)
+	ch.hasEffects = ch.hasEffects || hasEffects
 	for _, work := range leftRunning {
 		ch.answerForLocked(work)
 	}
 	if ctx != nil {
 		ch.ctx = ctx
 	}
+	return leftRunning
 }
 
 // lockIfUnfired reports whether the first result is still to come. If so, fireAndUnlock must follow.

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -12,8 +11,8 @@ import (
 
 	"github.com/arionkv/arion/client/internal/limit"
 	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/client/internal/wire"
-	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -41,6 +40,10 @@ type Client struct {
 	exec  *executor
 	pool  *mux.Pool
 	metas *route.Metas
+	// mismatch is why a pinned client has last refused a server. It is nil once a server has been admitted.
+	mismatch atomic.Pointer[mux.PinError]
+	// starting limits the asynchronous functions that have yet to make their first call.
+	starting *limit.Limiter
 
 	work      workCounter
 	unhandled unhandledFailures
@@ -66,7 +69,8 @@ type Client struct {
 // It returns as soon as one of them has answered anything, and fails if none
 // does before ctx ends or, without a deadline, within the meta time-out. From then on
 // the client finds meta servers that replace these by itself. It sends nothing to a server of
-// another cluster, unless that cluster has taken the place of its own at these addresses.
+// another cluster, unless that cluster has taken the place of its own at these addresses. WithClusterID rules
+// that out too.
 func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) {
 	cfg := defaults()
 	for _, o := range opts {
@@ -82,7 +86,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 	c := newClient(cfg, metas)
 	if err := c.join(ctx); err != nil {
 		c.Close()
-		return nil, &openError{err}
+		return nil, timeouts.Expose(fmt.Errorf("open client: %w", err))
 	}
 	c.wg.Go(func() { c.metas.Follow(c.ctx) })
 	return c, nil
@@ -120,6 +124,7 @@ func checkAddresses(metas []string) error {
 func newClient(cfg config, metas []string) *Client {
 	c := &Client{ids: kv.NewIDSource(), cfg: cfg, wheel: wheel.New(), limit: limit.New(int64(cfg.maxCalls), cfg.maxBytes),
 		exec: newExecutor(cfg.workers), tables: map[string]*Table{}}
+	c.starting = limit.New(int64(cfg.maxCalls), 1)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.feeds, c.endFeeds = context.WithCancel(context.Background())
 	c.work.sealed = make(chan struct{})
@@ -131,22 +136,20 @@ func newClient(cfg config, metas []string) *Client {
 	}
 	c.pool = mux.NewPool(mux.Options{
 		Lanes: cfg.connections, DialTimeout: cfg.timeouts.Dial, TLS: cfg.tls, Dial: cfg.dial, Greet: greet,
-		Admit:     func(addr string, server *arion.MetasResponse) bool { return c.metas.Admit(addr, server) },
+		Cluster:   cfg.pinnedCluster,
+		Admit:     c.admit,
 		PingAfter: cfg.pingAfter, PingTimeout: cfg.pingTimeout, IdlePing: idlePing, IdleTimeout: idleTimeout,
 		BreakerFailures: cfg.breakerFailures, BreakerPause: cfg.breakerMin, BreakerPauseMax: cfg.breakerMax,
-		OnConnect: h.onConnect, OnDisconnect: h.onDisconnect, OnBreaker: h.onBreaker,
+		OnConnect: h.onConnect, OnDisconnect: c.onDisconnect, OnBreaker: h.onBreaker,
 	}, c.wheel)
 	c.metas = route.NewMetas(c.pool, metas)
-	c.metas.Resume(cfg.knownCluster, cfg.knownMetas)
+	if cfg.pinned && cfg.knownCluster != cfg.pinnedCluster {
+		c.metas.Resume(cfg.pinnedCluster, nil)
+	} else {
+		c.metas.Resume(cfg.knownCluster, cfg.knownMetas)
+	}
 	return c
 }
-
-// openError is a failure of Open to reach the cluster. os.IsTimeout does not unwrap errors, so it needs a type.
-type openError struct{ cause error }
-
-func (e *openError) Error() string { return "open client: " + e.cause.Error() }
-func (e *openError) Unwrap() error { return e.cause }
-func (e *openError) Timeout() bool { return errors.Is(e.cause, context.DeadlineExceeded) }
 
 // noMetaServerError matches ErrUnavailable, whose own text speaks of a partition.
 type noMetaServerError struct{}

@@ -40,7 +40,7 @@ var ErrPending = errors.New("result is not there yet")
 // The error of a chain is about the whole chain. If a call times out, is cancelled or
 // finds the servers busy after an earlier call has written, IsUnknownOutcome is true.
 // An error that no errback handles and nobody reads goes to the client's Logger and
-// UnhandledHook, unless it only says that a read found no record or that a scan has ended.
+// UnhandledHook, unless it only says that a read found no record or was cancelled, or that a scan has ended.
 //
 // # Cancel
 //
@@ -227,7 +227,7 @@ func (d *Deferred[T]) Result() (T, error) {
 		return zero, ErrPending
 	}
 	v := d.value
-	return v, d.chain.unlock()
+	return v, withoutDoubt(context.Background(), d.chain.unlock(), 0)
 }
 
 // Wait blocks until the result is there and the callbacks added so far have run.
@@ -237,6 +237,9 @@ func (d *Deferred[T]) Result() (T, error) {
 // to give it up. If the call's own context has ended too, Wait returns the call's
 // result, whose error tells whether a write may have taken effect. It then gives
 // callbacks 50 ms at most, and after that returns such an error without them.
+//
+// After a temporary error of GatherValues, Wait also waits for other members that have steps to come, so that the
+// error is retryable if they only read. That takes at most ten seconds, and half of the time that ctx has left.
 func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 	settled := d.chain.lockWhenSettled(ctx)
 	if !settled {
@@ -246,7 +249,7 @@ func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 		}
 	}
 	v := d.value
-	return v, d.chain.unlock()
+	return v, withoutDoubt(ctx, d.chain.unlock(), longestDelay)
 }
 
 // Cancel gives up; see the description of the type. It does nothing once the

@@ -50,7 +50,7 @@ func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 		err := tally.WriteEach(ctx, own, func(ctx context.Context, k query.Key) (query.Outcome, error) {
 			return w.write(ctx, query.GuardedWrite(k, nil, conditions...))
 		})
-		return w.result(&tally, err)
+		return w.result(ctx, &tally, err)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // Dial connects to the server at addr with the client's dialer and TLS configuration, for a tool
@@ -18,19 +20,19 @@ type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
 // checked adds a check of the server's cluster to dial. That takes one of the client's own connections, since other
 // protocols cannot ask for the cluster. The check follows the dial, so it also notices an address that changes hands in
-// between. Unless mustAnswer is set, a server that does not answer it passes.
+// between. Unless mustAnswer is set or the client is pinned, a server that does not answer it passes.
 func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		nc, err := dial(ctx, addr)
 		if err != nil || c.ClusterID() == 0 {
-			return nc, err
+			return nc, timeouts.Expose(err)
 		}
 		ctx, cancel := c.metaContext(ctx)
 		defer cancel()
 		_, err = c.pool.Connect(ctx, addr)
-		if err != nil && (mustAnswer || errors.Is(err, ErrOtherCluster)) {
+		if err != nil && (mustAnswer || c.cfg.pinned || errors.Is(err, ErrOtherCluster)) {
 			nc.Close()
-			return nil, fmt.Errorf("%s: %w", addr, err)
+			return nil, timeouts.Expose(fmt.Errorf("%s: %w", addr, err))
 		}
 		return nc, nil
 	}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // Drain waits for the calls in flight, their callbacks, and the calls that those callbacks make. Then it closes the
@@ -30,7 +32,7 @@ func (c *Client) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	if !c.work.isSealed() {
-		return fmt.Errorf("drain client: calls or callbacks are unfinished: %w", ctx.Err())
+		return timeouts.Expose(fmt.Errorf("drain client: calls or callbacks are unfinished: %w", ctx.Err()))
 	}
 	return nil
 }

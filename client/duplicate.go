@@ -91,6 +91,9 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 // DuplicateToPegasus is for servers that send puts and removes to this table in a cluster of Apache
 // Pegasus, which knows the sender by clusterID. The changes, one or more, must all be of one partition.
 func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error {
+	if len(changes) == 0 {
+		return invalid(opDuplicate.name, t.name, "no changes")
+	}
 	_, hashKey, sortKey, err := key.DecodeStored(changes[0].Key)
 	if err != nil {
 		return invalid(opDuplicate.name, t.name, "malformed key")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -103,7 +104,11 @@ type Error struct {
 
 	// partial is set if the operation has other writes, which a repetition would apply again.
 	partial bool
+	// doubt is set if Unknown may still be withdrawn.
+	doubt *doubt
 }
+
+const unknownSuffix = " (outcome unknown)"
 
 // Error reads `set users/2.7 on 10.0.0.3:34801: server busy: ERR_BUSY (3 attempts)`.
 func (e *Error) Error() string {
@@ -139,7 +144,7 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, " (id %q)", e.TransactionID)
 	}
 	if e.Unknown {
-		b.WriteString(" (outcome unknown)")
+		b.WriteString(unknownSuffix)
 	}
 	return b.String()
 }
@@ -157,13 +162,7 @@ func (e *Error) Unwrap() []error {
 }
 
 // Timeout reports whether time has run out, for os.IsTimeout. It does not say that the call may be repeated.
-func (e *Error) Timeout() bool { return errors.Is(e.Kind, ErrTimeout) || isTimeout(e.Cause) }
-
-// isTimeout is os.IsTimeout, but sees through wrappers.
-func isTimeout(err error) bool {
-	var timed interface{ Timeout() bool }
-	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &timed) && timed.Timeout())
-}
+func (e *Error) Timeout() bool { return errors.Is(e.Kind, ErrTimeout) || timeouts.Is(e.Cause) }
 
 // IsUnknownOutcome reports whether err belongs to a write that may have taken
 // effect nevertheless. Reading the record back tells; for a call that can be
@@ -181,6 +180,8 @@ func anyError(err error, test func(*Error) bool) bool {
 		return false
 	case *Error:
 		return test(e) || anyError(e.Cause, test)
+	case *clearedError:
+		return anyError(e.wrapper, func(inner *Error) bool { return test(inner.cleared()) })
 	case interface{ Unwrap() []error }:
 		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return anyError(err, test) })
 	}
@@ -330,7 +331,7 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		e.Kind, e.Class, e.Cause = kindOfLocal(err), code.ClassRetryElsewhere, err
 		if e.Kind == ErrTimeout {
 			// What kept it from succeeding says more than that time passed.
-			e.Cause = c.lastErr
+			e.Cause = c.t.c.withMismatch(c.lastErr)
 		}
 	}
 	if e.Unknown {

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // Then adds a step of another type: the new Deferred fires with what f makes of
@@ -65,23 +67,20 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 // GatherValues fires with all values in the order given, or with the first error. The others are left running; cancel
 // them if they are not wanted. As in a chain, the error takes account of their writes.
 //
-// The error comes at once, unless it is temporary, nothing has been written, and other members have steps to come.
-// GatherValues then waits up to ten seconds for the members, so that mere reads stay retryable. After a cancellation,
-// or with an error that is not retryable anyway, it waits 50 ms. The wait also ends when a member writes, and for a
-// Wait whose context has ended. To leave time for a fallback, it ends halfway to the failed call's deadline, or halfway
-// through an AddTimeout, though not within their first 100 ms.
+// The error comes immediately. While other members have steps to come, those may write, so errbacks see an unknown
+// outcome. Only [Deferred.Wait] delays, to learn whether the members merely read.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	all, out := new(Deferred[[]T]), make([]T, len(ds))
-	g := &gathering{chain: &all.chain, reject: func(err error) *chain { return all.resolve(nil, err) }}
+	g := &gathering{chain: &all.chain}
+	var failed atomic.Bool
 	watch(g, ds, func(i int, v T, err error) *chain {
 		out[i] = v
-		return g.failOrHold(err)
-	}, func() *chain {
-		if g.hasFailed() {
-			return g.fail()
+		if err == nil || failed.Swap(true) {
+			return nil
 		}
-		return all.resolve(out, nil)
-	})
+		g.leaveMembersRunning(err)
+		return all.resolve(nil, all.chain.errorOfWhole(err))
+	}, func() *chain { return all.resolve(out, nil) })
 	return all
 }
 
@@ -94,14 +93,17 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 	var zero T
 	first, errs := new(Deferred[T]), make([]error, len(ds))
 	g := &gathering{chain: &first.chain}
+	var succeeded atomic.Bool
 	watch(g, ds, func(i int, v T, err error) *chain {
-		if err == nil {
-			g.leaveMembersRunning()
-			return first.resolve(v, nil)
-		}
 		errs[i] = err
-		return nil
-	}, func() *chain { return first.resolve(zero, first.chain.errorOfWhole(errors.Join(errs...))) })
+		if err != nil || succeeded.Swap(true) {
+			return nil
+		}
+		g.leaveMembersRunning(nil)
+		return first.resolve(v, nil)
+	}, func() *chain {
+		return first.resolve(zero, first.chain.errorOfWhole(timeouts.Expose(errors.Join(errs...))))
+	})
 	return first
 }
 
@@ -115,6 +117,9 @@ func watch[T any](g *gathering, ds []*Deferred[T], each func(i int, v T, err err
 	chains := make([]*chain, len(ds)) // the caller may reuse its slice
 	for i, d := range ds {
 		chains[i] = &d.chain
+		d.chain.mu.Lock()
+		g.chain.hasEffects = g.chain.hasEffects || d.chain.hasEffects
+		d.chain.mu.Unlock()
 	}
 	g.members, g.work = chains, new(gatheredWork)
 	g.work.running.Store(int64(len(chains)))

@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -37,7 +39,7 @@ func TestAThrottledPageOfReadsStaysRetryable(t *testing.T) {
 	}
 }
 
-func TestHowLongGatherValuesHoldsAnErrorBack(t *testing.T) {
+func TestHowLongWaitDelaysTheErrorOfGatherValues(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.createFaultyTables()
 		const ms = time.Millisecond
@@ -64,12 +66,14 @@ func TestHowLongGatherValuesHoldsAnErrorBack(t *testing.T) {
 		}
 		check(ctx, beside(read(0)), ms, true)
 		check(ctx, beside(read(0).Chain(read)), 6*ms, true)
-		check(ctx, beside(read(0).Chain(read)).AddTimeout(2*ms), 2*ms, true)
+		check(ctx, beside(read(0).Chain(read)).AddTimeout(2*ms), 6*ms, true)
+		check(ctx, beside(beside(read(0).Chain(read))), 6*ms, true)
+		check(ctx, beside(beside(read(0).Chain(write))), 3*ms, false)
 		check(ctx, beside(write(0), endless()), ms, false)
 		check(ctx, beside(read(0).Chain(write), endless()), 3*ms, false)
 		check(ctx, beside(endless()), 10*time.Second+ms, false)
 		check(ctx, beside(endless()).AddTimeout(2*ms), 52*ms, false)
-		check(within(t, time.Second), beside(endless()), time.Second, false)
+		check(within(t, time.Second+ms), beside(endless()), 500*ms+ms, false)
 		own, _ := client.NewDeferred[int64]()
 		check(ctx, beside(own.Chain(read)), ms, false)
 
@@ -150,24 +154,85 @@ func TestAGatheredFunctionMayWriteAfterItsCancellation(t *testing.T) {
 	}, noRetries)
 }
 
-func TestAHeldErrorLeavesTimeForAFallback(t *testing.T) {
+func TestAFallbackGetsTheErrorOfGatherValuesImmediately(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
+		const ms = time.Millisecond
 		s.createFaultyTables()
-		withFallback := func(ctx context.Context) *number {
+		s.CreateTable("silent", 1)
+		s.Script(fakekv.Match{Table: "silent"}, 0, fakekv.Action{Silence: true})
+		s.CreateTable("busy600", 1)
+		s.Script(fakekv.Match{Table: "busy600"}, 0, fakekv.Action{Delay: 600 * ms, Error: code.Busy.String()})
+		withFallback := func(ctx context.Context, failing *number) *number {
 			slow := client.Async(ctx, func(ctx context.Context) (int64, error) {
 				<-ctx.Done()
 				return 0, ctx.Err()
 			})
-			page := lengthOf(client.GatherValues(s.read(ctx, "busy1"), slow))
+			page := lengthOf(client.GatherValues(failing, slow))
 			return page.ChainErrback(func(error) *number { return s.read(ctx, "ok1") })
 		}
+		succeedsAfter := func(ctx context.Context, want time.Duration, d *number) {
+			t.Helper()
+			began := time.Now()
+			require.NoError(t, errOf(d.Wait(ctx)))
+			require.InDelta(t, want, time.Since(began), float64(5*ms)) // deadlines are rounded to the client's ticks
+		}
+		request := within(t, 2*time.Second)
+		succeedsAfter(request, 201*ms, withFallback(request, s.read(within(t, 200*ms), "silent")))
 		ctx := t.Context()
-		assert.NoError(t, errOf(withFallback(ctx).AddTimeout(time.Second).Wait(ctx)))
-		assert.NoError(t, errOf(withFallback(within(t, time.Second)).Wait(ctx)))
+		succeedsAfter(ctx, 601*ms, withFallback(ctx, s.read(ctx, "busy600")).AddTimeout(time.Second))
+		succeedsAfter(ctx, 2*ms, client.Async(ctx, func(ctx context.Context) (int64, error) {
+			return withFallback(ctx, s.read(ctx, "busy1")).Wait(ctx)
+		}).AddTimeout(time.Second))
+	}, noRetries)
+}
 
-		began := time.Now()
-		never, _ := client.NewDeferred[int64]()
-		require.ErrorIs(t, errOf(never.AddTimeout(time.Second).Wait(ctx)), client.ErrTimeout)
-		require.Equal(t, time.Second, time.Since(began))
+func TestWaitWithdrawsAnUnknownOutcomeOnlyIfNothingWasWritten(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		ctx := t.Context()
+		read := func(int64) *number { return s.read(ctx, "ok3") }
+		write := func(int64) *number { return s.incr(ctx) }
+		page := func(step func(int64) *number) *number {
+			return lengthOf(client.GatherValues(s.read(ctx, "busy1"), read(0).Chain(step)))
+		}
+		wrap := func(err error) (int64, error) {
+			assert.True(t, client.IsUnknownOutcome(err), "an errback cannot know yet: %v", err)
+			return 0, fmt.Errorf("page: %w", err)
+		}
+		failAfter := func(step func(int64) *number) func(error) *number {
+			return func(err error) *number { return step(0).AddCallback(func(int64) (int64, error) { return 0, err }) }
+		}
+		busy := func(error) *number { return s.read(ctx, "busy1") }
+		bridged := func(d *number) *number {
+			own, fire := client.NewDeferred[int64]()
+			d.AddBoth(func(n int64, err error) (int64, error) {
+				fire(n, err)
+				return n, nil
+			})
+			return own
+		}
+		for name, consumer := range map[string]func(*number) *number{
+			"wrapped":            func(d *number) *number { return d.AddErrback(wrap) },
+			"bridged":            bridged,
+			"after a read":       func(d *number) *number { return d.ChainErrback(failAfter(read)) },
+			"a failing fallback": func(d *number) *number { return d.ChainErrback(busy) },
+			"joined":             func(d *number) *number { return client.GatherFirst(d, page(read)) },
+		} {
+			err := errOf(consumer(page(read)).Wait(ctx))
+			e, _ := errors.AsType[*client.Error](err)
+			assert.True(t, client.IsRetryable(err) && !client.IsUnknownOutcome(err) && !e.Unknown, "%s: %v", name, err)
+			assert.NotContains(t, err.Error(), "unknown", name)
+			assert.ErrorIs(t, err, client.ErrBusy, name)
+			err = errOf(consumer(page(write)).Wait(ctx))
+			assert.True(t, client.IsUnknownOutcome(err) && !client.IsRetryable(err), "%s: %v", name, err)
+		}
+		err := errOf(bridged(page(read).ChainErrback(failAfter(write))).Wait(ctx))
+		assert.True(t, client.IsUnknownOutcome(err), "the errback has written: %v", err)
+
+		polled := page(read)
+		<-polled.Done()
+		assert.True(t, client.IsUnknownOutcome(errOf(polled.Result())))
+		time.Sleep(time.Second)
+		assert.True(t, client.IsRetryable(errOf(polled.Result())))
 	}, noRetries)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/mux"
 )
 
@@ -25,6 +26,37 @@ func (c *Client) ClusterID() int64 { return c.metas.Cluster() }
 // used only while they lead to the same cluster. The option does nothing if id is 0.
 func WithKnownCluster(id int64, metas []string) Option {
 	return func(c *config) { c.knownCluster, c.knownMetas = id, metas }
+}
+
+// WithClusterID pins the client to the cluster with this id, which ClusterID returns. The client then sends requests
+// only to servers that report this id, and never follows a cluster that replaces its own. Calls that reach no such
+// server fail with an error that matches ErrOtherCluster and names both ids. Open fails if id is not positive.
+func WithClusterID(id int64) Option {
+	return func(c *config) { c.pinned, c.pinnedCluster = true, id }
+}
+
+func (c *Client) admit(addr string, server *arion.MetasResponse) bool {
+	c.mismatch.Store(nil)
+	return c.metas.Admit(addr, server)
+}
+
+func (c *Client) onDisconnect(addr string, err error) {
+	if mismatch, ok := errors.AsType[*mux.PinError](err); ok {
+		c.mismatch.Store(mismatch)
+	}
+	c.cfg.hooks.onDisconnect(addr, err)
+}
+
+// withMismatch adds the reason why a pinned client finds no server to the cause of a timeout, which may be nil.
+func (c *Client) withMismatch(cause error) error {
+	mismatch := c.mismatch.Load()
+	switch {
+	case mismatch == nil || errors.Is(cause, ErrOtherCluster):
+		return cause
+	case cause == nil:
+		return mismatch
+	}
+	return fmt.Errorf("%w: %w", cause, mismatch)
 }
 
 // join chooses the client's cluster, and makes sure that one of its meta servers answers.

@@ -30,9 +30,10 @@ func (o *op[T]) begin(ctx context.Context, watch, force bool) {
 	o.c.t.c.work.begin()
 	o.task = taskOf(ctx)
 	o.task.join(o.c.t.c)
-	o.d.chain.ctx = ctx
+	o.d.chain.ctx, o.d.chain.hasEffects = ctx, o.c.op.write
 	o.countWrite(1)
 	o.c.begin(ctx, watch, force)
+	o.task.releaseSlots()
 }
 
 func (o *op[T]) countWrite(n int64) {
@@ -52,7 +53,7 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 	} else {
 		v, err = o.decode(&o.c, body)
 	}
-	if err != nil && !IsUnknownOutcome(err) {
+	if (err != nil && !IsUnknownOutcome(err)) || (o.c.unchanged && !o.c.maybe) {
 		o.countWrite(-1)
 	}
 	if o.then != nil {
@@ -106,7 +107,13 @@ func (p prepared[T]) wait(ctx context.Context) (v T, err error) {
 	}
 	p.op.d.chain.handled = true
 	p.op.begin(ctx, false, false)
-	return waitOrCancel(ctx, &p.op.d)
+	settled := p.op.d.chain.lockWhenSettled(ctx)
+	if !settled {
+		p.op.c.contextEnded(ctx)
+		return p.op.d.Wait(context.Background())
+	}
+	v = p.op.d.value
+	return v, p.op.d.chain.unlock()
 }
 
 // async starts the call; the end of ctx cancels it.

@@ -87,6 +87,9 @@ type config struct {
 
 	knownCluster int64 // of WithKnownCluster
 	knownMetas   []string
+
+	pinned        bool // by WithClusterID
+	pinnedCluster int64
 }
 
 func defaults() config {
@@ -232,6 +235,7 @@ func (c *config) validate() error {
 	check(c.pingAfter > 0 && c.pingTimeout > 0, "keepalive %v, %v: want positive", c.pingAfter, c.pingTimeout)
 	check(c.breakerFailures >= 1, "breaker failures %d: want at least 1", c.breakerFailures)
 	check(c.breakerMin > 0 && c.breakerMax >= c.breakerMin, "breaker pause %v to %v: want 0 < min <= max", c.breakerMin, c.breakerMax)
+	check(!c.pinned || c.pinnedCluster > 0, "the cluster id must be positive (got %d)", c.pinnedCluster)
 	if c.certErr != nil {
 		errs = append(errs, c.certErr)
 	} else if c.prove != nil && c.tls == nil {

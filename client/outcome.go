@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
@@ -37,11 +38,11 @@ type amendedError struct{ original, inner error }
 
 func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
 
-func (e *amendedError) Timeout() bool { return isTimeout(e.inner) }
+func (e *amendedError) Timeout() bool { return timeouts.Is(e.inner) || timeouts.Is(e.original) }
 
 func (e *amendedError) Error() string {
 	if IsUnknownOutcome(e.inner) && !IsUnknownOutcome(e.original) {
-		return e.original.Error() + " (outcome unknown)"
+		return e.original.Error() + unknownSuffix
 	}
 	return e.original.Error()
 }
@@ -49,10 +50,15 @@ func (e *amendedError) Error() string {
 // afterWrites returns the error of a whole whose other steps have, or may have, stored something. An interruption gets
 // an unknown outcome, since it would otherwise say that nothing was done. An answer such as ErrNotFound stays as it is.
 func afterWrites(err error) error {
-	if err == nil || IsUnknownOutcome(err) || !isInterruption(err) {
+	if err == nil || !isInterruption(err) || isUnknownBeyondDoubt(err) {
 		return err
 	}
-	return amended(err, func(e *Error) { e.Unknown, e.Class = true, code.ClassUnknownOutcome })
+	return amended(err, func(e *Error) { e.setUnknown(nil) })
+}
+
+func (e *Error) setUnknown(d *doubt) {
+	e.Unknown, e.Class = true, code.ClassUnknownOutcome
+	e.doubt = d
 }
 
 func isInterruption(err error) bool {
@@ -69,12 +75,6 @@ func unrepeatable(err error) error {
 }
 
 func isPartial(err error) bool { return anyError(err, func(e *Error) bool { return e.partial }) }
-
-func (ch *chain) mayHaveWritten() bool {
-	ch.mu.Lock()
-	defer ch.mu.Unlock()
-	return ch.mayHaveWrittenLocked()
-}
 
 func (ch *chain) mayHaveWrittenLocked() bool {
 	return ch.writes.Load() > 0 || slices.ContainsFunc(ch.leftRunning, (*gatheredWork).mayWrite)
@@ -93,8 +93,17 @@ func (ch *chain) answerForLocked(work *gatheredWork) {
 
 // errorOfWhole returns what the failure of one call means for this chain.
 func (ch *chain) errorOfWhole(err error) error {
-	if err != nil && ch.mayHaveWritten() {
+	if err == nil {
+		return nil
+	}
+	ch.mu.Lock()
+	leftRunning := ch.leftRunning
+	ch.mu.Unlock()
+	if ch.writes.Load() > 0 {
 		return afterWrites(err)
+	}
+	if slices.ContainsFunc(leftRunning, (*gatheredWork).mayWrite) {
+		return inDoubt(err, leftRunning)
 	}
 	return err
 }
@@ -102,54 +111,10 @@ func (ch *chain) errorOfWhole(err error) error {
 // errorOfCallback is errorOfWhole for an error that a callback has brought in. Unless it invites a repetition, it stays
 // as the application has made it.
 func (ch *chain) errorOfCallback(err error) error {
-	if IsRetryable(err) {
+	if IsRetryable(err) || len(doubtsOf(err)) > 0 {
 		return ch.errorOfWhole(err)
 	}
 	return err
-}
-
-// task is the context of a function or a batch that runs behind a Deferred. Through it, the calls that are made on
-// behalf of that Deferred report their client and their writes.
-type task struct {
-	context.Context
-	chain  *chain
-	parent *task
-}
-
-type taskKey struct{}
-
-// taskOf returns the innermost task of a context, or nil.
-func taskOf(ctx context.Context) *task {
-	t, _ := ctx.Value(taskKey{}).(*task)
-	return t
-}
-
-// start makes t the task of a new chain, whose Cancel ends it. So does stop.
-func (t *task) start(ctx context.Context, ch *chain) (stop context.CancelFunc) {
-	t.Context, stop = context.WithCancel(ctx)
-	t.chain, t.parent = ch, taskOf(ctx)
-	ch.ctx, ch.source = ctx, stopper(stop)
-	return stop
-}
-
-// Value implements context.Context.
-func (t *task) Value(key any) any {
-	if key == (taskKey{}) {
-		return t
-	}
-	return t.Context.Value(key)
-}
-
-func (t *task) join(c *Client) {
-	for ; t != nil; t = t.parent {
-		t.chain.join(c)
-	}
-}
-
-func (t *task) countWrites(n int64) {
-	for ; t != nil; t = t.parent {
-		t.chain.writes.Add(n)
-	}
 }
 
 // survey is the state of an unfinished chain and of all that it waits for.
@@ -162,17 +127,23 @@ type survey struct {
 	shared   bool      // a call was made with the waiter's context
 	since    time.Time // when the latest result has arrived, or was due
 	err      error     // of a call whose callbacks are unfinished
+	// counted is wrote without the members that gatherings have left running.
+	counted bool
 	// awaitsProgram says that a Deferred of NewDeferred has not fired.
 	awaitsProgram bool
 	// inFunction says that a function of Async or AsyncOn has not returned.
 	inFunction bool
 }
 
+// isWorthWaiting reports whether waiting can show that nothing is written.
+func (s *survey) isWorthWaiting() bool { return !s.counted && !s.awaitsProgram }
+
 // surveyOf examines a chain or a gathering. waiter is the Done channel of a waiter's context, or nil.
 func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 	now := time.Now()
 	walk(root, func(ch *chain) {
 		s.wrote = s.wrote || ch.mayHaveWrittenLocked()
+		s.counted = s.counted || ch.writes.Load() > 0
 		s.shared = s.shared || (waiter != nil && ch.ctx != nil && ch.ctx.Done() == waiter)
 		if !ch.settledLocked() {
 			s.addLocked(ch, now)
@@ -229,17 +200,12 @@ const callbackGrace = 50 * time.Millisecond
 func (ch *chain) lockOrExplain(ctx context.Context) error {
 	_ = context.Cause(ctx) // returns only when the cancellation has reached the contexts that derive from ctx
 	s := surveyOf(ch, ctx.Done())
-	leavesAlone := s.live && !s.shared
-	settled := !leavesAlone && ch.lockWithinGrace(s.since)
-	if settled {
-		return nil
-	}
-	settled = ch.releaseErrors() && ch.lockWithinGrace(time.Now())
-	if settled {
-		return nil
-	}
-	if leavesAlone {
+	if s.live && !s.shared {
 		return ctx.Err()
+	}
+	settled := ch.lockWithinGrace(s.since)
+	if settled {
+		return nil
 	}
 	s = surveyOf(ch, nil)
 	if !errors.Is(s.err, ctx.Err()) { // the callbacks may already have made something else of an earlier result

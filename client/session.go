@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -67,7 +68,7 @@ func (s *Session) Close(ctx context.Context) error {
 			errs = append(errs, err)
 		}
 	}
-	err := errors.Join(errs...)
+	err := timeouts.Expose(errors.Join(errs...))
 	if len(errs) < len(s.open) {
 		err = afterWrites(err)
 	}

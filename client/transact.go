@@ -95,6 +95,8 @@ func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned
 	if !ok {
 		err := checkKey(opTransaction.name, tx.t.name, hashKey, true)
 		if err == nil {
+			ctx, release := outliveReturn(ctx) // this read is part of a write
+			defer release()
 			r, err = tx.t.GetRecord(WithMaxAge(ctx, 0), hashKey, sortKey)
 		}
 		if err != nil && !errors.Is(err, ErrNotFound) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
@@ -160,6 +161,7 @@ func (x *Txn) prepare() prepared[TxnResult] {
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
+	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
 	level := txn.ReleaseLevel()
 	if release.Queries.In(level) {
 		p.op.then = func(v T, err error) { p.op.d.fire(v, p.op.c.blameLevel(err, level)) }
@@ -176,6 +178,7 @@ func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {
 	if err := c.check(resp.Status, err); err != nil {
 		return TxnResult{}, err
 	}
+	c.unchanged = !resp.Held && !c.writesElse
 	r := TxnResult{Held: resp.Held, Version: uint64(resp.Version)}
 	for _, got := range resp.Got {
 		if !got.Exists {

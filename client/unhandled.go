@@ -37,7 +37,7 @@ func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 {
 		return nil
 	}
-	if errors.Is(ch.err, ErrCanceled) && !IsUnknownOutcome(ch.err) { // the program has asked for that
+	if errors.Is(ch.err, ErrCanceled) && !IsUnknownOutcome(ch.err) && !ch.hasEffects {
 		return nil
 	}
 	if isAnswer(ch.err) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -106,7 +107,7 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		table := w.t.queryTable()
 		table.Ask = w.read
 		tally, err := change.Run(ctx, table, q)
-		result, err := w.result(&tally, err)
+		result, err := w.result(ctx, &tally, err)
 		halfDone := (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0 // a second run would change more
 		switch {
 		case halfDone && IsRetryable(stopped): // errors.Is must still find the application's error
@@ -204,7 +205,7 @@ func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ erro
 }
 
 // result returns the counts and the error of a run that err, unless nil, has ended.
-func (w *guardedWriter) result(tally *query.Tally, err error) (BulkResult, error) {
+func (w *guardedWriter) result(ctx context.Context, tally *query.Tally, err error) (BulkResult, error) {
 	_, ofCall := errors.AsType[*Error](err)
 	switch {
 	case err != nil && !ofCall:
@@ -214,5 +215,8 @@ func (w *guardedWriter) result(tally *query.Tally, err error) (BulkResult, error
 			Op: w.spec.name, Table: w.t.name, Failed: int(tally.Failed), Total: int(tally.Matched), First: tally.FirstFailure,
 		}
 	}
-	return bulkResultOf(tally), err
+	if isCancellation(err) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = timeouts.Mark(err) // writes get a grace after the deadline, and are then cancelled
+	}
+	return bulkResultOf(tally), timeouts.Expose(err)
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/patience"
@@ -139,5 +140,5 @@ func decodeAvailable[T any](answers []Answer) (all []T, failures error) {
 	if len(all) > 0 {
 		return all, nil
 	}
-	return nil, failures
+	return nil, timeouts.Expose(failures)
 }

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // The kinds of a Failure, beside ErrBusy, ErrState and the sentinels of package client.
@@ -56,6 +57,9 @@ func (e *Failure) Unwrap() []error {
 	}
 	return []error{e.Kind, e.Cause}
 }
+
+// Timeout reports whether the cause is a timeout, for os.IsTimeout. The operation may have changed something.
+func (e *Failure) Timeout() bool { return timeouts.Is(e.Cause) }
 
 // sentence is an error that matches its kind without naming it, and has no advice apart from its text.
 type sentence struct {

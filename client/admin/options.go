@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // Options adjust how an Admin works.
@@ -77,7 +78,7 @@ func (a *Admin) until(ctx context.Context, what string, done func(context.Contex
 			a.say("%s", what)
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return fmt.Errorf("%s: %w", what, err)
+			return timeouts.Expose(fmt.Errorf("%s: %w", what, err))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/ops/metacmd"
 )
@@ -373,7 +374,7 @@ func (r *restore) one(ctx context.Context, p *pick, wait bool) error {
 	switch err := r.a.WaitStarted(ctx, JobRestore, p.name); {
 	case errors.Is(err, ErrStuck):
 		_, abandonErr := r.a.CancelJob(ctx, JobRestore, p.name)
-		return errors.Join(err, abandonErr)
+		return timeouts.Expose(errors.Join(err, abandonErr))
 	case err != nil:
 		return err
 	}

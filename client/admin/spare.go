@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 )
@@ -67,7 +68,7 @@ func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, e
 			waitsFor = err.Error()
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return nil, fmt.Errorf("%s: %w", waitsFor, err)
+			return nil, timeouts.Expose(fmt.Errorf("%s: %w", waitsFor, err))
 		}
 	}
 }

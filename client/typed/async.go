@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/compound"
 )
 
 // GetAsync is Get without waiting.
@@ -46,7 +47,7 @@ func (t *Table[V]) DelAsync(ctx context.Context, hashKey, sortKey string) *clien
 func (t *Table[V]) UpdateAsync(
 	ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error),
 ) *client.Deferred[V] {
-	return client.AsyncOn(ctx, t.raw.Client(), func(ctx context.Context) (V, error) {
+	return client.AsyncOn(compound.Write{Context: ctx}, t.raw.Client(), func(ctx context.Context) (V, error) {
 		return t.Update(ctx, hashKey, sortKey, change)
 	})
 }

@@ -66,7 +66,7 @@ func (t *Table[V]) Del(ctx context.Context, hashKey, sortKey string) error {
 	return t.raw.Del(ctx, []byte(hashKey), []byte(sortKey))
 }
 
-// Record is what Scan and All deliver.
+// Record is what Scan, All and ParallelScan deliver.
 type Record[V any] struct {
 	HashKey, SortKey string
 	Value            V
@@ -103,14 +103,31 @@ func (t *Table[V]) Scan(ctx context.Context, hashKey string, r Range) iter.Seq2[
 // in no useful order. Errors are as with Scan.
 func (t *Table[V]) All(ctx context.Context) iter.Seq2[Record[V], error] {
 	return func(yield func(Record[V], error) bool) {
-		scanners, err := t.raw.UnorderedScanners(ctx, 1, client.ScanOptions{})
+		parts, err := t.ParallelScan(ctx, 1)
 		if err != nil {
 			yield(Record[V]{}, err)
 			return
 		}
-		defer scanners[0].Close()
-		t.deliver(ctx, scanners[0], 0, yield)
+		parts[0](yield)
 	}
+}
+
+// ParallelScan divides All into at most n parts, to be iterated on goroutines of their own. Each record belongs to
+// exactly one part, together with the other records of its hash key. A part can be iterated once, and holds no
+// resources before or after that. Errors are as with Scan.
+func (t *Table[V]) ParallelScan(ctx context.Context, n int) ([]iter.Seq2[Record[V], error], error) {
+	scanners, err := t.raw.UnorderedScanners(ctx, n, client.ScanOptions{})
+	if err != nil {
+		return nil, err
+	}
+	parts := make([]iter.Seq2[Record[V], error], len(scanners))
+	for i, s := range scanners {
+		parts[i] = func(yield func(Record[V], error) bool) {
+			defer func() { _ = s.Close() }()
+			t.deliver(ctx, s, 0, yield)
+		}
+	}
+	return parts, nil
 }
 
 // deliver decodes the rows of s, at most limit of them unless that is 0.

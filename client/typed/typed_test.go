@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 	"strings"
@@ -188,4 +189,41 @@ func TestFormsOfKeys(t *testing.T) {
 	}
 	_, err := typed.ParseTimeKey("2026-01-01")
 	require.Error(t, err)
+}
+
+func TestParallelScanDeliversEachRecordOnce(t *testing.T) {
+	withTable(t, func(t *testing.T, _ *fakekv.Cluster, numbers *typed.Table[float64]) {
+		ctx := t.Context()
+		var want, got []float64
+		for i := range 50 {
+			want = append(want, float64(i))
+			require.NoError(t, numbers.Set(ctx, fmt.Sprint(i), "s", float64(i)))
+		}
+		parts, err := numbers.ParallelScan(ctx, 3)
+		require.NoError(t, err)
+		require.Len(t, parts, 3)
+		values := make(chan float64, len(want))
+		var workers sync.WaitGroup
+		for _, part := range parts {
+			workers.Go(func() {
+				for r, err := range part {
+					assert.NoError(t, err)
+					values <- r.Value
+				}
+			})
+		}
+		workers.Wait()
+		close(values)
+		for v := range values {
+			got = append(got, v)
+		}
+		require.ElementsMatch(t, want, got)
+
+		var again error
+		for _, again = range parts[0] { //nolint:revive // the loop only keeps the error
+		}
+		require.ErrorIs(t, again, client.ErrScannerClosed)
+		_, err = numbers.ParallelScan(ctx, 0)
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+	})
 }

@@ -1,0 +1,73 @@
+package client_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// becomeCluster lets all servers restart as members of a cluster with this id.
+func (s *sim) becomeCluster(id int64) {
+	nodes := []string{s.Node(0).Addr()}
+	s.reply(frame.RPCArionMetas, &arion.MetasResponse{ClusterID: id, Metas: s.Metas(), Servers: nodes})
+	for i := range 3 {
+		s.Meta(i).DropConnections()
+		s.Node(i).DropConnections()
+	}
+	time.Sleep(time.Minute)
+}
+
+func TestOpenChecksThePinnedClusterID(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		open := func(opts ...client.Option) error {
+			return errOf(client.Open(t.Context(), s.Metas(), append(opts, client.WithDialer(s.net.Dial))...))
+		}
+		require.ErrorContains(t, open(client.WithClusterID(0)), "must be positive")
+		require.ErrorContains(t, open(client.WithClusterID(111)), "pinned to cluster 111, but the server reports no")
+		s.becomeCluster(222)
+		err := open(client.WithClusterID(111), client.WithKnownCluster(222, s.Metas()))
+		require.ErrorIs(t, err, client.ErrOtherCluster)
+		require.ErrorContains(t, err, "its id is 222, but the client is pinned to 111")
+	})
+}
+
+func TestNoCallOfAPinnedClientReachesAnotherCluster(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		s.OrderedSteps("ordered")
+		s.becomeCluster(111)
+		pinned, free := s.open(t, client.WithClusterID(111)), s.open(t)
+		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
+		s.becomeCluster(222)
+
+		requests := s.Script(fakekv.Match{}, 0, fakekv.Action{})
+		for handle, receiver := range handles {
+			for _, call := range callsOf(handle, receiver(pinned)) {
+				ctx := within(t, time.Second)
+				require.False(t, client.IsUnknownOutcome(errorOf(t.Context(), call.start(ctx, pinned))), call)
+			}
+		}
+		for _, err := range []error{
+			pinned.Set(ctx, b("h"), nil, nil),
+			pinned.Client().Table("unused").Set(ctx, b("h"), nil, nil),
+			errOf(pinned.Client().QueryRouting(ctx, "temp")),
+			errOf(pinned.Client().Dial(ctx, s.Node(0).Addr())),
+		} {
+			require.ErrorIs(t, err, client.ErrOtherCluster)
+			require.ErrorContains(t, err, "its id is 222, but the client is pinned to 111")
+		}
+		require.Zero(t, requests.Hits())
+		require.EqualValues(t, 111, pinned.Client().ClusterID())
+
+		require.NoError(t, free.Set(ctx, b("h"), nil, nil))
+		require.EqualValues(t, 222, free.Client().ClusterID())
+		s.becomeCluster(111)
+		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
+	})
+}

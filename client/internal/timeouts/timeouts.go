@@ -1,0 +1,47 @@
+// Package timeouts makes wrapped timeouts visible to os.IsTimeout, which examines only the outermost error.
+package timeouts
+
+import (
+	"context"
+	"errors"
+	"os"
+)
+
+// Is is os.IsTimeout, but sees through wrappers.
+func Is(err error) bool {
+	var timed interface{ Timeout() bool }
+	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &timed) && timed.Timeout())
+}
+
+// Expose returns err, in a form that os.IsTimeout recognises if it wraps a timeout.
+func Expose(err error) error {
+	if !Is(err) {
+		return err
+	}
+	return Mark(err)
+}
+
+// Mark returns err, which must not be nil, in a form that os.IsTimeout recognises.
+func Mark(err error) error {
+	if os.IsTimeout(err) {
+		return err
+	}
+	if all, ok := err.(joined); ok { //nolint:errorlint // programs list the parts of a joined error in this way
+		return &markedJoin{all}
+	}
+	return &marked{err}
+}
+
+type marked struct{ error }
+
+func (e *marked) Unwrap() error { return e.error }
+func (*marked) Timeout() bool   { return true }
+
+type joined interface {
+	error
+	Unwrap() []error
+}
+
+type markedJoin struct{ joined }
+
+func (*markedJoin) Timeout() bool { return true }
