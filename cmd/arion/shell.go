@@ -28,7 +28,7 @@ type shellFlags struct {
 	// sets are the flags of the root command and of `arion shell`, in this order. Both are bound to
 	// the fields below, so a flag may stand before or after the word "shell".
 	sets                                 []*pflag.FlagSet
-	ctx, metas, cert, user               string
+	ctx, metas, cert, user, clusterID    string
 	table, output, timeout               string
 	quiet, yes, hex, b64, raw, escapeAll bool
 	strict                               bool
@@ -40,6 +40,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.SortFlags = false
 	f.StringVar(&s.ctx, "ctx", "", "saved cluster to connect to (see ctx add); default: the one chosen with ctx use")
 	f.StringVar(&s.metas, "meta", defaultMeta, "meta servers, host:port, separated by commas")
+	f.StringVar(&s.clusterID, "cluster-id", "", "send requests only to the cluster with this `id`; see cluster info")
 	f.StringVar(&s.cert, "cert", "", certHelp)
 	f.StringVar(&s.user, "user", "", "user to log in as; the password is asked for, or read from ARION_PASSWORD. A token in ARION_TOKEN needs no user")
 	f.StringVar(&s.table, "table", "", "table to use")
@@ -83,6 +84,9 @@ func (s *shellFlags) options() (shell.Options, error) {
 	if o.Proof.Cert == "" {
 		o.Proof.Refusal = p.Check()
 	}
+	if o.Proof.ClusterID, err = s.pinnedCluster(p, o.Origins); err != nil {
+		return o, usageError{err}
+	}
 	o.Table = s.resolve("table", &s.table, p.Table, o.Origins)
 	if o.Format, err = render.ParseFormat(s.resolve("output", &s.output, p.Output, o.Origins)); err != nil {
 		return o, usageError{err}
@@ -98,6 +102,16 @@ func (s *shellFlags) options() (shell.Options, error) {
 		return o, usageError{err}
 	}
 	return o, nil
+}
+
+// pinnedCluster returns 0 if any cluster will do. An empty flag, as after --cluster-id "$UNSET", is an error.
+func (s *shellFlags) pinnedCluster(p *profile.Profile, origins command.Origins) (int64, error) {
+	if s.given("cluster-id") == byNobody {
+		origins["cluster-id"] = "profile"
+		return p.ClusterID, nil
+	}
+	text := s.resolve("cluster-id", &s.clusterID, "", origins)
+	return cli.ParseClusterID("the "+origins["cluster-id"], text)
 }
 
 // strictness returns nil if the choice is left to the profile, which a session may change.
@@ -157,7 +171,7 @@ func (s *shellFlags) given(name string) source {
 	return byNobody
 }
 
-func envOf(name string) string { return "ARION_" + strings.ToUpper(name) }
+func envOf(name string) string { return "ARION_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }
 
 // resolve returns the value of a setting and notes its origin. On entry *value holds the flag or
 // its default, and it is overwritten if the environment or the profile's value, kept, applies.

@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -129,4 +132,28 @@ func TestStrictModeComesFromTheFlagOrTheEnvironment(t *testing.T) {
 	expect(t, "--strict=false "+show, 0, "strict,false,flag --strict")
 	t.Setenv("ARION_STRICT", "always")
 	expect(t, show, statusUsage, "give 1 or 0")
+}
+
+func TestTheShellCanBePinnedToAClusterID(t *testing.T) {
+	isolate(t)
+	cluster := fakekv.Start(t, fakekv.Options{})
+	cluster.CreateTable("temp", 1)
+	identity := &arion.MetasResponse{ClusterID: 222, Metas: cluster.Metas(), Servers: []string{cluster.Node(0).Addr()}}
+	cluster.Script(fakekv.Match{RPC: frame.RPCArionMetas}, 0, fakekv.Action{Reply: identity})
+	meta := cluster.Metas()[0]
+	const set, refusal = " --table temp set a b c", "its id is 222, but the client is pinned to 111"
+
+	expect(t, "--meta "+meta+" cluster info", 0, "222")
+	expect(t, "--meta "+meta+" --cluster-id 111"+set, cli.ExitUnreachable, refusal)
+	for _, bad := range []string{"--cluster-id=", "--cluster-id 0", "--cluster-id prod"} {
+		expect(t, bad+set, statusUsage, "must be a positive number")
+	}
+	expect(t, "ctx add old "+meta+" --pin_cluster_id=", statusUsage, "")
+	expect(t, "ctx add old "+meta+" --pin_cluster_id 111", 0, "")
+	expect(t, "--ctx old"+set, cli.ExitUnreachable, refusal)
+	t.Setenv("ARION_CLUSTER_ID", "111")
+	expect(t, "--meta "+meta+set, cli.ExitUnreachable, refusal)
+	require.Zero(t, cluster.Len("temp"))
+	expect(t, "--ctx old --cluster-id 222"+set, 0, "")
+	require.Equal(t, 1, cluster.Len("temp"))
 }

@@ -345,6 +345,9 @@ func other(err error, verb string) render.Failure {
 		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
 		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
+	case errors.Is(err, client.ErrOtherCluster):
+		f.Code, f.Exit = "UNREACHABLE", ExitUnreachable
+		f.Try = "check --meta; after replacing a pinned cluster, change --cluster-id or the profile's --pin_cluster_id"
 	case errors.Is(err, context.DeadlineExceeded):
 		f.Code, f.Exit, f.Try = "TIMED_OUT", ExitUnreachable, "check --meta; node list shows which nodes are alive"
 	case errors.Is(err, client.ErrUnavailable):

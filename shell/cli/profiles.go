@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"strconv"
 
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/profile"
@@ -28,17 +29,28 @@ func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
 func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
 	s.Enabled = false
-	s.Profile, s.Metas, s.Proof = p, p.Metas, Proof{Cert: p.Cert}
+	s.Profile, s.Metas = p, p.Metas
+	s.Proof = Proof{Cert: p.Cert, ClusterID: p.ClusterID}
 	s.names.forget()
 	s.Table = p.Table
 	s.Origins.Set("context", "ctx use")
 	s.Origins.Set("meta", "profile "+p.Name)
 	s.Origins.Set("table", "profile "+p.Name)
 	s.Origins.Set("cert", "profile "+p.Name)
+	s.Origins.Set("cluster-id", "profile "+p.Name)
 	if d, err := duration.Parse(p.Timeout); err == nil {
 		s.Timeout = d
 		s.Origins.Set("timeout", "profile "+p.Name)
 	}
+}
+
+// ParseClusterID reads the value of a setting that pins a cluster.
+func ParseClusterID(setting, text string) (int64, error) {
+	id, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || id <= 0 {
+		return 0, Usagef(setting + " must be a positive number (got " + Quoted(text) + "); cluster info shows the cluster_id")
+	}
+	return id, nil
 }
 
 // Origins says where each setting of a session comes from.

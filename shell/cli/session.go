@@ -276,6 +276,8 @@ type Proof struct {
 	Cert           string
 	Token          string
 	User, Password string
+	// ClusterID, unless 0, is the only cluster that may get requests.
+	ClusterID int64
 	// Refusal, if set, is why no connection may be made with these credentials.
 	Refusal error
 }
@@ -284,6 +286,9 @@ type Proof struct {
 func (p Proof) Options() (all []client.Option) {
 	if p.Refusal != nil {
 		return []client.Option{client.WithDialer(func(context.Context, string, string) (net.Conn, error) { return nil, p.Refusal })}
+	}
+	if p.ClusterID != 0 {
+		all = append(all, client.WithClusterID(p.ClusterID))
 	}
 	if at, err := os.Stat(p.Cert); err == nil && !at.IsDir() {
 		all = append(all, client.WithAuthority(p.Cert))

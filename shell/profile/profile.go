@@ -29,6 +29,8 @@ type Profile struct {
 	Cert    string   `json:"cert,omitempty"` // directory of a certificate, see auth/cert
 	// Strict makes a warning stop an import or a change by a filter.
 	Strict bool `json:"strict,omitempty"`
+	// ClusterID, unless 0, pins the profile to one cluster. It is stored as text, which JSON tools do not round.
+	ClusterID int64 `json:"cluster_id,omitempty,string"`
 	// TLS is set in profiles of commit 849759f that asked for encryption. It is kept as it is; see Check.
 	TLS *FormerTLS `json:"tls,omitempty"`
 }

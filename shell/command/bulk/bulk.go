@@ -148,7 +148,7 @@ func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) 
 	}
 	metas, proof := strings.Split(cluster, ","), cli.Proof{Cert: c.Session.Cert}
 	if p, err := c.Session.Profiles.Get(cluster); err == nil && p != nil {
-		metas, proof.Cert = p.Metas, p.Cert
+		metas, proof = p.Metas, cli.Proof{Cert: p.Cert, ClusterID: p.ClusterID}
 	} else if errors.Is(err, profile.ErrFormerTLS) {
 		return nil, nil, cli.Usagef(err.Error())
 	} else if !strings.Contains(cluster, ":") && errors.Is(err, profile.ErrUnknown) {

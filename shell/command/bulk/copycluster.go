@@ -91,7 +91,7 @@ func openSource(ctx context.Context, c *cli.Run) (*admin.Admin, error) {
 		if err != nil {
 			return nil, err
 		}
-		metas, proof.Cert = p.Metas, p.Cert
+		metas, proof = p.Metas, cli.Proof{Cert: p.Cert, ClusterID: p.ClusterID}
 	}
 	conn, err := c.Session.Open(ctx, metas, proof)
 	if err != nil {

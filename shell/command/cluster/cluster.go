@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -64,6 +65,9 @@ func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 			value = json.RawMessage(line.Bytes())
 		}
 		p.Add(f.Name, value)
+	}
+	if id := c.Session.Client.ClusterID(); id != 0 {
+		p.Add("cluster_id", strconv.FormatInt(id, 10)) // as text, which JSON tools do not round
 	}
 	return p.Done()
 }

@@ -80,26 +80,27 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 	f.Bool("keep_later_writes", false, "do not compare the tables, and bring here what was written or deleted only there, or what a restore has undone")
 }
 
-// otherCluster resolves --to, a profile or a list of meta servers. cert is what the shell presents
-// there: the profile's certificate, or else the session's. It is unrelated to --certs, which names
-// the certificate of the sending servers.
-func otherCluster(c *cli.Run) (metas []string, cert string, err error) {
+// otherCluster resolves --to, a profile or a list of meta servers. proof is what the shell presents
+// there: the profile's certificate and cluster id, or else the session's certificate. It is unrelated to --certs,
+// which names the certificate of the sending servers.
+func otherCluster(c *cli.Run) (metas []string, proof cli.Proof, err error) {
 	to := c.FlagText("to")
 	if to == "" {
-		return nil, "", cli.Usagef("name the other cluster with --to")
+		return nil, proof, cli.Usagef("name the other cluster with --to")
 	}
 	if p, err := c.Session.Profiles.Get(to); err == nil && p != nil {
-		return p.Metas, p.Cert, nil
+		return p.Metas, cli.Proof{Cert: p.Cert, ClusterID: p.ClusterID}, nil
 	}
 	if !strings.Contains(to, ":") {
-		return nil, "", cli.Usagef(cli.Quoted(to) + " is neither an address such as 10.0.1.1:34601 nor a profile; ctx list shows them")
+		return nil, proof, cli.Usagef(cli.Quoted(to) +
+			" is neither an address such as 10.0.1.1:34601 nor a profile; ctx list shows them")
 	}
-	return strings.Split(to, ","), c.Session.Cert, nil
+	return strings.Split(to, ","), cli.Proof{Cert: c.Session.Cert}, nil
 }
 
 // runAddDup starts a duplication. A dry run checks only this cluster.
 func runAddDup(ctx context.Context, c *cli.Run) error {
-	metas, cert, err := otherCluster(c)
+	metas, proof, err := otherCluster(c)
 	if err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 		return cli.Plan{Act: fmt.Sprintf("send table %s to %s of %s", cli.Quoted(table), cli.Quoted(d.To.Table), there), Unchecked: "anything about the other cluster"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		if err := a.AddDuplication(ctx, d, otherOptions(c, to, cert)...); err != nil {
+		if err := a.AddDuplication(ctx, d, otherOptions(c, to, proof)...); err != nil {
 			return err
 		}
 		c.Say("%s", conflictNote(&to))
@@ -178,21 +179,24 @@ func onDuplication(ctx context.Context, c *cli.Run, act string, change func(cont
 	})
 }
 
-// findDuplication returns the duplication that the flags name, and the certificate for its destination.
-func findDuplication(ctx context.Context, c *cli.Run, a *admin.Admin) (d admin.Duplication, cert string, err error) {
+// findDuplication returns the duplication that the flags name, and the proof for its destination.
+func findDuplication(
+	ctx context.Context, c *cli.Run, a *admin.Admin,
+) (d admin.Duplication, proof cli.Proof, err error) {
 	for _, flag := range []string{"to", "as"} {
 		if c.Flags.Changed(flag) && c.FlagText(flag) == "" { // an unset variable must not select whichever there is
-			return d, "", cli.Usagef("--" + flag + " is empty; for the only duplication of a table, leave it out")
+			return d, proof, cli.Usagef("--" + flag + " is empty; for the only duplication of a table, leave it out")
 		}
 	}
 	var metas []string
-	if cert = c.Session.Cert; c.Flags.Changed("to") {
-		metas, cert, err = otherCluster(c)
+	proof.Cert = c.Session.Cert
+	if c.Flags.Changed("to") {
+		metas, proof, err = otherCluster(c)
 	}
 	if err == nil {
 		d, err = a.FindDuplication(ctx, c.Text(0), metas, c.FlagText("as"))
 	}
-	return d, cert, err
+	return d, proof, err
 }
 
 func runPauseDup(act string, paused bool) func(context.Context, *cli.Run) error {
@@ -222,13 +226,13 @@ func runRemoveDup(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// otherOptions are those of the connection to a destination. It presents only cert, and to Apache Pegasus
+// otherOptions are those of the connection to a destination. It presents only proof, and to Apache Pegasus
 // nothing. The session's token and password are never sent to another cluster.
-func otherOptions(c *cli.Run, to admin.Destination, cert string) []client.Option {
+func otherOptions(c *cli.Run, to admin.Destination, proof cli.Proof) []client.Option {
 	if to.ToPegasus() {
-		cert = ""
+		proof.Cert = ""
 	}
-	return c.Session.CommandOptions(cli.Proof{Cert: cert})
+	return c.Session.CommandOptions(proof)
 }
 
 // runSwitchDup lets the other cluster take over. A dry run checks only this one.
@@ -239,9 +243,9 @@ func runSwitchDup(ctx context.Context, c *cli.Run) error {
 	}
 	var d admin.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
-		var cert string
-		d, cert, err = findDuplication(ctx, c, a)
-		o.There = otherOptions(c, d.To, cert)
+		var proof cli.Proof
+		d, proof, err = findDuplication(ctx, c, a)
+		o.There = otherOptions(c, d.To, proof)
 		return cli.Plan{Act: fmt.Sprintf("deny writes to table %s, and let %s take over", cli.Quoted(c.Text(0)), strings.Join(d.To.Metas, ",")), Object: c.Text(0)}, cmp.Or(err, d.CheckSwitch())
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {

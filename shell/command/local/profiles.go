@@ -52,6 +52,7 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("default_output", "", "output format")
 	f.Bool("default_strict", false, "run imports and changes by a filter as with --strict")
 	f.String("client_cert", "", "directory of the certificate to connect with, as arion cert client makes it")
+	f.String("pin_cluster_id", "", "send requests only to the cluster with this id, which cluster info shows")
 	formerTLSFlags(f)
 }
 
@@ -65,6 +66,13 @@ func runCtxAdd(_ context.Context, c *cli.Run) error {
 		Name: c.Text(0), Metas: strings.Split(c.Text(1), ","), Table: c.FlagText("default_table"),
 		Timeout: c.FlagText("default_timeout"), Output: c.FlagText("default_output"),
 		Cert: absolute(c.FlagText("client_cert")), Strict: c.FlagOn("default_strict"),
+	}
+	if c.Flags.Changed("pin_cluster_id") {
+		id, err := cli.ParseClusterID("--pin_cluster_id", c.FlagText("pin_cluster_id"))
+		if err != nil {
+			return err
+		}
+		p.ClusterID = id
 	}
 	if p.Timeout != "" {
 		d, err := cli.ParseDuration(p.Timeout)
@@ -163,6 +171,9 @@ func runConfigShow(_ context.Context, c *cli.Run) error {
 		{"output", string(s.Printer.Format)}, {"bytes", string(s.Printer.Bytes)}, {"quiet", fmt.Sprint(s.Printer.Quiet)},
 		{"yes", fmt.Sprint(s.Yes)}, {"enabled", fmt.Sprint(s.Enabled)}, {"profiles", cmp.Or(s.Profiles.Path, "-")},
 		{"history", cmp.Or(os.Getenv("ARION_HISTORY"), "-")}, {"strict", fmt.Sprint(strict)},
+	}
+	if s.ClusterID != 0 {
+		settings = append(settings, struct{ name, value string }{"cluster-id", fmt.Sprint(s.ClusterID)})
 	}
 	columns := []string{"setting", "value"}
 	if c.FlagOn("origin") {
