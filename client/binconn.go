@@ -14,8 +14,11 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 // This file is the transport of Bins: one blocking connection that speaks Aerospike's protocol,
@@ -97,10 +100,14 @@ func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
 	return b, b.connected(ctx)
 }
 
-// dialLeader tries the leaders of the table's partitions in random order until one accepts the
+// dialLeader tries the leaders of the table's shards in random order until one accepts the
 // connection. The random order spreads the handles of a program over the servers.
 func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
-	routing, err := c.QueryRouting(ctx, b.table)
+	var routing *admin.QueryCfgResponse
+	err := c.adminCall(ctx, frame.RPCQueryConfig, nil, func(ctx context.Context) (err error) {
+		routing, err = c.metas.QueryShards(ctx, b.table)
+		return err
+	})
 	if err != nil {
 		return c.Table(b.table).routingError("connect", err)
 	}
@@ -116,11 +123,8 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	tried := map[string]bool{}
 	for _, i := range rand.Perm(len(routing.Partitions)) {
 		p := routing.Partitions[i]
-		addr := p.Primary.String()
-		if !p.HpPrimary.IsZero() {
-			addr = p.HpPrimary.String()
-		}
-		if tried[addr] || p.Primary.IsZero() && p.HpPrimary.IsZero() {
+		addr := route.AddressOf(p.Primary, p.HpPrimary)
+		if addr == "" || tried[addr] {
 			continue
 		}
 		tried[addr] = true

@@ -155,7 +155,7 @@ func (m *Metas) noteLeaders(r *admin.QueryCfgResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range r.Partitions[:min(len(r.Partitions), maxServers)] {
-		if leader := addressOf(p.Primary, p.HpPrimary); leader != "" {
+		if leader := AddressOf(p.Primary, p.HpPrimary); leader != "" {
 			m.noteServersLocked(leader)
 		}
 	}

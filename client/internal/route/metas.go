@@ -108,6 +108,12 @@ func (m *Metas) Query(ctx context.Context, table string) (*admin.QueryCfgRespons
 	return m.query(ctx, &admin.QueryCfgRequest{AppName: table, WantsNumber: new(true)})
 }
 
+// QueryShards is Query with one entry per shard, if the meta servers support that. Only this form has the host names
+// that the pool falls back to.
+func (m *Metas) QueryShards(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
+	return m.query(ctx, &admin.QueryCfgRequest{AppName: table, WantsNumber: new(true), WantsShards: new(true)})
+}
+
 func (m *Metas) query(ctx context.Context, request *admin.QueryCfgRequest) (*admin.QueryCfgResponse, error) {
 	var got *admin.QueryCfgResponse
 	q := inquiry{metas: m, request: encode(ctx, frame.RPCQueryConfig, request), hedge: true}
@@ -137,7 +143,7 @@ func routingVerdict(r *admin.QueryCfgResponse) verdict {
 	}
 	v := verdict{err: &code.Error{Code: c}, retry: c.Class() != code.ClassPermanent && c != code.ObjectNotFound}
 	if c == code.ForwardToOthers && len(r.Partitions) > 0 {
-		v.referral = addressOf(r.Partitions[0].Primary, r.Partitions[0].HpPrimary)
+		v.referral = AddressOf(r.Partitions[0].Primary, r.Partitions[0].HpPrimary)
 	}
 	return v
 }

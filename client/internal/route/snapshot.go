@@ -80,7 +80,7 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 }
 
 func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
-	if leader := addressOf(p.Primary, p.HpPrimary); leader != "" {
+	if leader := AddressOf(p.Primary, p.HpPrimary); leader != "" {
 		at.Leader = t.o.Pool.Node(leader)
 	}
 	for i, f := range p.Secondaries {
@@ -88,15 +88,15 @@ func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
 		if i < len(p.HpSecondaries) {
 			named = p.HpSecondaries[i]
 		}
-		if follower := addressOf(f, named); follower != "" {
+		if follower := AddressOf(f, named); follower != "" {
 			at.Followers = append(at.Followers, t.o.Pool.Node(follower))
 		}
 	}
 	return at
 }
 
-// addressOf returns a server's IPv4 address or, if it has none, its name; "" if there is no server.
-func addressOf(packed *base.RPCAddress, named *base.HostPort) string {
+// AddressOf returns a server's IPv4 address or, if it has none, its name; "" if there is no server.
+func AddressOf(packed *base.RPCAddress, named *base.HostPort) string {
 	switch {
 	case !packed.IsZero():
 		return packed.String()
