@@ -27,7 +27,8 @@ func (p *Pool) SetName(addr, name string) {
 	n.mu.Lock()
 	former := n.name
 	if former != name {
-		n.name, n.reachable = name, false
+		n.name = name
+		n.reachable, n.misnamed = false, false
 	}
 	n.mu.Unlock()
 	if former == name || former == "" {
@@ -43,7 +44,8 @@ func (p *Pool) SetName(addr, name string) {
 // dial opens a connection to the node, and returns the address that it has used.
 func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	n.mu.Lock()
-	name, foreign := n.name, n.foreign != nil
+	name := n.name
+	foreign, misnamed := n.foreign != nil, n.misnamed
 	direct := name == "" || (n.reachable && !foreign)
 	n.mu.Unlock()
 	addr := n.addr
@@ -51,6 +53,7 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	case direct:
 	case n.isRemote(ctx, name):
 		addr = name
+	case misnamed: // on this machine, the name belongs to a server of another cluster
 	default:
 		return n.dialBoth(ctx, name, foreign)
 	}

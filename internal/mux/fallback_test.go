@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -127,4 +128,37 @@ func TestAddressThatPassesToAnotherServerLeadsThere(t *testing.T) {
 		}
 		require.Equal(t, []string{"db1:1", "db2:1"}, n.dialled)
 	})
+}
+
+func TestTheAddressThatLeadsToAnotherClusterIsAvoided(t *testing.T) {
+	const ip, name = "10.0.0.1:1", "db1:1"
+	for _, foreign := range []string{ip, name} {
+		ours, theirs := new(member), new(member)
+		ours.cluster.Store(1)
+		theirs.cluster.Store(2)
+		ourAddr, theirAddr := server(t, ours.serve), server(t, theirs.serve)
+		var started atomic.Bool
+		p := testPool(t, func(o *Options) {
+			admitFirstCluster(o)
+			o.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+				switch {
+				case addr == foreign:
+					return new(net.Dialer).DialContext(ctx, network, theirAddr)
+				case started.Load():
+					return new(net.Dialer).DialContext(ctx, network, ourAddr)
+				}
+				return nil, syscall.ECONNREFUSED
+			}
+		})
+		p.SetName(ip, name)
+		_, err := p.Call(t.Context(), ip, p.ping)
+		require.ErrorIs(t, err, ErrOtherCluster, foreign)
+
+		started.Store(true)
+		require.Eventually(t, func() bool {
+			_, err := p.Call(t.Context(), ip, p.ping)
+			return err == nil
+		}, time.Minute, time.Millisecond, foreign)
+		require.Zero(t, theirs.others.Load(), foreign)
+	}
 }

@@ -35,6 +35,7 @@ type Node struct {
 	// See fallback.go.
 	name      string // the advertised address, if it differs from addr
 	reachable bool   // a connection to addr has been made since name was set
+	misnamed  bool   // the last connection was made to name, and has ended with ErrOtherCluster
 }
 
 func newNode(p *Pool, addr string) *Node {
@@ -144,9 +145,11 @@ func (n *Node) proven(c *Conn) {
 // prolong it.
 func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
-	n.foreign = nil
+	n.foreign, n.misnamed = nil, false
 	if errors.Is(err, ErrOtherCluster) {
 		n.foreign = fmt.Errorf("%w: %w", ErrOpen, err)
+		dialled := c.dialled.Load()
+		n.misnamed = dialled != nil && *dialled == n.name
 	}
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
