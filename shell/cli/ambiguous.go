@@ -20,7 +20,8 @@ func (c *Run) checkAmbiguity(v *Verb) error {
 	warnings := c.ambiguities(v)
 	c.PrintWarnings(warnings)
 	s := c.Session
-	if len(warnings) == 0 || !v.changesData() || s.AcceptAmbiguous == nil || s.Yes || c.FlagOn("dry_run") {
+	asks := s.AcceptAmbiguous != nil && s.ScriptLine == nil && !s.Yes // the prompt may be running a script
+	if len(warnings) == 0 || !v.changesData() || !asks || c.FlagOn("dry_run") {
 		return nil
 	}
 	if s.AcceptAmbiguous(warnings) {
@@ -71,7 +72,7 @@ func trailingComment(words []parse.Word, dash, required int) string {
 		return "the words after " + mark + " are taken as arguments, not as a comment; " +
 			"begin a comment with #, or " + otherwise + " if they are arguments"
 	}
-	if dash >= required && slices.ContainsFunc(words[dash:], isBare) {
+	if dash >= max(required, 1) && slices.ContainsFunc(words[dash:], isBare) {
 		if first := words[dash].Text; first == "-" || !strings.HasPrefix(first, "-") {
 			return warning("--", "leave out the --")
 		}
@@ -128,11 +129,12 @@ func openJSON(words []parse.Word) string {
 
 // sqlAssignment matches the arguments of SQL's SET. The word "to" alone is no evidence, as in "set mail1 to bob".
 var sqlAssignment = regexp.MustCompile(`(?i)^(\S+ [-+:]?= |(session|local|global) \S+ (:?=|to) |` +
-	`((search_path|client_\w+|timezone|datestyle|\w+_timeout) to|time zone) |transaction read (only|write)$)`)
+	`((autocommit|search_path|client_\w+|timezone|datestyle|\w+_(timeout|mem)) to|time zone|character set) |` +
+	`(transaction read (only|write)|constraints all (deferred|immediate))$)`)
 
 func sqlSet(words []parse.Word) string {
 	masked := Mapped(words, func(w parse.Word) string {
-		if w.Literal {
+		if w.Literal || strings.ContainsAny(w.Text, " \t\r\n") { // a word with spaces was quoted on a command line
 			return "'"
 		}
 		return w.Text

@@ -22,18 +22,24 @@ type writtenExpression struct {
 }
 
 var (
-	// writtenTest matches a path, an operator and a text or null, in the result of MaskQuoted.
-	writtenTest = regexp.MustCompile(`(?i)([\pL\w$.*\[\]']+)(?:\s*[!<>=]{1,2}\s*|\s+between\s+)('+|null\b)`)
+	// writtenTest matches a path, an operator and a text, in the result of MaskQuoted.
+	writtenTest = regexp.MustCompile(`(?i)([\pL\w$.*\[\]']+)(\s*[!<>=]{1,2}\s*|\s+between\s+)('+)`)
+	// nullOperand matches null after an operator or in a list, but not in "is null".
+	nullOperand = regexp.MustCompile(`(?i)[=>(\[,]\s*(null)\b`)
+	plainName   = regexp.MustCompile(`^[a-z_][a-z\d_]*$`)
 	escape      = regexp.MustCompile(`\\.`)
 	structure   = regexp.MustCompile(`(^[_$]|[.*])|.`)
 	variableUse = regexp.MustCompile(`\$\{([^}]*)\}`)
 )
 
-// operandsOf calls visit for each path that an expression compares with a text or null, or sets to one.
-func (e writtenExpression) operandsOf(visit func(path, operand string)) {
+// operandsOf calls visit for each path that an expression compares with a text, or sets to one.
+// isUsual says that it has the form status = "done", whose quotes SQL would not need around a field.
+func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual bool)) {
 	for _, at := range writtenTest.FindAllStringSubmatchIndex(MaskQuoted(e.text), -1) {
-		if path, err := expr.CanonicalSQLPath(e.text[at[2]:at[3]]); err == nil {
-			visit(path, e.text[at[4]:at[5]])
+		left, operand := e.text[at[2]:at[3]], e.text[at[6]:at[7]]
+		operator := strings.TrimSpace(e.text[at[4]:at[5]])
+		if path, err := expr.CanonicalSQLPath(left); err == nil {
+			visit(path, operand, left[0] != '"' && operator == "=" && plainName.MatchString(strings.Trim(operand, `"`)))
 		}
 	}
 }
@@ -73,10 +79,14 @@ func (f *filterCheck) keptVariables(quoted string) {
 // fieldsAsTexts looks for SQL's "ship" <> "bill", whose right side is a text although it names a field.
 func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 	for _, e := range f.c.expressions {
-		e.operandsOf(func(path, operand string) {
+		e.operandsOf(func(path, operand string, isUsual bool) {
 			name, isText := decoded([]byte(operand)).(string) // only in double quotes
 			field := expr.MemberPath("$value", name)
 			if !e.isSQL || !isText || !slices.Contains(f.knownPaths(ctx), field) {
+				return
+			}
+			// A filter of the usual form may have no match left, and a field such as paid = true is not a likely status.
+			if isUsual && (e.isFilter || (f.holdsTexts(ctx, path) && !f.holdsTexts(ctx, field))) {
 				return
 			}
 			if len(f.search(ctx, path+" = "+operand, 1)) > 0 { // the text is a usual value there
@@ -94,23 +104,39 @@ func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 	}
 }
 
+func (f *filterCheck) holdsTexts(ctx context.Context, path string) bool {
+	return len(f.search(ctx, path+` >= ""`, 1)) > 0
+}
+
 // nullComparisons looks for email != null, which also selects the records without that field.
 func (f *filterCheck) nullComparisons(ctx context.Context) {
-	for _, e := range f.c.expressions {
-		e.operandsOf(func(path, operand string) {
-			holdsIfMissing := slices.ContainsFunc(f.terms(), func(t expr.Term) bool { return t.Path == path && t.IfMissing })
-			if !e.isFilter || !strings.EqualFold(operand, "null") || !holdsIfMissing {
-				return
-			}
-			page := f.searchPage(ctx, "("+f.query.Where+") and not exists("+path+")", 1)
-			if len(page.Records) > 0 || page.Cursor != "" { // an unfinished search does not rule such records out
-				f.note(doubt{
-					cause: path + " != null also holds for records that lack the field",
-					fix:   fmt.Sprintf("write %s is not null to leave them out", path),
-				})
-			}
-		})
+	for _, path := range unequalToNull(f.query.Where) {
+		page := f.searchPage(ctx, "("+f.query.Where+") and not exists("+path+")", 1)
+		// An unfinished search does not rule such records out, unless another test asks for the field.
+		required := slices.ContainsFunc(f.terms(), func(t expr.Term) bool { return t.Path == path && !t.IfMissing })
+		if len(page.Records) > 0 || (page.Cursor != "" && !required) {
+			f.note(doubt{
+				cause: path + " != null also holds for records that lack the field",
+				fix:   fmt.Sprintf("write %s is not null to leave them out", path),
+			})
+		}
 	}
+}
+
+// unequalToNull returns the paths of a filter's negated comparisons with null. Terms omit null from their operands,
+// so it is replaced by a marker first.
+func unequalToNull(where string) (paths []string) {
+	const marker = `"(the operand null)"`
+	for _, at := range slices.Backward(nullOperand.FindAllStringSubmatchIndex(MaskQuoted(where), -1)) {
+		where = where[:at[2]] + marker + where[at[3]:]
+	}
+	marked, _ := expr.ParseFilter(where) // nil has no terms
+	for _, term := range marked.Terms() {
+		if term.Negated && slices.ContainsFunc(term.Operands, func(o []byte) bool { return string(o) == marker }) {
+			paths = append(paths, term.Path)
+		}
+	}
+	return paths
 }
 
 // misspeltFields looks for paths that no record has, although a field differs from them only in case or punctuation.

@@ -179,6 +179,11 @@ func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
 			`clear_data --where "dir not in ('C:\\backup')"`:      `\b in single quotes`,
 			`delete from temp where email != null`:                "write email is not null",
 			`delete from temp where "email"<>NULL`:                "write email is not null",
+			`delete from temp where email not in (null)`:          "write email is not null",
+			`delete from temp where email not in ('y', null)`:     "write email is not null",
+			`delete from temp where "ship" = "bill"`:              `"bill" is taken as a text`,
+			`delete from temp where ship <> "bill"`:               `"bill" is taken as a text`,
+			`update temp set ship = "bill" where id = 1`:          `"bill" is taken as a text`,
 			`delete temp --where 'not (email = null)'`:            "write email is not null",
 		} {
 			assert.Contains(t, s.ends(ExitRefused, line+" --yes --strict"), warning, line)
@@ -195,6 +200,9 @@ func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
 			`delete from temp where dir <> 'C:\\temp' and ship <> 'O\'Brien'`, `delete from temp where ship = 'a != null'`,
 			`delete from temp where email is not null`, `delete from temp where email = null`,
 			`delete from temp where exists(email) and email != null`, `delete from temp where id != null`,
+			`delete from temp where email = null or not exists(email)`, `delete from temp where email in (null, 'x')`,
+			`delete from temp where email = null or email != 'x'`,
+			`delete from temp where ship = "email"`, `update temp set ship = "paid" where id = 1`,
 		} {
 			assert.NotContains(t, s.ok(line+" --dry-run --strict"), "warning", line)
 		}

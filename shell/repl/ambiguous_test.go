@@ -1,12 +1,15 @@
 package repl
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/shell/parse"
 )
 
 const twoRecords = "multi_set h 1 one 2 two"
@@ -32,6 +35,9 @@ func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
 		`SET @n := 1`:                             "SQL's SET",
 		`SET search_path TO public`:               "SQL's SET",
 		`set session sql_safe_updates = 1`:        "SQL's SET",
+		`SET work_mem TO '1GB'`:                   "SQL's SET",
+		`SET CHARACTER SET utf8`:                  "SQL's SET",
+		`SET CONSTRAINTS ALL DEFERRED`:            "SQL's SET",
 		`set time zone 'UTC'`:                     "SQL's SET",
 	} {
 		var ofScript string
@@ -67,6 +73,34 @@ func TestUnambiguousWriteRunsWithoutAQuestion(t *testing.T) {
 			y.types(line)
 			require.NotRegexp(t, "warning|error", y.shown.String(), line)
 		}
+	})
+}
+
+func TestSourcedScriptOnlyGetsTheWarning(t *testing.T) {
+	atPrompt(t, "source", func(t *testing.T, y *typist) {
+		script := filepath.Join(t.TempDir(), "script")
+		require.NoError(t, os.WriteFile(script, []byte("set a s {\nset b s later\n"), 0o600))
+		y.types("source '" + script + "'")
+		require.Contains(t, y.shown.String(), "warning: an open bracket")
+		require.Equal(t, "{ later", y.value("a")+" "+y.value("b"))
+	})
+}
+
+func TestDashesBeforeAllArgumentsAreNoComment(t *testing.T) {
+	atPrompt(t, "update", func(t *testing.T, y *typist) {
+		y.types(`set k s {"n":1}`, `update --set 'n = 2' -- k s`)
+		require.NotContains(t, y.shown.String(), "warning")
+		require.JSONEq(t, `{"n":2}`, y.value("k"))
+	})
+}
+
+func TestKeysWithSpacesAreNoAssignment(t *testing.T) {
+	atPrompt(t, "a command line", func(t *testing.T, y *typist) {
+		for _, key := range []string{"x = 1", "time zone"} {
+			words := []parse.Word{{Text: "set"}, {Text: key}, {Text: "s"}, {Text: "v"}}
+			require.Equal(t, command.ExitOK, y.s.Run(t.Context(), words), y.shown.String())
+		}
+		require.NotContains(t, y.shown.String(), "warning")
 	})
 }
 

@@ -53,8 +53,8 @@ func firstNames(value []byte) (names []string) {
 var unnamedIndex = regexp.MustCompile(`^__index_level_\d+__$`)
 
 // warnOfUnnamedIndex reports the column in which pandas has saved the labels of a Parquet file's rows.
-func (m *mapper) warnOfUnnamedIndex(c *column) {
-	if unnamedIndex.MatchString(c.name) && m.takesAll() && !m.flagNames(c) {
+func (m *mapper) warnOfUnnamedIndex(c *column, marked bool) {
+	if (marked || unnamedIndex.MatchString(c.name)) && m.takesAll() && !m.flagNames(c) {
 		m.warnings.add(0, fmt.Sprintf("the unnamed index of pandas is stored as %q; --ignore_columns %[1]s leaves it out",
 			c.name))
 	}

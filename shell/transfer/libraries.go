@@ -57,6 +57,8 @@ type Field struct {
 	Binary bool
 	// RangeIndex marks the index of pandas, which the file describes but does not store.
 	RangeIndex bool
+	// UnnamedIndex marks an index of pandas to which fastparquet has given a name.
+	UnnamedIndex bool
 }
 
 // Libraries open the files that this package cannot decode. The file stays open until the result is closed.
@@ -229,7 +231,7 @@ func (r *fieldRows) next() (*row, error) {
 		}
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
-			r.m.warnOfUnnamedIndex(r.columns[i])
+			r.m.warnOfUnnamedIndex(r.columns[i], f.UnnamedIndex)
 		}
 		r.row.cells = append(r.row.cells, cell{column: r.columns[i], text: f.JSON, binary: f.Binary})
 		r.row.text = append(append(append(append(r.row.text, f.Name...), '='), f.JSON...), ' ')

@@ -51,6 +51,11 @@ func TestPastedLinesStaySeparate(t *testing.T) {
 	require.JSONEq(t, `{"id":2,"region":"eu"}`, stored("2"))
 	require.Equal(t, "a\nb", stored("3"))
 
+	s.paste("set h 4 first\n" + ambiguous)
+	s.press("Cancel")
+	s.shows("The remaining commands did not run.")
+	require.Equal(t, "first a\nb", stored("4")+" "+stored("3"))
+
 	s.paste(ambiguous)
 	s.press("Confirm")
 	s.shows("there is no command")

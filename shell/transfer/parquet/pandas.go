@@ -57,6 +57,18 @@ func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	}
 }
 
+// defaultIndex is the name under which fastparquet saves an index that has none.
+const defaultIndex = "index"
+
+// findDefaultIndex tells such an index from an ordinary column of that name.
+func (r *reader) findDefaultIndex() {
+	var described struct {
+		Indexes []string `json:"index_columns"`
+	}
+	err := json.Unmarshal([]byte(r.metadata(pandasKey)), &described) // fails for a range index
+	r.hasDefaultIndex = err == nil && r.isFromFastparquet() && slices.Contains(described.Indexes, defaultIndex)
+}
+
 // periodWriter writes periods as pandas prints them. They are stored as their number since 1970. It returns nil for
 // an unknown frequency.
 func periodWriter(parameters []byte) valueWriter {

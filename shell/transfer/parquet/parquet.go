@@ -40,6 +40,8 @@ type reader struct {
 
 	row    assembly
 	result []transfer.Field
+
+	hasDefaultIndex bool // see findDefaultIndex
 }
 
 // Open opens a file. It does not read the columns for which ignored returns true.
@@ -72,6 +74,7 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	markGeometries(r.fields, r.metadata("geo"))
 	r.warnOfUnknownTypes()
 	r.findRangeIndex(ignored)
+	r.findDefaultIndex()
 	rows := r.file.Metadata().NumRows
 	for _, group := range r.file.RowGroups() {
 		rows -= max(0, group.NumRows())
@@ -86,6 +89,10 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 func (r *reader) metadata(key string) string {
 	value, _ := r.file.Lookup(key)
 	return value
+}
+
+func (r *reader) isFromFastparquet() bool {
+	return strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 }
 
 func (r *reader) Warnings() []string { return slices.Concat(r.warnings, r.nonFiniteWarnings()) }
@@ -113,7 +120,10 @@ func (r *reader) next() (_ []transfer.Field, err error) {
 			return nil, fmt.Errorf("column %.60q: %w", field.Name, err)
 		}
 		value := r.row.out[from:]
-		r.result = append(r.result, transfer.Field{Name: field.Name, JSON: value, Binary: field.binary && len(value) > 0 && value[0] == '"'})
+		r.result = append(r.result, transfer.Field{
+			Name: field.Name, JSON: value, Binary: field.binary && len(value) > 0 && value[0] == '"',
+			UnnamedIndex: r.hasDefaultIndex && field.Name == defaultIndex,
+		})
 	}
 	if r.row.fault != nil {
 		return nil, &transfer.Malformed{Line: r.number, Cause: r.row.fault}
@@ -139,7 +149,7 @@ func (r *reader) nextGroup() error {
 		return nil
 	}
 	budget := pageBudget{input: r.input, codecs: r.codecs}
-	budget.padded = strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
+	budget.padded = r.isFromFastparquet()
 	for _, field := range r.fields {
 		for _, leaf := range field.leaves {
 			spooled, err := budget.add(leaf, &metadata.Columns[leaf.column])

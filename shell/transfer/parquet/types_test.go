@@ -170,6 +170,22 @@ func TestUnnamedIndexOfPandasIsReported(t *testing.T) {
 	require.Empty(t, warningsAfter(t, file, transfer.Options{HashKey: index, Document: true}))
 }
 
+func TestUnnamedIndexOfFastparquetIsReported(t *testing.T) {
+	type row struct {
+		ID    int `parquet:"id"`
+		Index int `parquet:"index"`
+	}
+	file := func(writer, indexes string) []byte {
+		return write(t, []row{{1, 0}, {2, 2}}, parquetgo.CreatedBy(writer, "1", "0"),
+			parquetgo.KeyValueMetadata(pandasKey, `{"index_columns":[`+indexes+`]}`))
+	}
+	unnamed := file("fastparquet-python", `"index"`)
+	require.Contains(t, warningsAfter(t, unnamed, documents), "--ignore_columns index")
+	require.Empty(t, warningsAfter(t, unnamed, transfer.Options{HashKey: "index", Document: true}))
+	require.Empty(t, warningsAfter(t, file("fastparquet-python", `"id"`), documents))
+	require.Empty(t, warningsAfter(t, file("parquet-cpp-arrow", `"index"`), documents))
+}
+
 // wideSchema is Polars's schema of id (Int64), big (Int128), u (UInt128) and l (a list of Int128).
 const wideSchema = "" +
 	"/////zsBAAAEAAAA8v///xQAAAAEAAEAAAAKAAsACAAKAAQA+P///wwAAAAIAAgAAAAEAAQAAADIAAAAmAAAAGQAAAAEAAAANP///1AAAABE" +
