@@ -219,7 +219,8 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 
 func errSequenceEnds(name string) error {
 	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: a number would get too large, "+
-		"or its last key has more numbers than there are deltas, which is allowed after cluster finalize", name)
+		"or its last key has more numbers than there are deltas (after cluster finalize, a put may omit up to %d)",
+		name, key.MaxOmittedDeltas)
 }
 
 func putResponse(code wire.Status, s *kv.StepOutcome) *wire.PutResponse {

@@ -39,9 +39,18 @@ func SequenceParts(name, k string) (parts []uint64, ok bool) {
 	return parts, len(parts) > 0
 }
 
-// PadDeltas returns deltas with a 0 for each further number of the last key. It does not modify deltas.
+// MaxOmittedDeltas is how many deltas a put may omit. Without a limit, each of many tiny puts could repeat a huge key.
+// It decides outcomes, so changing it needs a release level.
+const MaxOmittedDeltas = 16
+
+// PadDeltas returns deltas with a 0 for each further number of the last key, unless there are more than
+// MaxOmittedDeltas of them. It does not modify deltas.
 func PadDeltas(last, deltas []uint64) []uint64 {
-	return slices.Concat(deltas, make([]uint64, max(0, len(last)-len(deltas))))
+	omitted := len(last) - len(deltas)
+	if omitted <= 0 || omitted > MaxOmittedDeltas {
+		return deltas
+	}
+	return slices.Concat(deltas, make([]uint64, omitted))
 }
 
 // NextInSequence adds to the numbers of the last key; there may be more deltas than

@@ -3,6 +3,7 @@ package apply
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -87,6 +88,13 @@ func TestSequenceWithFewerDeltas(t *testing.T) {
 	require.Equal(t, kv.Invalid, r.atLevel(level13, now, steps(indexed)).Steps[0].Status)
 	indexed.Indexes = indexed.Indexes[1:]
 	require.Equal(t, kv.OK, r.atLevel(level13, now, steps(indexed)).Steps[0].Status)
+}
+
+func TestSequenceLimitsOmittedDeltas(t *testing.T) {
+	r := newReplica(t)
+	r.atLevel(level13, now, appendWithDeltas(slices.Repeat([]uint64{1}, 18)...))
+	require.Equal(t, kv.Invalid, r.atLevel(level13, now, appendWithDeltas(1)).Steps[0].Status)
+	require.Equal(t, kv.OK, r.atLevel(level13, now, appendWithDeltas(1, 0)).Steps[0].Status)
 }
 
 // sizeOfB is an expression with an operation that only level 13 knows.
