@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -43,6 +44,9 @@ func (s *session) enableSetIndex(q *question, namespace string) string {
 		return argumentError("set", "is not the name of a set")
 	case enable != "true" && enable != "false":
 		return argumentError("enable-index", "is neither true nor false")
+	case enable == "true" && !release.Aerospike82.In(s.front.level()): // earlier servers would list the name
+		const text = "needs release level %d, so upgrade all servers and run cluster finalize"
+		return argumentError("enable-index", fmt.Sprintf(text, release.Aerospike82.Level()))
 	case !nameable(namespace):
 		return unknownNamespace
 	}
