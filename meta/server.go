@@ -188,7 +188,8 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps, front Front) (_ *S
 	if s.gossip, err = s.node.OpenGossip(s.self, s.heardMember, s.heardReport); err != nil {
 		return nil, err
 	}
-	s.serve(s.startLoop(deps), deps, front)
+	loops, reconciler := s.startLoop(deps)
+	s.serve(loops, reconciler, deps, front)
 	if err := s.node.ServeLoopback(s.rpc); err != nil {
 		return nil, err
 	}
@@ -295,7 +296,7 @@ func (s *Server) heardMember(m gossip.Member) {
 
 // startLoop starts the background goroutines, which run until stopLoop ends the context that it
 // returns. They run on followers too; those that need leadership check for it themselves.
-func (s *Server) startLoop(deps Deps) context.Context {
+func (s *Server) startLoop(deps Deps) (context.Context, *reconcile.Loop) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stopLoop = cancel
 	loop := reconcile.New(reconcile.Options{
@@ -316,13 +317,13 @@ func (s *Server) startLoop(deps Deps) context.Context {
 		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now, Tasks: s.tasks,
 	})
 	s.loop.Go(func() { s.backups.Run(ctx) })
-	return ctx
+	return ctx, loop
 }
 
 // serve starts answering on the port, which has been bound since the beginning of Open. It must
 // follow startLoop, which makes the backup scheduler. The guard reads the rules from the local
 // catalog, so a follower enforces a change of rights once it has applied it.
-func (s *Server) serve(loops context.Context, deps Deps, front Front) {
+func (s *Server) serve(loops context.Context, reconciler *reconcile.Loop, deps Deps, front Front) {
 	none := new(acl.Rules)
 	s.node.OpenGuard(func() *acl.Rules { return cmp.Or(s.group.State().Rules(), none) })
 	d := dispatch.New(api.New(api.Options{
@@ -335,7 +336,10 @@ func (s *Server) serve(loops context.Context, deps Deps, front Front) {
 		deps.Registry.MustRegister(gauges.New(d))
 	}
 	mux, pages := rpc.NewMux(), s.http(deps)
-	nodes := nodesync.New(d, nodesync.Options{Self: s.self, Cluster: s.cfg.Node.Cluster, TLS: s.node.Trust.Dialer(), Env: deps.Env})
+	nodes := nodesync.New(d, nodesync.Options{
+		Self: s.self, Cluster: s.cfg.Node.Cluster, TLS: s.node.Trust.Dialer(), Env: deps.Env,
+		AwaitsCheck: reconciler.AwaitsCheck,
+	})
 	nodes.Register(mux)
 	commands.New(d, s.node.Commands("meta")).Register(mux)
 	front(d, mux, pages)

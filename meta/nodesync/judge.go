@@ -105,7 +105,10 @@ func (s *Server) gone(state *catalog.State, node int64, reports []*arion.Replica
 	var out []*arion.ReplicaRef
 	for _, r := range reports {
 		removed := state.Gone(r.TableID, r.TableNumber, r.Shard, r.ReplicaID)
-		if removed && !reconcile.StillNeeded(state, s.Tracker, node, r) {
+		if !removed || reconcile.StillNeeded(state, s.Tracker, node, r) {
+			continue
+		}
+		if s.o.AwaitsCheck == nil || !s.o.AwaitsCheck(state, r) {
 			out = append(out, &arion.ReplicaRef{Group: r.Group, ReplicaID: r.ReplicaID})
 		}
 	}

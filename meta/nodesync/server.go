@@ -27,6 +27,9 @@ type Options struct {
 	Cluster string      // name, until the catalog has it
 	TLS     *tls.Config // of connections to other servers; nil: plain
 	Env     env.Env     // supplies the network; the zero value is the real one
+
+	// AwaitsCheck reports whether a kept copy must stay until its shard has been read. It may be nil.
+	AwaitsCheck func(*catalog.State, *arion.ReplicaReport) bool
 }
 
 // Server is safe for concurrent use. It keeps nothing durable.

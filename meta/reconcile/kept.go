@@ -1,6 +1,9 @@
 package reconcile
 
 import (
+	"context"
+	"time"
+
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -12,14 +15,14 @@ import (
 // shard has no leader or a damaged one.
 //
 // A recovery may have formed a new raft group from a damaged survivor. The other replicas of a former group are
-// therefore kept until the survivor has been copied, which reads all its files, and while any replica reports an error.
+// therefore kept until the survivor has been copied, and while any replica reports an error. See also AwaitsCheck.
 func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if r.State != arion.ReplicaState_KEPT || p == nil {
 		return false
 	}
 	t, formerGroup := s.Table(r.TableID), p.Group != r.Group
-	if formerGroup && (t.Number != r.TableNumber || r.ReplicaID == p.FormedFrom) {
+	if formerGroup && !leftByRecovery(s, r) {
 		return false // it belongs to a purged table, or its database has passed to the new group
 	}
 	shard, sound := v.Shard(t, r.Shard), int32(0)
@@ -37,4 +40,47 @@ func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport)
 	}
 	hasRoom := roomOn(v.Disk(nodeID)) >= shard.SizeBytes
 	return !shard.LeaderUp || (sound < wanted && hasRoom)
+}
+
+// leftByRecovery reports whether r is a kept copy from a shard's former raft group, other than the survivor.
+func leftByRecovery(s *catalog.State, r *arion.ReplicaReport) bool {
+	p := s.Shard(r.TableID, r.Shard)
+	if r.State != arion.ReplicaState_KEPT || p == nil || p.Group == r.Group {
+		return false
+	}
+	return s.Table(r.TableID).Number == r.TableNumber && r.ReplicaID != p.FormedFrom
+}
+
+// AwaitsCheck reports whether a kept copy from before a recovery must stay because the shard's leader has not read all
+// its data in this term, and requests that read. The absence of errors proves nothing: a restart clears a replica's
+// report of damage, and its copies inherit the damage. AwaitsCheck may be called from any goroutine.
+func (l *Loop) AwaitsCheck(s *catalog.State, r *arion.ReplicaReport) bool {
+	if !leftByRecovery(s, r) {
+		return false
+	}
+	v := l.o.Tracker.Shard(s.Table(r.TableID), r.Shard)
+	if !v.LeaderUp {
+		return true
+	}
+	leader := source{shardID{r.TableID, r.Shard}, v.Term, s.AddressOf(v.Leader.NodeID), toTheEnd, 0}
+	l.sources.mu.Lock()
+	defer l.sources.mu.Unlock()
+	result, asked := l.sources.recent[leader]
+	if !asked {
+		l.sources.wanted[leader] = true
+	}
+	return !result.readable
+}
+
+// checkRecovered starts the reads that AwaitsCheck has requested. If a server is busy with another read, the next
+// report of the kept copy repeats the request.
+func (l *Loop) checkRecovered(ctx context.Context, s *catalog.State, now time.Time) {
+	l.sources.mu.Lock()
+	defer l.sources.mu.Unlock()
+	for leader := range l.sources.wanted {
+		if _, asked := l.sources.recent[leader]; !asked && s.Settings.Level > catalog.LevelFreezed {
+			l.verify(ctx, leader, now)
+		}
+	}
+	clear(l.sources.wanted)
 }

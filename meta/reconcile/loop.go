@@ -260,6 +260,7 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 	for _, leader := range plan.Verify {
 		l.verify(ctx, leader, now)
 	}
+	l.checkRecovered(ctx, s, now)
 	l.reclaim(ctx, plan.Reclaim, now)
 }
 

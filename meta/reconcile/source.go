@@ -29,13 +29,13 @@ const (
 	completeVerdictLife = 24 * time.Hour
 )
 
-// source is the leader of a shard in one term, which is verified so that one failed replica can be removed.
+// source is the leader of a shard in one term, which is verified so that another replica's data can be removed.
 type source struct {
 	shardID
 	term    int64
 	address string
 	extent  extent
-	failed  int64 // id of that replica
+	failed  int64 // id of that replica, or 0 for the replicas of a former raft group
 }
 
 // extent is how much of its data a leader must have read.
@@ -76,6 +76,7 @@ type sourceChecks struct {
 	cancels *calls[source]
 
 	mu      sync.Mutex
+	wanted  map[source]bool // requested by AwaitsCheck since the last round
 	running map[source]bool
 	recent  map[source]verdict
 }
@@ -88,7 +89,7 @@ type verdict struct {
 func newSourceChecks() *sourceChecks {
 	return &sourceChecks{
 		calls: newCalls[string](0), cancels: newCalls[source](verdictLife),
-		running: map[source]bool{}, recent: map[source]verdict{},
+		wanted: map[source]bool{}, running: map[source]bool{}, recent: map[source]verdict{},
 	}
 }
 
@@ -107,12 +108,15 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 	return readable
 }
 
-// needsCheck reports whether the leader still leads in that term, and the failed replica still awaits its removal.
+// needsCheck reports whether the leader still leads in that term, and any failed replica still awaits its removal.
 func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
 	if s.Shard(leader.table, leader.shard) == nil {
 		return false
 	}
 	v := l.o.Tracker.Shard(s.Table(leader.table), leader.shard)
+	if leader.failed == 0 {
+		return v.Term == leader.term
+	}
 	return v.Term == leader.term && slices.ContainsFunc(v.Replicas, func(r track.Replica) bool {
 		return r.ID == leader.failed && (r.State != arion.ReplicaState_SERVING || r.Error != "")
 	})
@@ -151,7 +155,7 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 		readable, life := leader.extent.judge(answer)
 		if !readable {
 			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
-				Warn("a failed replica is not removed, because the leader has not shown that it can read all its data")
+				Warn("a failed or former replica is not removed, because the leader has not shown that it can read all its data")
 		}
 		l.sources.mu.Lock()
 		defer l.sources.mu.Unlock()

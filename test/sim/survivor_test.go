@@ -70,3 +70,31 @@ func TestDoctorAdvisesNoKeptCopyBesideAHealthyReplica(t *testing.T) {
 		require.NotContains(d.t, d.command(s, "shard recover t.0 --yes").output, "warning")
 	})
 }
+
+// A restart makes the survivor forget its damage, and its copies inherit that damage unnoticed.
+func TestFormerReplicaOutlastsARestartOfTheDamagedSurvivor(t *testing.T) {
+	withDamagedShard(t, 3, func(d *damagedShard) {
+		s := d.site
+		kept := durable.Glob(s.Config(d.servers[1]).Node.Dir, "shards/*")[0]
+		s.PowerOff(d.servers[0])
+		s.PowerOff(d.servers[1])
+		d.awaitDoctor(func(said *reply) bool { return said.mentions("shard recover t.0 --dry-run") })
+		d.command(s, "shard recover t.0 --yes")
+		d.sleep(repairDelay)
+		d.succeeds(errors.Join(s.TryStop(d.servers[2]), s.start(d.servers[2])))
+		d.sleep(repairDelay)
+
+		var mend []func()
+		for _, server := range d.servers {
+			mend = append(mend, s.engine(server).Add(faulty.Fault{Op: faulty.Next, Err: engine.ErrCorruption}))
+		}
+		d.succeeds(errors.Join(s.start(d.servers[0]), s.start(d.servers[1])))
+		d.sleep(3 * repairDelay)
+		d.requireExists(kept)
+
+		for i, server := range d.servers {
+			mend[i]()
+			d.succeeds(errors.Join(s.TryStop(server), s.start(server)))
+		}
+	})
+}
