@@ -148,8 +148,16 @@ func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit s
 // waits also after ctx has ended, so that the final checkpoint after Ctrl-C can still be taken.
 func (s *natsSink) settleOldest(ctx context.Context) error {
 	m := s.waits[0]
-	for attempt := 1; ; attempt++ {
+	attempt, rejections := 0, 0
+	for {
 		ack, err := m.await()
+		// Waiting for a busy server must not use up the attempts that outlast its restart.
+		waits := s.endless && isBusy(err)
+		if waits {
+			rejections++
+		} else {
+			attempt++
+		}
 		api, refused := errors.AsType[*jetstream.APIError](err)
 		switch {
 		case err == nil && !s.overtaken(m, ack):
@@ -161,8 +169,8 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 			err = s.send(ctx, m)
 		case refused && api.ErrorCode == natsTooLarge:
 			err = s.sendWithoutValue(ctx, m, "the stream's max_msg_size")
-		case ctx.Err() == nil && ((attempt < natsAttempts && mayHeal(err)) || (s.endless && isBusy(err))):
-			if attempt == natsAttempts {
+		case ctx.Err() == nil && (waits || (attempt < natsAttempts && mayHeal(err))):
+			if waits && rejections == natsAttempts {
 				s.say("NATS keeps rejecting messages because it is busy; still retrying")
 			}
 			// A whole window can fail at once, so the pause counts from the sending.

@@ -36,6 +36,23 @@ func TestNATSRetriesWhileTheServerIsBusy(t *testing.T) {
 	})
 }
 
+func TestNATSRetriesAfterABusyServerHasRestarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stream, restarted := busyStream(2*natsAttempts), false
+		busy := stream.answer
+		stream.answer = func(line string) (bool, error) {
+			if duplicate, err := busy(line); err != nil || restarted {
+				return duplicate, err
+			}
+			restarted = true
+			return false, nats.ErrDisconnected
+		}
+		endless := &natsSink{conn: new(nats.Conn), js: stream, endless: true, say: func(string, ...any) {}}
+		require.NoError(t, publish(t, endless, "a1"))
+		require.Equal(t, []string{"a1"}, stream.stored)
+	})
+}
+
 func TestNATSPausesOnceForMessagesThatFailedTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
