@@ -11,6 +11,7 @@ from ._cluster import log
 from ._later_writes import current_writer
 from ._records import Handle, OnTable, update_members
 from ._transport import Steps
+from ._typed_reads import public_values
 from ._values import Duration, Key, Object, V, key_text, put_member, ttl_seconds, with_keys
 from .errors import Conflict, InvalidArgument
 
@@ -120,7 +121,7 @@ class BatchSteps(Operations[V]):
 
 
 class MultiGetSteps(OnTable, Generic[V]):
-    @public
+    @public_values
     def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, V]]:
         """Return the values of those sort keys that exist. The reads are independent, as in a batch."""
         if isinstance(sort_keys, str | bytes):

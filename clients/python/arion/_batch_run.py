@@ -153,7 +153,7 @@ class BatchRun(OnTable):
             retry = None
             for i, (result, doubtful) in results.items():
                 call.in_doubt |= call.writes and doubtful
-                if isinstance(result, TRANSIENT) and result.code:
+                if isinstance(result, TRANSIENT) and result.code and not isinstance(result, DecodeError):
                     retry = retry or result
                 else:
                     part.settled[i] = result

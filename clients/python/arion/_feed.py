@@ -16,6 +16,7 @@ from ._cluster import PAGED, QUICK, Call, Cluster, Request, check_options, log, 
 from ._json import Envelope
 from ._records import Handle, OnTable
 from ._transport import Response, Steps
+from ._typed_reads import value_property
 from ._values import JSON, Codec, Object, V, bytes_member, decode, key_member, to_json
 from .errors import ArionError, Unavailable
 
@@ -56,12 +57,12 @@ class Change(Envelope, Generic[V]):
     def __post_init__(self, _codec: Codec[Any]) -> None:
         vars(self)["_codec"] = _codec
 
-    @property
+    @value_property
     def value(self) -> V | Any:
         """The value of a put, and otherwise None."""
         return self._decode("value")
 
-    @property
+    @value_property
     def old_value(self) -> V | Any:
         """The value before the change, if there was one and the table keeps old values."""
         return self._decode("old_value")

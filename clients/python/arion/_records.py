@@ -11,6 +11,7 @@ from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
 from ._later_writes import noting
 from ._transport import Response, Steps, T
+from ._typed_reads import public_value
 from ._values import (
     Codec,
     Duration,
@@ -149,13 +150,11 @@ class RecordSteps(OnTable, Generic[V]):
     ) -> Steps[T]:
         return self._table.write(request, parse, lambda: [with_keys(operation, hash_key, sort_key)])
 
-    # Any stands for the default. With None in its place, type checkers would reject the use of a record that the
-    # program knows to exist.
-    @public
-    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[V | Any]:
+    @public_value
+    def get(self, hash_key: Key, sort_key: Key, default: object = None) -> Steps[V]:
         """Return a record's value, or `default` if there is no record."""
         raw = yield from self._fetch(hash_key, sort_key, _body_of)
-        return default if raw is None else decode(self._table.codec, raw)
+        return cast(V, default if raw is None else decode(self._table.codec, raw))
 
     @public
     def get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record[V] | None]:
@@ -198,7 +197,7 @@ class RecordSteps(OnTable, Generic[V]):
         request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
         return (yield from self._write(request, _sum_of, hash_key, sort_key, op="increment", by=by))
 
-    @public
+    @public_value
     def update(
         self,
         hash_key: Key,

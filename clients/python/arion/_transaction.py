@@ -5,7 +5,7 @@ import random
 import secrets
 import time
 from copy import deepcopy
-from typing import Any, Self
+from typing import Any, Self, cast
 from urllib.parse import quote
 
 from ._batch import Operations
@@ -15,6 +15,7 @@ from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Request, Write, log
 from ._later_writes import noting
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
+from ._typed_reads import public_value
 from ._values import Duration, Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
 from .errors import AlreadyExists, ArionError, ConditionFailed, Conflict, InvalidArgument, TableReplaced, UnknownOutcome
 
@@ -72,11 +73,11 @@ class TransactionSteps(Operations[V]):
             self._reads.append(with_keys({"version": str(version)}, hash_key, sort_key))
         return self._seen[record]
 
-    @public
-    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[V | Any]:
+    @public_value
+    def get(self, hash_key: Key, sort_key: Key, default: object = None) -> Steps[V]:
         """Return a value as the transaction has read or written it, or `default` if there is no record."""
         raw = yield from self._read(hash_key, sort_key)
-        return default if raw is None else decode(self._table.codec, raw)
+        return cast(V, default if raw is None else decode(self._table.codec, raw))
 
     @public
     def claim(self, value: Key, owner: str) -> Steps[None]:

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import InitVar, dataclass
 from datetime import timedelta
 from decimal import Decimal
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, Generic, cast
 
 from ._json import Envelope
 from ._json import to_json as to_json  # Codecs that were pickled by 1.1 refer to it in this module.
 from ._transport import raise_if_from_signal
+from ._typed_reads import Buffers, cached_value_property
 from .errors import InvalidArgument, _decode_error
 
 # The type of a table's values. Only type checkers need its default, which Python 3.11 cannot express.
@@ -59,8 +59,7 @@ JSON: Codec[Any] = Codec(to_json, _from_json)
 DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_decimal_json)
 ALL_DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_all_decimal_json)
 TEXT: Codec[str] = Codec(str.encode, bytes.decode)
-# Reads return bytes, while Any lets writes take every kind of buffer.
-BYTES: Codec[bytes | Any] = Codec(_to_bytes, bytes)
+BYTES: Codec[Buffers] = Codec(_to_bytes, bytes)
 
 
 def decode(codec: Codec[V], raw: bytes) -> V:
@@ -145,7 +144,7 @@ class Record(Envelope, Generic[V]):
     def __post_init__(self, _codec: Codec[Any]) -> None:
         vars(self)["_codec"] = _codec
 
-    @cached_property
+    @cached_value_property
     def value(self) -> V:
         """The value is decoded on first use, so that a loop can pass over records of another kind."""
         return cast(V, None if self.raw is None else decode(vars(self)["_codec"], self.raw))

@@ -147,7 +147,7 @@ def _error_of(failure: dict[str, Any]) -> ArionError:
 @lru_cache(maxsize=64)
 def _decode_error_type(cause: type[Exception]) -> type[DecodeError]:
     """Return a DecodeError that is also of the codec's exception type, because programs catch either of them."""
-    if issubclass(cause, ValueError | ArionError):
+    if issubclass(cause, ValueError):
         return DecodeError
     members = {
         "__init__": Exception.__init__,

@@ -153,3 +153,24 @@ def test_reprs_show_no_login():
     assert repr(db) == "<Client of 127.0.0.1:1>"
     assert repr(db.table("a b")) == "<Table 'a b' on 127.0.0.1:1>"
     assert repr(db.table("t").range("h", limit=2)) == "<Query of 't', limit=2, hash_key='h'>"
+
+
+def test_a_codec_may_raise_an_error_of_the_client(arion_client, arion_table):
+    decoded = []
+
+    def follow_reference(raw):
+        decoded.append(raw)
+        error = arion.Unavailable("the table of blobs is unavailable")
+        error.code = "unavailable"
+        raise error
+
+    arion_table.set("h", "s", 1)
+    table = arion_client.table(arion_table.name, arion.Codec(bytes, follow_reference))
+    with pytest.raises(arion.Unavailable) as single:
+        table.get("h", "s")
+    assert single.value.code == "unavailable"
+    with pytest.raises(arion.PartialError) as partial:
+        table.batch().get("h", "s").incr("h", "n").execute()
+    assert isinstance(partial.value.result[0], arion.DecodeError)
+    assert partial.value.result[1] == 1
+    assert len(decoded) == 2  # The batch was not sent again.
