@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -109,16 +110,19 @@ func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (a
 	return all
 }
 
-// planHolds reports whether the index that a query names, if any, still fits its filter. The name may
-// have been given to another index since the query was explained.
+// planHolds reports whether the index and range that a query names, if any, still fit its filter. The
+// name may have been given to another index since the query was explained.
 func (s *session) planHolds(fields aerospike.Fields, program *ael.Program) bool {
-	name := string(fields.Get(aerospike.FieldIndexName))
-	if name == "" || fields.Get(aerospike.FieldIndexRange) == nil {
+	name, sent := string(fields.Get(aerospike.FieldIndexName)), fields.Get(aerospike.FieldIndexRange)
+	if name == "" || len(sent) < 2 || len(sent) < 2+int(sent[1]) { // a malformed range is refused later
 		return true
 	}
+	bounds := sent[2+int(sent[1]):] // after the number of ranges and the bin
 	indexes := s.front.o.Inventory.Indexes(s.front.table(fields.Get(aerospike.FieldNamespace)))
 	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
-	return slices.ContainsFunc(all, func(c candidate) bool { return c.index.Name == name })
+	return slices.ContainsFunc(all, func(c candidate) bool {
+		return c.index.Name == name && bytes.HasPrefix(bounds, c.appendBounds(nil)) // a client may repeat a single bound
+	})
 }
 
 // explain answers with the plan of a query.
@@ -173,20 +177,24 @@ func (s *session) indexesOf(namespace string) (table int32, indexes []setting.In
 	return 0, nil, aerospike.UnknownNamespace
 }
 
-// describe adds the fields of the plan to an explanation. Only a range of integers has two bounds.
+// describe adds the fields of the plan to an explanation.
 func (c candidate) describe(m *aerospike.Message) {
 	x := c.index
-	r := append(append([]byte{1, byte(len(x.Bin))}, x.Bin...), x.Type)
-	if x.Type == bins.ParticleInteger {
-		for _, bound := range [...]int64{c.lookup.Min, c.lookup.Max} {
-			r = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(r, 8), uint64(bound))
-		}
-	} else {
-		r = append(binary.BigEndian.AppendUint32(r, uint32(len(c.lookup.Value))), c.lookup.Value...)
-	}
 	m.AddField(aerospike.FieldIndexName, []byte(x.Name))
 	m.AddField(aerospike.FieldIndexType, []byte{byte(x.Of)})
-	m.AddField(aerospike.FieldIndexRange, r)
+	m.AddField(aerospike.FieldIndexRange, c.appendBounds(append([]byte{1, byte(len(x.Bin))}, x.Bin...)))
+}
+
+// appendBounds appends the type and the bounds of the lookup. Only a range of integers has two bounds.
+func (c candidate) appendBounds(dst []byte) []byte {
+	dst = append(dst, c.index.Type)
+	if c.index.Type != bins.ParticleInteger {
+		return append(binary.BigEndian.AppendUint32(dst, uint32(len(c.lookup.Value))), c.lookup.Value...)
+	}
+	for _, bound := range [...]int64{c.lookup.Min, c.lookup.Max} {
+		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, 8), uint64(bound))
+	}
+	return dst
 }
 
 // statisticsAge is the age up to which a census is good enough for choosing an index.

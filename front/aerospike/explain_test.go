@@ -123,12 +123,14 @@ func TestChoiceOfAnIndex(t *testing.T) {
 	}
 	s.dial("eve").expect(aerospike.RoleViolation, inSet("s").where(textExplain, both))
 
-	const selective = "$.n >= 7 and $.n < 9"
+	const selective = "$.n >= 7 and $.n < 9 and $.a:INT + 0 < 2"
 	plan := c.call(inSet("s").where(textExplain, selective))
 	require.Equal(t, rangeOfN(7, 8), string(plan.Fields.Get(aerospike.FieldIndexRange)), "only two records are read")
 	require.ElementsMatch(t, []int{7, 8}, c.numbers(following(plan, selective)))
 	s.setIndexes("n;set=s;bin=a;type=numeric")
 	c.expect(aerospike.NoIndex, following(plan, selective), "the name now belongs to another index")
+	s.setIndexes("n;set=s;type=numeric;exp=" + encoded(asText("$.a + 0")))
+	c.expect(aerospike.NoIndex, following(plan, selective), "that index serves another term, with another range")
 }
 
 func TestPlansWaitUntilAllServersHaveBuiltTheIndex(t *testing.T) {

@@ -59,11 +59,12 @@ func (f *finder) term(term node) {
 		value, ok := fold(op.args[1-i])
 		switch {
 		case !ok:
-		case op.name == "in" && i == 1:
-			f.lookUp(subject, bins.Elements, value)
 		case op.name == "geoCompare":
 			f.lookUp(subject, bins.Whole, value)
-		case mirrored[op.name] != "" && value.typ != geoType:
+		case value.typ == geoType: // an index finds the places that meet it, not those that equal it
+		case op.name == "in" && i == 1:
+			f.lookUp(subject, bins.Elements, value)
+		case mirrored[op.name] != "":
 			f.comparison(subject, relation, value)
 		}
 	}

@@ -35,6 +35,7 @@ $.a == 1 or $.a == 2 →
 not($.a == 1) and $.a != 1 and $.a in [1] and $.f > 1.0 and $.s > 'a' and $.a == 1 % 0 →
 $.m.k.exists() == false and $.l.[0].exists() and $.l.[!=1,].exists() and $.l.[=1,2].exists() →
 $.l.[=1:].exists() and $.l.[=:5].exists() and $.l.[=1:1].exists() and $.m:MAP.*.k.exists() →
+geoJson('{"type":"Point","coordinates":[1,2]}') in $.l and $.g == geoJson('{"type":"Point","coordinates":[1,2]}') →
 let(x = 1) then ($.a == 1) →
 `
 
