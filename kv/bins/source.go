@@ -45,8 +45,11 @@ type SourceCompiler func(text []byte, role SourceRole) ([]byte, error)
 // Expression returns e with its source texts compiled, including those in the paths that it
 // selects by. It returns e itself if there are none, and leaves malformed input to the evaluator.
 func (compile SourceCompiler) Expression(e []byte) ([]byte, error) {
+	if text, ok := Source(e); ok {
+		return compile(text, WholeSource)
+	}
 	r := sourceReplacer{compile: compile}
-	r.whole(e, WholeSource, 0)
+	r.expression(e, 0)
 	return r.result(e)
 }
 
@@ -106,8 +109,11 @@ func (r *sourceReplacer) whole(e []byte, role SourceRole, depth int) {
 // expression looks for selections inside e. Every encoding of their number contains the byte 254.
 func (r *sourceReplacer) expression(e []byte, depth int) {
 	const quote, callCode, requestAt = 126, 127, 3
+	if depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
+		return
+	}
 	_, code := call(e)
-	if code == quote || depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
+	if code == quote {
 		return
 	}
 	eachPart(e, func(i int, part []byte) {
@@ -154,9 +160,6 @@ func (r *sourceReplacer) steps(b []byte, depth int) {
 func (r *sourceReplacer) result(whole []byte) ([]byte, error) {
 	if r.err != nil || len(r.replacements) == 0 {
 		return whole, r.err
-	}
-	if len(r.replacements[0].source) == len(whole) {
-		return r.replacements[0].compiled, nil
 	}
 	var out []byte
 	done := 0

@@ -60,6 +60,16 @@ func TestSourcesAreCompiledWhereWholeExpressionsStand(t *testing.T) {
 	require.ErrorIs(t, err, errors.ErrUnsupported)
 }
 
+func TestWholeSourceNeedsNoAllocation(t *testing.T) {
+	cached := SourceCompiler(func([]byte, SourceRole) ([]byte, error) { return packedNil, nil })
+	e := pack(list(128, plain("a")))
+	var got []byte
+	var err error
+	require.Zero(t, testing.AllocsPerRun(10, func() { got, err = cached.Expression(e) }))
+	require.NoError(t, err)
+	require.Equal(t, packedNil, got)
+}
+
 func FuzzSourceCompiler(f *testing.F) {
 	f.Add(pack(list(127, 4, 0, list(254, list(4, list(128, plain("a"))), 4, list(128, plain("b"))), 1)))
 	f.Fuzz(func(t *testing.T, e []byte) {
