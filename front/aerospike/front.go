@@ -91,6 +91,8 @@ type Options struct {
 	Rules func() (*acl.Rules, error)
 	// ReleaseLevel is the cluster's; see package version.
 	ReleaseLevel func() int32
+	// ConfirmedLevel is like ReleaseLevel, but returns 0 until a meta server has reported the level. It may be nil.
+	ConfirmedLevel func() int32
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
 	// Env supplies the network; the zero value is the real one.

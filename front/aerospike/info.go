@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // The Aerospike releases that the server claims to be. Clients select features by them: from 8.2.0 on
@@ -22,10 +23,12 @@ const (
 	buildWithoutText = "8.1.2.0"
 )
 
-// withBuild answers with a prefix and the build.
+// withBuild answers with a prefix and the build. Clients remember a node's build, so the newer one is announced only
+// once the meta servers have confirmed its release level.
 func withBuild(prefix string) answer {
 	return func(s *session, _ *view, _ *question) string {
-		if s.front.servesText() {
+		confirmed := s.front.o.ConfirmedLevel
+		if s.front.servesText() && (confirmed == nil || release.Aerospike82.In(confirmed())) {
 			return prefix + build
 		}
 		return prefix + buildWithoutText
