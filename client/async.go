@@ -87,7 +87,8 @@ func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause erro
 	defer func() { end(cause) }()
 	if s.task.slot.Load() != nil {
 		defer s.task.releaseSlots()
-		defer time.AfterFunc(longestStart, s.task.releaseSlots).Stop()
+		stopTimer := afterFunc(longestStart, s.task.releaseSlots)
+		defer stopTimer()
 	}
 	v, err := f(&s.task)
 	if err == nil && s.d.chain.foreign {

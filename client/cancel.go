@@ -72,14 +72,14 @@ func deferredError(kind, cause error) *Error {
 // chainTimeout cancels a chain that has not reached a certain step in time. The chain's lock guards its flags.
 type chainTimeout struct {
 	chain            *chain
-	timer            *time.Timer
+	stopTimer        func()
 	deadline         time.Time
 	reached, expired bool
 }
 
 func startTimeout(ch *chain, timeout time.Duration) *chainTimeout {
 	t := &chainTimeout{chain: ch, deadline: time.Now().Add(timeout)}
-	t.timer = time.AfterFunc(timeout, t.expire)
+	t.stopTimer = afterFunc(timeout, t.expire)
 	return t
 }
 
@@ -96,7 +96,7 @@ func (t *chainTimeout) expire() {
 
 // reach ends the timeout, and turns the cancellation that it has caused into ErrTimeout.
 func (t *chainTimeout) reach(err error) error {
-	t.timer.Stop()
+	t.stopTimer()
 	t.chain.mu.Lock()
 	t.reached = true
 	expired := t.expired

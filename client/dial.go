@@ -29,7 +29,11 @@ func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
 		}
 		ctx, cancel := c.metaContext(ctx)
 		defer cancel()
-		_, err = c.pool.Connect(ctx, addr)
+		if c.cfg.pinned { // an open connection may lead to another server than the new one
+			err = c.pool.Recheck(ctx, addr)
+		} else {
+			_, err = c.pool.Connect(ctx, addr)
+		}
 		if err != nil && (mustAnswer || c.cfg.pinned || errors.Is(err, ErrOtherCluster)) {
 			nc.Close()
 			return nil, timeouts.Expose(fmt.Errorf("%s: %w", addr, err))

@@ -71,3 +71,17 @@ func TestNoCallOfAPinnedClientReachesAnotherCluster(t *testing.T) {
 		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
 	})
 }
+
+// Open connections stay with their server when a name or a proxy starts to lead elsewhere.
+func TestAPinnedClientChecksWhereNewConnectionsLead(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx, addr := t.Context(), s.Node(0).Addr()
+		s.becomeCluster(111)
+		pinned := s.open(t, client.WithClusterID(111)).Client()
+		require.NoError(t, must(pinned.Dial(ctx, addr)).Close())
+
+		s.reply(frame.RPCArionMetas, &arion.MetasResponse{ClusterID: 222})
+		require.ErrorContains(t, errOf(pinned.Dial(ctx, addr)), "its id is 222, but the client is pinned to 111")
+		require.ErrorIs(t, errOf(pinned.HTTPGet(ctx, addr, "/")), client.ErrOtherCluster)
+	})
+}

@@ -158,3 +158,20 @@ func TestBlockPacesUpdatesWithoutStoppingIdleFunctions(t *testing.T) {
 		require.Equal(t, 600, s.Len("temp"))
 	}, client.WithMaxInFlight(8, 1<<20, client.Block))
 }
+
+// The runtime keeps a stopped timer, with all that it refers to, for as long as there are many other timers.
+func TestDrainReportsAFunctionThatHasJustFailed(t *testing.T) {
+	log := new(failureLog)
+	simulate(t, func(t *testing.T, s *sim) {
+		client.AsyncOn(t.Context(), s.tab.Client(), func(context.Context) (int, error) {
+			for range 100 {
+				within(t, 50*time.Millisecond)
+				within(t, time.Hour)
+			}
+			return 0, client.ErrBusy
+		}).AddTimeout(time.Minute)
+		time.Sleep(time.Millisecond)
+		require.NoError(t, s.tab.Client().Drain(t.Context()))
+		require.Len(t, log.errs, 1)
+	}, client.WithHooks(log))
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 	"weak"
 )
 
@@ -118,4 +119,20 @@ func (u *unhandledFailures) list() []*unreadFailure {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return slices.Collect(maps.Keys(u.unread))
+}
+
+// afterFunc is time.AfterFunc for an f that refers to a chain. The runtime may keep a stopped timer until it is due,
+// which would keep the chain reachable and make flush miss its error. So stop also drops f.
+func afterFunc(d time.Duration, f func()) (stop func()) {
+	var pending atomic.Pointer[func()]
+	pending.Store(&f)
+	timer := time.AfterFunc(d, func() {
+		if due := pending.Load(); due != nil {
+			(*due)()
+		}
+	})
+	return func() {
+		timer.Stop()
+		pending.Store(nil)
+	}
 }

@@ -143,11 +143,18 @@ func (p *Pool) KeepCluster(id int64) {
 }
 
 // Recheck lets Options.Admit judge the server to which addr leads now. It takes a connection of its own, since the open
-// ones stay with their server when a name gets another IP address.
-func (p *Pool) Recheck(ctx context.Context, addr string) {
-	c, err := newNode(p, addr).Conn(0)
-	if err == nil {
-		_, _ = c.Call(ctx, p.ping) // only the question that precedes it matters
-		c.fail(errIdle, 0)
+// ones stay with their server when a name gets another IP address. The error is nil if the server is admitted.
+func (p *Pool) Recheck(ctx context.Context, addr string) error {
+	known, own := p.Node(addr), newNode(p, addr)
+	known.mu.Lock()
+	own.name, own.reachable = known.name, known.reachable // so that both dial alike
+	own.foreign = known.foreign
+	known.mu.Unlock()
+	c, err := own.Conn(0)
+	if err != nil {
+		return err
 	}
+	defer c.fail(errIdle, 0)
+	_, err = c.Call(ctx, p.ping) // the question precedes it
+	return err
 }

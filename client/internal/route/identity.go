@@ -57,7 +57,7 @@ func (m *Metas) recheck(ctx context.Context) bool {
 	defer cancel()
 	var calls sync.WaitGroup
 	for _, addr := range given {
-		calls.Go(func() { m.pool.Recheck(ctx, addr) })
+		calls.Go(func() { _ = m.pool.Recheck(ctx, addr) }) // Admit sees the answer
 	}
 	calls.Wait()
 	return true
