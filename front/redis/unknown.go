@@ -26,7 +26,9 @@ var probes = []string{
 	"CLIENT CAPA", "CLIENT MAINT_NOTIFICATIONS", "CLUSTER", "COMMAND DOCS", "LATENCY", "MODULE", "SENTINEL", "SLOWLOG",
 }
 
-var commandName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9._-]{0,31}$`)
+// commandName has no digits, like the names of Redis's commands. That keeps most passwords and tokens out of the log
+// and the metrics, if somebody types one in place of a command.
+var commandName = regexp.MustCompile(`^[A-Za-z][A-Za-z._-]{0,31}$`)
 
 // reportedName returns the name under which a command, or a command and its subcommand, is reported.
 func reportedName(words ...[]byte) string {

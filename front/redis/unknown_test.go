@@ -47,12 +47,14 @@ func TestUnknownCommandsAreReportedByName(t *testing.T) {
 		CONFIG SET a b -> -ERR unknown subcommand...
 		EXEC -> -EXECABORT...`)
 	c.do("\xff\xfe")
+	c.do("hunter2")
+	c.do("CLIENT", "f81d4fae7dec")
 	c.do(strings.Repeat("x", 33))
 	c.do("EVAL", "for i = 1, 3 do redis.pcall('zadd', KEYS[1], 1, 'a') end return 1", "1", "k")
 	c.do("EVAL_RO", "return redis.call('zcard', KEYS[1])", "1", "k")
 	c.do("EVAL", "return redis.call('keys', '*')", "0")
 	require.Equal(t, map[string]float64{
-		"SADD": 2, "CLIENT TRACKING": 1, "CONFIG SET": 1, "other": 2, "ZADD": 1, "ZCARD": 1, "KEYS in a script": 1,
+		"SADD": 2, "CLIENT TRACKING": 1, "CONFIG SET": 1, "other": 4, "ZADD": 1, "ZCARD": 1, "KEYS in a script": 1,
 	}, s.unknownCommands())
 }
 
@@ -61,13 +63,13 @@ func TestTheNamesOfUnknownCommandsAreBounded(t *testing.T) {
 	s := start(t, gatetest.Options{})
 	c := s.dial()
 	for i := range maxUnknownNames + 20 {
-		c.do(fmt.Sprint("X", i))
+		c.do(fmt.Sprintf("X%c%c", 'A'+i/26, 'A'+i%26))
 	}
-	c.do("X0")
+	c.do("XAA")
 	counts := s.unknownCommands()
 	require.Len(t, counts, maxUnknownNames+1)
 	require.EqualValues(t, 20, counts[otherCommands])
-	require.EqualValues(t, 2, counts["X0"])
+	require.EqualValues(t, 2, counts["XAA"])
 }
 
 func TestPublishReachesNobody(t *testing.T) {
