@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/arionkv/arion/cmd/arion/bench"
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // errViolations makes a verifying run fail when it found something wrong.
@@ -34,6 +35,10 @@ func newBench() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromRoot(cmd, "meta", "table", "cert", "output", "quiet"); err != nil {
 				return err
+			}
+			var err error
+			if o.ClusterID, err = clusterIDFromRoot(cmd); err != nil {
+				return usageError{err}
 			}
 			o.Metas = splitList(metas)
 			if err := o.Validate(); err != nil {
@@ -93,6 +98,18 @@ func fromRoot(cmd *cobra.Command, names ...string) error {
 		}
 	}
 	return nil
+}
+
+// clusterIDFromRoot returns the id in the root command's --cluster-id, or else in the environment, or else 0.
+func clusterIDFromRoot(cmd *cobra.Command) (int64, error) {
+	const name = "cluster-id"
+	if flags := cmd.Root().Flags(); flags.Changed(name) {
+		return cli.ParseClusterID("--"+name, flags.Lookup(name).Value.String())
+	}
+	if text := os.Getenv(envOf(name)); text != "" {
+		return cli.ParseClusterID(envOf(name), text)
+	}
+	return 0, nil
 }
 
 // garbagePercent is the load generator's default GOGC. Its live heap is about 1 MB, so Go would

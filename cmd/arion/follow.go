@@ -65,6 +65,13 @@ func newFollow() *cobra.Command {
 				return usageError{err}
 			}
 			o.options = append(documents.Login(cert, account, os.Getenv(envOf("password"))), o.log.ClientOptions()...)
+			id, err := clusterIDFromRoot(cmd)
+			if err != nil {
+				return usageError{err}
+			}
+			if id != 0 {
+				o.options = append(o.options, client.WithClusterID(id))
+			}
 			return o.run(untilSignal(), os.Stdin, os.Stdout)
 		},
 	}

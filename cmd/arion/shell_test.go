@@ -151,7 +151,11 @@ func TestTheShellCanBePinnedToAClusterID(t *testing.T) {
 	expect(t, "ctx add old "+meta+" --pin_cluster_id=", statusUsage, "")
 	expect(t, "ctx add old "+meta+" --pin_cluster_id 111", 0, "")
 	expect(t, "--ctx old"+set, cli.ExitUnreachable, refusal)
+	load := " bench --meta " + meta + " --table temp --workload load --quiet"
+	expect(t, "--cluster-id 111"+load, statusFailed, refusal)
+	expect(t, "--cluster-id prod"+load, statusUsage, "must be a positive number")
 	t.Setenv("ARION_CLUSTER_ID", "111")
+	expect(t, load, statusFailed, refusal)
 	expect(t, "--meta "+meta+set, cli.ExitUnreachable, refusal)
 	require.Zero(t, cluster.Len("temp"))
 	expect(t, "--ctx old --cluster-id 222"+set, 0, "")

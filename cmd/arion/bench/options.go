@@ -20,6 +20,8 @@ type Options struct {
 	Cert     string // directory of a certificate; empty = plain
 	Workload string // one of Workloads
 
+	ClusterID int64 // the only cluster that may get requests; 0 = any
+
 	Records      int    // size of the key space; load writes each once
 	SortKeys     int    // records per hash key
 	Value        Sizes  // bytes of a value

@@ -104,6 +104,9 @@ func (r *run) connect(ctx context.Context, options ...client.Option) error {
 	if r.o.Cert != "" {
 		options = append(options, client.WithCertificate(r.o.Cert))
 	}
+	if r.o.ClusterID != 0 {
+		options = append(options, client.WithClusterID(r.o.ClusterID))
+	}
 	for range r.o.Connections {
 		c, err := client.Open(ctx, r.o.Metas, options...)
 		if err != nil {
