@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/machine"
 )
 
 func TestServersOfOneMachineShareIt(t *testing.T) {
@@ -27,8 +29,13 @@ func TestServersOfOneMachineShareIt(t *testing.T) {
 }
 
 func TestThrottledProcessGetsNoFurtherThreads(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3))
+	allowed := machine.Processors()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(allowed))
 	t.Setenv("GOMAXPROCS", "")
 	addProcs(true)
-	require.Equal(t, 3, runtime.GOMAXPROCS(0))
+	require.Equal(t, allowed, runtime.GOMAXPROCS(0))
+
+	runtime.GOMAXPROCS(allowed + 1) // Go's choice if the quota is that of a parent cgroup
+	addProcs(true)
+	require.Equal(t, allowed, runtime.GOMAXPROCS(0))
 }
