@@ -18,11 +18,12 @@ func (o *op) changeCounted(c *change, old *found, exists bool) {
 	o.change(c)
 }
 
-// changeUnread is changeCounted for a caller that has not read the record. The outcome must not depend on this read.
-func (o *op) changeUnread(c *change) {
+// changeUnread is changeCounted for a caller that has not read the record.
+func (o *op) changeUnread(c *change) error {
 	old, stored, err := o.unresolved(c.key)
 	if err != nil {
-		o.counts.Degrade(setcount.Drifted)
+		return err
 	}
 	o.changeCounted(c, &old, stored && o.visible(c.key, &old))
+	return nil
 }

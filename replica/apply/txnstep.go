@@ -205,11 +205,12 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	}
 	o.mark(s, feed.Txn{ID: l.ID, Step: feed.RolledForward, Deadline: l.Deadline})
 	if l.Live(o.nowSec) {
-		o.changeUnread(&change{key: s.Key, value: bytes.Clone(l.Row), header: o.header(l.Expire)})
-	} else {
-		o.changeUnread(&change{key: s.Key, removes: true})
-		o.putRow(DeletedKey(s.Key), nil, o.header(0))
+		return o.changeUnread(&change{key: s.Key, value: bytes.Clone(l.Row), header: o.header(l.Expire)})
 	}
+	if err := o.changeUnread(&change{key: s.Key, removes: true}); err != nil {
+		return err
+	}
+	o.putRow(DeletedKey(s.Key), nil, o.header(0))
 	return nil
 }
 
