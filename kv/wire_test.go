@@ -67,7 +67,13 @@ func TestEveryFieldOfAnOutcomeIsSent(t *testing.T) {
 	b := AppendOutcome(nil, &sent)
 	require.NoError(t, DecodeOutcome(&got, b))
 	require.Equal(t, sent, got)
-	for n := range len(b) {
+
+	// The subcode is the last byte. Without it, the message has the form of earlier releases.
+	sent.Operated.Subcode = 0
+	require.Equal(t, b[:len(b)-1], AppendOutcome(nil, &sent))
+	require.NoError(t, DecodeOutcome(&got, b[:len(b)-1]))
+	require.Equal(t, sent, got)
+	for n := range len(b) - 1 {
 		require.ErrorIs(t, DecodeOutcome(&got, b[:n]), ErrWire)
 	}
 }
