@@ -34,6 +34,19 @@ func TestTimesInAnotherSpellingGetANotice(t *testing.T) {
 	})
 }
 
+func TestAdviceOnTimesKeepsTheGivenTypes(t *testing.T) {
+	const line = "import x.csv --document --hash_key_column id --types "
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "id,at,p\na,2031-03-25T14:30:00Z,1.5\n")
+		for _, given := range []string{"auto", "p=number", "auto,p=number"} {
+			advised := "'" + given + ",at=time'"
+			require.Contains(t, s.ok(line+given), advised+" converts them, and '"+given+",at=text' keeps them")
+			require.NotContains(t, s.ok(line+advised), "warning")
+			require.Contains(t, s.ok("get a '' -o raw"), `"at":"2031-03-25T14:30:00.000000000Z","p":1.5`)
+		}
+	})
+}
+
 func TestWholeDataFrameStopsAStrictImport(t *testing.T) {
 	const line = "import x.json --document --generate_keys --strict"
 	simulate(t, func(t *testing.T, s *testShell) {

@@ -34,7 +34,7 @@ func (m *mapper) noteTimes(r *row, c *cell) {
 	if mayBeTime && isoTimeCell.Match(c.text) && !clientTime.Match(c.text) {
 		c.timeNoted = true
 		m.notices.add(0, fmt.Sprintf("the times in the column %.60q %s; --types %s converts them, and %s keeps them",
-			c.name, problem, shellWord(typeItem(c.name, typeTime)), shellWord(typeItem(c.name, typeText))))
+			c.name, problem, m.Types.wordWith(c.name, typeTime), m.Types.wordWith(c.name, typeText)))
 	} else if r.json && c.timeChecks <= nestedTimeRows && hasNestedTime(c.text) {
 		c.timeNoted = true
 		m.notices.add(0, fmt.Sprintf("the times within the column %.60q %s; --types converts only whole columns, "+

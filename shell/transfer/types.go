@@ -89,6 +89,18 @@ func typesFlag(items ...string) string {
 	return "--types " + shellWord("auto,"+strings.Join(items, ","))
 }
 
+// wordWith returns the quoted value of --types that keeps t and adds the type of another column.
+func (t *Types) wordWith(name string, kind cellType) string {
+	var items []string
+	if t.Auto {
+		items = append(items, "auto")
+	}
+	for _, other := range t.names {
+		items = append(items, typeItem(other, t.given[fold(other)]))
+	}
+	return shellWord(strings.Join(append(items, typeItem(name, kind)), ","))
+}
+
 // appendField appends the JSON that a cell becomes in a document.
 func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	if r.isNull(c) {
