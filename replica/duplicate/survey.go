@@ -67,7 +67,7 @@ func (s survey) check(used int64, addresses []string) error {
 	if id == 0 || id == used || s.nodeless[id] {
 		return nil
 	}
-	return fmt.Errorf("%s now leads to cluster %016x, but cluster %016x has received the changes so far, so nothing is sent; "+
+	return fmt.Errorf("%s now leads to cluster %d, but cluster %d has received the changes so far, so nothing is sent; "+
 		"to keep the old cluster, correct the address or use dup move; to use the new one, run dup rm and dup add",
 		strings.Join(addresses, ","), id, used)
 }

@@ -93,7 +93,7 @@ func (r *redirected) requireSendsTo(to *side) {
 	r.t.Helper()
 	equal(r.t, r.sender, to)
 	time.Sleep(10 * time.Second)
-	want := fmt.Sprintf("follows,,%016x", to.Connect().ClusterID())
+	want := fmt.Sprintf("follows,,%d", to.Connect().ClusterID())
 	require.Contains(r.t, r.shell("dup ls t -o csv --columns state,trouble,cluster_id"), want)
 }
 
@@ -189,7 +189,7 @@ func TestSenderStopsWhileTwoClustersCouldBeTheReceiver(t *testing.T) {
 				time.Sleep(90 * time.Second)
 				r.requireLacks(r.first, "after")
 				r.requireLacks(r.second, "before")
-				why := fmt.Sprintf("now leads to cluster %016x", r.second.Connect().ClusterID())
+				why := fmt.Sprintf("now leads to cluster %d", r.second.Connect().ClusterID())
 				require.Contains(t, r.shell("dup ls -o json"), why)
 				require.Contains(t, r.shell("doctor -o json"), why)
 				r.requireSendsTo(resolve(r))

@@ -153,7 +153,7 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		}
 		clusterID := any(nil)
 		if d.ClusterID != 0 {
-			clusterID = fmt.Sprintf("%016x", d.ClusterID)
+			clusterID = fmt.Sprint(d.ClusterID) // as text, which JSON tools do not round
 		}
 		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble),
 			cli.OrNil(d.Name), cli.OrNil(base64.StdEncoding.EncodeToString(d.Filter)), clusterID)
