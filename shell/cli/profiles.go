@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/profile"
@@ -30,14 +31,17 @@ func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
 	s.Enabled = false
 	s.Profile, s.Metas = p, p.Metas
-	s.Proof = Proof{Cert: p.Cert, ClusterID: p.ClusterID}
+	s.Proof = Proof{Cert: p.Cert, ClusterID: s.ClusterID}
+	if s.ClusterID == 0 || strings.HasPrefix(s.Origins["cluster-id"], "profile") { // --cluster-id outlasts a switch
+		s.ClusterID = p.ClusterID
+		s.Origins.Set("cluster-id", "profile "+p.Name)
+	}
 	s.names.forget()
 	s.Table = p.Table
 	s.Origins.Set("context", "ctx use")
 	s.Origins.Set("meta", "profile "+p.Name)
 	s.Origins.Set("table", "profile "+p.Name)
 	s.Origins.Set("cert", "profile "+p.Name)
-	s.Origins.Set("cluster-id", "profile "+p.Name)
 	if d, err := duration.Parse(p.Timeout); err == nil {
 		s.Timeout = d
 		s.Origins.Set("timeout", "profile "+p.Name)
