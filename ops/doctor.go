@@ -144,6 +144,9 @@ func (d *doctor) find(s Severity, subject, what, evidence, next string) {
 func (d *doctor) metas() {
 	var dead []string
 	lost, first := d.now.QuorumLost(), len(d.found)
+	if lost && d.unresolvedMetas() {
+		return
+	}
 	for _, m := range d.now.Metas {
 		switch {
 		case m.Err != nil && lost:

@@ -1,0 +1,30 @@
+package ops
+
+import (
+	"errors"
+	"net"
+	"strings"
+)
+
+// unresolvedMetas reports the meta servers whose names this machine cannot resolve, and returns true if they could
+// complete a quorum. Whether a quorum exists is then unknown, and advice to recover the meta servers would be harmful.
+func (d *doctor) unresolvedMetas() bool {
+	var unresolved []string
+	var lookup *net.DNSError
+	running := 0
+	for _, m := range d.now.Metas {
+		switch {
+		case errors.As(m.Err, &lookup):
+			unresolved = append(unresolved, m.Addr)
+		case m.Err == nil && m.Idle == "":
+			running++
+		}
+	}
+	if lookup == nil || 2*(running+len(unresolved)) <= len(d.now.Metas) {
+		return false
+	}
+	d.find(Critical, "cluster", "cannot check the meta servers, because this machine cannot resolve their names",
+		strings.Join(unresolved, ", ")+": "+lookup.Error(),
+		"check DNS from this machine; if DNS lists only running servers, check that these meta servers are running")
+	return true
+}

@@ -1,0 +1,26 @@
+package ops
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestFailedLookupIsNotTakenForALostQuorum(t *testing.T) {
+	lookup := fmt.Errorf("dial: %w", &net.DNSError{Name: "m", Err: "server misbehaving"})
+	down := errors.New("no answer")
+	worst := func(errs ...error) string {
+		c := new(Cluster)
+		for i, err := range errs {
+			c.Metas = append(c.Metas, &Server{Addr: fmt.Sprint("m", i), Err: err})
+		}
+		return Findings(c, c)[0].What
+	}
+	require.Contains(t, worst(lookup), "cannot resolve their names")
+	require.Contains(t, worst(nil, lookup, down), "cannot resolve their names")
+	require.Contains(t, worst(lookup, down, down), "have no majority")
+	require.Contains(t, worst(nil, nil, lookup), "does not answer")
+}
