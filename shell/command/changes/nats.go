@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -110,7 +109,10 @@ func (s *natsSink) awaitConnection(ctx context.Context) {
 	}
 	s.say("lost the connection to NATS; waiting for the server to return")
 	for s.conn.IsReconnecting() && ctx.Err() == nil {
-		wait.Sleep(ctx, natsPoll)
+		select {
+		case <-time.After(natsPoll):
+		case <-ctx.Done():
+		}
 	}
 	if s.conn.IsConnected() {
 		s.say("reconnected to NATS")
