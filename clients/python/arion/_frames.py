@@ -1,6 +1,7 @@
 """Turns records into the columns of a data frame."""
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Sequence
 from datetime import date
 from decimal import Decimal
 from enum import Enum
@@ -9,6 +10,9 @@ from typing import Any
 from ._json import map_leaves, simplify
 from ._values import Object, Record
 from .errors import InvalidArgument
+
+# A float holds every integer up to this size exactly.
+_MAX_EXACT_INTEGER = 2**53
 
 
 def _cell(value: Any) -> Any:
@@ -41,3 +45,43 @@ def column_names(rows: Iterable[Object], keys: bool) -> list[str]:
     for row in rows:
         names |= dict.fromkeys(row)
     return list(names)
+
+
+def selected_names(names: Iterable[str], paths: Sequence[str] | None) -> list[str]:
+    """Return the names with which the paths of a query's `fields` begin, or all names if it has none."""
+    return [name for name in names if not paths or any(re.match(rf"\W*{re.escape(name)}\b", path) for path in paths)]
+
+
+def pandas_frame(pandas: Any, rows: list[Object], names: list[str]) -> Any:
+    """Return a DataFrame in which no integer is rounded. pandas makes floats of those beside a null or a fraction."""
+    frame = pandas.DataFrame(rows, columns=names)
+    for name in frame.select_dtypes("float").columns:
+        cells = [row.get(name) for row in rows]
+        if any(isinstance(cell, int) and abs(cell) > _MAX_EXACT_INTEGER for cell in cells):
+            frame[name] = pandas.Series(cells, dtype=object)
+    return frame
+
+
+def polars_frame(polars: Any, rows: list[Object], names: list[str]) -> Any:
+    """Return a DataFrame whose types fit all rows. By default, Polars would infer them from the first 100 only."""
+    try:
+        return polars.DataFrame(rows, schema=names, infer_schema_length=None)
+    except TypeError:  # Polars rejects [1, 2.5]. Its strict=False accepts that, but turns other values into nulls.
+        return polars.DataFrame(_widen_integers(rows), schema=names, infer_schema_length=None)
+
+
+def _widen_integers(rows: list[Object]) -> Any:
+    """Convert the integers of each field that also has floats or decimals, at any depth."""
+    fractions: dict[tuple[object, ...], type] = {}
+
+    def widen(value: Any, path: tuple[object, ...]) -> Any:
+        if isinstance(value, dict):
+            return {name: widen(item, (*path, name)) for name, item in value.items()}
+        if isinstance(value, list):
+            return [widen(item, path) for item in value]
+        if isinstance(value, float | Decimal):
+            fractions[path] = type(value)
+        return fractions.get(path, int)(value) if type(value) is int else value
+
+    widen(rows, ())  # The first pass finds the fractions.
+    return widen(rows, ())

@@ -19,8 +19,11 @@ from ._values import Codec, V
 Reader = Callable[[Any], Any]
 
 
+@dataclasses.dataclass(frozen=True)
 class ModelCodec(Codec[V]):
     """A result of `model_codec`. Its tables read the fractions of aggregates as Decimal."""
+
+    field_names: tuple[str, ...]
 
 
 def model_codec(model: type[V]) -> Codec[V]:
@@ -31,7 +34,21 @@ def model_codec(model: type[V]) -> Codec[V]:
     if not isinstance(model, type) or not (is_pydantic(model) or dataclasses.is_dataclass(model)):
         raise TypeError(f"model_codec takes a dataclass or a model class of pydantic 2, not {model!r}")
     _reader(model, {})  # Reject a field that cannot be read back before anything is stored.
-    return ModelCodec(partial(_encode, model), partial(_decode, model))
+    return ModelCodec(partial(_encode, model), partial(_decode, model), _stored_names(model))
+
+
+def _stored_names(model: Any) -> tuple[str, ...]:
+    """Return the names under which a model's fields are stored."""
+    if not is_pydantic(model):
+        return tuple(field.name for field in dataclasses.fields(model))
+    if getattr(model, "__pydantic_root_model__", False):
+        return ()
+    config = getattr(model, "model_config", None) or getattr(model, "__pydantic_config__", {})
+    return tuple(
+        (config.get("serialize_by_alias") and field.serialization_alias) or name
+        for name, field in model.__pydantic_fields__.items()
+        if not field.exclude
+    )
 
 
 def _encode(model: type, value: object) -> bytes:

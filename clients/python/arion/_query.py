@@ -14,7 +14,7 @@ from typing import Any, Generic, NamedTuple, Self, TypedDict
 from ._batch import BatchSteps
 from ._calls import Blocking, public
 from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
-from ._frames import column_names, row_of
+from ._frames import column_names, pandas_frame, polars_frame, row_of, selected_names
 from ._models import ModelCodec
 from ._records import Handle, OnTable
 from ._transport import NEEDS_AIO, Response, Returned, Steps
@@ -198,20 +198,26 @@ class QuerySteps(OnTable, Generic[V]):
                 return rows
             cursor = page.cursor
 
+    def _columns(self, rows: list[Object], keys: bool) -> list[str]:
+        """Return the columns of a frame. Without rows, only a model knows them."""
+        codec = self._table.codec
+        if not rows and isinstance(codec, ModelCodec) and not self._members.get("keys_only"):
+            rows = [dict.fromkeys(selected_names(codec.field_names, self._members.get("fields")))]
+        return column_names(rows, keys)
+
     @public
     def to_pandas(self, *, keys: bool = True) -> Steps[Any]:
         """Return all records as a pandas DataFrame: hash_key, sort_key, and a column for each field."""
         pandas = importlib.import_module("pandas")
         rows = yield from self._rows(keys)
-        return pandas.DataFrame(rows, columns=column_names(rows, keys))
+        return pandas_frame(pandas, rows, self._columns(rows, keys))
 
     @public
     def to_polars(self, *, keys: bool = True) -> Steps[Any]:
         """Return all records as a Polars DataFrame: hash_key, sort_key, and a column for each field."""
         polars = importlib.import_module("polars")
         rows = yield from self._rows(keys)
-        # By default, Polars would infer the types from the first 100 rows only.
-        return polars.DataFrame(rows, schema=column_names(rows, keys), infer_schema_length=None)
+        return polars_frame(polars, rows, self._columns(rows, keys))
 
     @public
     def count(self) -> Steps[int]:

@@ -5,7 +5,7 @@ import json
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from enum import Enum
+from enum import Enum, IntEnum
 from typing import Any
 from uuid import UUID
 
@@ -130,3 +130,53 @@ def test_frames(method, arion_client, arion_table):
     orders.set("model", "s", Order(at=AT, total=Decimal("19.99")))
     typed = frame(orders.range("model"))
     assert [typed[name][0] for name in ("at", "total", "size")] == [AT, Decimal("19.99"), "s"]
+
+
+@pytest.mark.parametrize("method", ["to_pandas", "to_polars"])
+def test_an_empty_frame_has_the_columns_of_its_model(method, arion_client, arion_table):
+    class Aliased(Order, serialize_by_alias=True):
+        note: str = pydantic.Field("", exclude=True)
+
+    def frame(model, hash_key="missing", **options):
+        table = arion_client.table(arion_table.name, arion.model_codec(model))
+        return getattr(table.range(hash_key, **options), method)()
+
+    keys = ["hash_key", "sort_key"]
+    for model in Order, Aliased:
+        arion_table.set("h", "s", model(at=AT, total=Decimal(1)))
+        assert list(frame(model).columns) == list(frame(model, "h").columns)
+    assert list(frame(Order)["total"]) == []
+    assert list(frame(Order, fields=["at", "total"]).columns) == [*keys, "at", "total"]
+    assert list(frame(Order, keys_only=True).columns) == keys
+    for fields in None, "details.wait":
+        assert list(frame(Wrapper, fields=fields).columns) == [*keys, "details"]
+
+
+def test_polars_takes_lists_of_integers_and_fractions(arion_client, arion_table):
+    arion_table.set("h", "1", {"a": [1], "b": [{"x": 1}, {"x": 2.5}], "c": [1]})
+    arion_table.set("h", "2", {"a": [1, 2.5], "b": [], "c": [2]})
+    frame = arion_table.range("h").to_polars(keys=False)
+    assert frame.to_dicts() == [record.value for record in arion_table.range("h")]
+    assert (frame["a"].dtype, frame["c"].dtype) == (polars.List(polars.Float64), polars.List(polars.Int64))
+    decimals = arion_client.table(arion_table.name, arion.DECIMAL_JSON).range("h").to_polars()
+    assert decimals["a"].to_list() == [[1], [1, Decimal("2.5")]]
+    arion_table.set("h", "3", {"mixed": [1, {"x": 1}]})
+    with pytest.raises(TypeError):
+        arion_table.range("h").to_polars()
+
+
+def test_pandas_keeps_large_integers_exact(arion_table):
+    large = 2**53 + 1
+    arion_table.set("h", "1", {"null": large, "absent": -large, "fraction": large, "whole": large, "small": 1})
+    arion_table.set("h", "2", {"null": None, "fraction": 0.5, "whole": 1})
+    frame = arion_table.range("h").to_pandas()
+    assert (list(frame["null"]), list(frame["absent"])) == ([large, None], [-large, None])
+    assert list(frame["fraction"]) == [large, 0.5]
+    assert (frame["whole"].dtype, frame["small"].dtype) == ("int64", "float64")
+
+
+def test_an_int_enum_can_be_the_key_of_a_dict():
+    level = IntEnum("Level", {"LOW": 1})
+    model = pydantic.create_model("Counts", counts=dict[level, int])
+    codec, value = arion.model_codec(model), model(counts={level.LOW: 2})
+    assert codec.decode(codec.encode(value)) == value
