@@ -27,7 +27,7 @@ const notInterrupted = `Aggregate All BatchGet Bins Changes ChangesClock Count D
 	Find FindAll Get GetRecord GetSortKeys GetWith Groups HTTPGet Identify IndexProgress Info Last Leader MetaServers
 	MultiGet MultiGetRange Nearest Next NextPage NextPageOf Now Owner PartitionScanner Partitions Ping Query QueryAll
 	QueryCount QueryRouting Rows Scan ScanPartitions ScanPlaced Sessions SortKeyCount TTL TransactionOutcome
-	UnorderedScanners VerifyIndex Wait ` +
+	ParallelScan UnorderedScanners VerifyIndex Wait ` +
 	// These store nothing without a commit.
 	`BinTxn.Operate BinTxn.Abort typed.Tx.Update typed.Unique.Claim typed.Unique.Release ` +
 	// These carry the calls of package admin and of the servers, or run a handler until they are ended.
