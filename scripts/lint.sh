@@ -12,6 +12,10 @@ git cat-file -e "$released^{commit}" 2>/dev/null || {
   exit 1
 }
 
+# With its default limit, git stops looking for renames, and old files that have moved would count as new.
+n=${GIT_CONFIG_COUNT:-0}
+export GIT_CONFIG_COUNT=$((n + 1)) "GIT_CONFIG_KEY_$n=diff.renameLimit" "GIT_CONFIG_VALUE_$n=20000"
+
 # since FILTER PATTERN [COMMIT] lists the files that differ from the commit or the release in that way, and those that git does not know yet.
 since() {
   git diff --name-only --diff-filter="$1" "${3:-$released}" -- "$2"
