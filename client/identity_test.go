@@ -82,6 +82,7 @@ func TestAPinnedClientChecksWhereNewConnectionsLead(t *testing.T) {
 
 		s.reply(frame.RPCArionMetas, &arion.MetasResponse{ClusterID: 222})
 		require.ErrorContains(t, errOf(pinned.Dial(ctx, addr)), "its id is 222, but the client is pinned to 111")
-		require.ErrorIs(t, errOf(pinned.HTTPGet(ctx, addr, "/")), client.ErrOtherCluster)
+		_, err := pinned.HTTPGet(ctx, addr, "/") //nolint:bodyclose // the request must fail
+		require.ErrorIs(t, err, client.ErrOtherCluster)
 	})
 }

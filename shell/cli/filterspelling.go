@@ -56,7 +56,7 @@ func (f *filterCheck) singleQuotes() {
 
 func (f *filterCheck) controlEscapes(quoted string) {
 	for _, found := range escape.FindAllString(quoted, -1) {
-		if quoted[0] == '\'' && strings.Contains("bfnrt", found[1:]) {
+		if quoted[0] == '\'' && strings.ContainsAny(found[1:], "bfnrt") {
 			f.note(doubt{
 				cause: found + " in single quotes is a control character in an expression",
 				fix:   fmt.Sprintf(`write \%s for a backslash and a letter, or use double quotes for that character`, found),

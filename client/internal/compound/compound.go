@@ -3,6 +3,6 @@ package compound
 
 import "context"
 
-// Write, as the context of client.AsyncOn, says that the function is one write of this module and not code of the
-// application. Its error is then returned unchanged, and it completes if the function that has issued it returns.
+// Write is a context for client.AsyncOn. It marks the function as one write of this module, and not application
+// code. Its error is then returned unchanged, and it completes if the function that has issued it returns.
 type Write struct{ context.Context }

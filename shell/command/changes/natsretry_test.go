@@ -64,7 +64,7 @@ func TestNATSPausesOnceForMessagesThatFailedTogether(t *testing.T) {
 func TestNATSReconnectsWithoutALimit(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	go func() {
 		if conn, err := l.Accept(); err == nil {
 			serveJetStream(conn)
@@ -72,6 +72,6 @@ func TestNATSReconnectsWithoutALimit(t *testing.T) {
 	}()
 	out, err := openNATS("nats://" + l.Addr().String() + "/arion.users")
 	require.NoError(t, err)
-	defer out.Close()
+	defer func() { _ = out.Close() }()
 	require.Negative(t, out.conn.Opts.MaxReconnect)
 }
