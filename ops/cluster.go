@@ -64,6 +64,8 @@ type Server struct {
 	Idle    string // of a meta server that answers: why it takes no part, as it says itself
 	Release string // of a meta server that answers, such as 0.2.0; that of a node is Node.Version
 	Metrics metrics.Set
+	// Unresolved is true of a meta server if Err is a failure to look up its host name.
+	Unresolved bool
 	// Settings are its values by name, such as raft.tick; nil if they are not known.
 	Settings map[string]string
 	// Overdue is its background work that keeps failing or does not run.

@@ -1,21 +1,17 @@
 package ops
 
-import (
-	"errors"
-	"net"
-	"strings"
-)
+import "strings"
 
 // unresolvedMetas reports the meta servers whose names this machine cannot resolve, and returns true if they could
 // complete a quorum. Whether a quorum exists is then unknown, and advice to recover the meta servers would be harmful.
 func (d *doctor) unresolvedMetas() bool {
 	var unresolved []string
-	var lookup *net.DNSError
+	var lookup error
 	running := 0
 	for _, m := range d.now.Metas {
 		switch {
-		case errors.As(m.Err, &lookup):
-			unresolved = append(unresolved, m.Addr)
+		case m.Unresolved:
+			unresolved, lookup = append(unresolved, m.Addr), m.Err
 		case m.Err == nil && m.Idle == "":
 			running++
 		}
@@ -24,7 +20,7 @@ func (d *doctor) unresolvedMetas() bool {
 		return false
 	}
 	d.find(Critical, "cluster", "cannot check the meta servers, because this machine cannot resolve their names",
-		strings.Join(unresolved, ", ")+": "+lookup.Error(),
+		strings.Join(unresolved, ", ")+": "+causeOf(lookup),
 		"check DNS from this machine; if DNS lists only running servers, check that these meta servers are running")
 	return true
 }

@@ -3,19 +3,18 @@ package ops
 import (
 	"errors"
 	"fmt"
-	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 func TestFailedLookupIsNotTakenForALostQuorum(t *testing.T) {
-	lookup := fmt.Errorf("dial: %w", &net.DNSError{Name: "m", Err: "server misbehaving"})
+	lookup := errors.New("lookup m: server misbehaving")
 	down := errors.New("no answer")
 	worst := func(errs ...error) string {
 		c := new(Cluster)
 		for i, err := range errs {
-			c.Metas = append(c.Metas, &Server{Addr: fmt.Sprint("m", i), Err: err})
+			c.Metas = append(c.Metas, &Server{Addr: fmt.Sprint("m", i), Err: err, Unresolved: errors.Is(err, lookup)})
 		}
 		return Findings(c, c)[0].What
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -207,7 +208,7 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 			return err
 		})
 		if err != nil {
-			return &ops.Server{Addr: addr, Err: err}
+			return &ops.Server{Addr: addr, Err: err, Unresolved: errors.As(err, new(*net.DNSError))}
 		}
 		return a.queryMeta(ctx, addr, releaseOf(info))
 	})
