@@ -19,8 +19,9 @@ func init() {
 	cli.Register([]cli.Group{
 		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.UpdateVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs(), records.TransactionVerbs())),
 		cli.NewGroup("Scans", cli.OnModel(cli.ModelRecords, records.ScanVerbs()), records.QueryVerbs(), indexes.Verbs()),
-		cli.NewGroup("Data in bulk", bulk.Verbs(), bulk.CopyClusterVerbs(), bulk.OxiaVerbs(), bulk.AerospikeVerbs(), bulk.RedisVerbs(), bulk.LoadVerbs(), changes.Verbs(), changes.GroupVerbs()),
-		cli.NewGroup("Tables of the model bins", cli.OnModel(cli.ModelBins, records.BinVerbs(), bulk.BinFileVerbs())),
+		cli.NewGroup("Bulk data", bulk.Verbs(), bulk.CopyClusterVerbs(), bulk.OxiaVerbs(), bulk.AerospikeVerbs(),
+			bulk.RedisVerbs(), bulk.LoadVerbs(), changes.Verbs(), changes.GroupVerbs()),
+		cli.NewGroup("Tables with the bins model", cli.OnModel(cli.ModelBins, records.BinVerbs(), bulk.BinFileVerbs())),
 		cli.NewGroup("Ordered tables", records.LockVerbs()),
 		cli.NewGroup("Backups", backups.BackupVerbs()),
 		cli.NewGroup("Other clusters", duplication.DuplicateVerbs()),
