@@ -40,17 +40,17 @@ func formerVerbs() []cli.Verb {
 
 func orderedForms() []cli.Verb { return append(records.OrderedVerbs(), bulk.OrderedFileVerbs()...) }
 
-// What programs need of the framework.
+// These aliases export the types of package cli that programs need to run commands.
 type (
-	// Session is what commands share: where they connect and how they print.
+	// Session holds the state that commands share: the connection and the output settings.
 	Session = cli.Session
 	// Proof holds the credentials of a session.
 	Proof = cli.Proof
-	// Origins says where each setting of a session comes from.
+	// Origins records the source of each session setting, such as a flag or a profile.
 	Origins = cli.Origins
 )
 
-// DefaultTimeout bounds one command.
+// DefaultTimeout is the default timeout of a command.
 const DefaultTimeout = cli.DefaultTimeout
 
 // The exit statuses of commands.
@@ -66,7 +66,7 @@ const (
 	ExitInterrupted = cli.ExitInterrupted
 )
 
-// The functions of package cli that look commands up.
+// These are the command lookup functions of package cli.
 var (
 	Changes        = cli.Changes
 	Each           = cli.Each
