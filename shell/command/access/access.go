@@ -23,11 +23,12 @@ import (
 func UserVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "grant <user> <role> [tables]", Short: "give a user a role on a table, on all tables with a prefix (shop*), or on everything (*)",
+			Use:     "grant <user> <role> [tables]",
+			Short:   "grant a role to a user on one table, on all tables with a prefix (shop*), or on everything (*)",
 			Example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --part 'eu:*' --dry-run\ngrant olga operator --dry-run",
 			Min:     2, Max: 3, Run: runGrant(acl.DoGrant, "grant"), Flags: partFlag, Changes: true, Related: []string{"role list", "user list", "revoke"},
 		}, {
-			Use: "revoke <user> <role> [tables]", Short: "take a role from a user; name the tables as in the grant",
+			Use: "revoke <user> <role> [tables]", Short: "revoke a role from a user; specify the same tables as in the grant",
 			Example: "revoke shop writer orders --dry-run\nrevoke olga operator --dry-run",
 			Min:     2, Max: 3, Run: runGrant(acl.DoRevoke, "revoke"), Flags: partFlag, Changes: true, Related: []string{"user list"},
 		}, {
@@ -35,27 +36,30 @@ func UserVerbs() []cli.Verb {
 			Example: "user list\nuser list -o json",
 			Run:     onRules(showUsers), Related: []string{"grant", "role list"},
 		}, {
-			Use: "user passwd <user>", Short: "set a password; it is asked for, piped in, or taken from ARION_NEW_PASSWORD",
+			Use: "user passwd <user>", Short: "set a user's password, which is read from a prompt, a pipe or ARION_NEW_PASSWORD",
 			Example: "user passwd ada --dry-run\nuser passwd ada --dry-run -o json",
 			Min:     1, Max: 1, Run: runPassword, Changes: true, Related: []string{"token create"},
 		}, {
-			Use: "token create <user>", Aliases: []string{"user token"}, Short: "make a token and show it, once",
+			Use: "token create <user>", Aliases: []string{"user token"},
+			Short:   "create a token for a user; the token is shown only once",
 			Example: "token create shop --dry-run\ntoken create shop --dry-run -o json",
 			Min:     1, Max: 1, Run: runToken, Changes: true, Related: []string{"token list", "token drop"},
 		}, {
-			Use: "token list", Short: "list the ids of the tokens, the oldest of a user first",
+			Use: "token list", Short: "list the token ids of each user, oldest first",
 			Example: "token list\ntoken list -o json",
 			Run:     onRules(showTokens),
 		}, {
-			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"}, Short: "revoke one or all tokens of a user, also on open connections",
+			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"},
+			Short:   "revoke one or all of a user's tokens; this also affects open connections",
 			Example: "token drop shop --dry-run\ntoken drop shop 5e3a91c0 --dry-run",
 			Min:     1, Max: 2, Run: runDropTokens, Changes: true,
 		}, {
-			Use: "user from <user> [network]...", Short: "treat unauthenticated clients from these networks as this user; without networks, end that",
+			Use:     "user from <user> [network]...",
+			Short:   "treat unauthenticated clients from these networks as this user; omit the networks to turn this off",
 			Example: "user from shop 10.1.0.0/16 --dry-run\nuser from shop --dry-run",
 			Min:     1, Max: cli.Unlimited, Run: runFrom, Changes: true,
 		}, {
-			Use: "user drop <user>", Short: "remove a user with all grants, tokens, networks and the password",
+			Use: "user drop <user>", Short: "remove a user, including the user's grants, tokens, networks and password",
 			Example: "user drop shop --dry-run\nuser drop shop --dry-run -o json",
 			Min:     1, Max: 1, Run: runDropUser, Changes: true,
 		},
@@ -70,23 +74,26 @@ func RoleVerbs() []cli.Verb {
 			Example: "role list\nrole list -o json",
 			Run:     onRules(showRoles), Related: []string{"grant", "role set"},
 		}, {
-			Use: "role set <role> <rights>", Short: "make or change a role; rights are separated by commas",
+			Use: "role set <role> <rights>", Short: "create or change a role; separate the rights with commas",
 			Example: "role set auditor read,list --dry-run\nrole set auditor list --dry-run",
 			Min:     2, Max: 2, Run: runSetRole, Changes: true,
 		}, {
-			Use: "role quota <role>", Short: "limit the requests that each user of a role may send to each server; 0 lifts a limit",
+			Use:     "role quota <role>",
+			Short:   "set a role's request limits, which apply per user and per server; 0 removes a limit",
 			Example: "role quota auditor --reads 1000 --connections 20 --dry-run\nrole quota auditor --reads 0 --dry-run",
 			Min:     1, Max: 1, Flags: quotaFlags, Run: runQuota, Changes: true, Related: []string{"role list"},
 		}, {
-			Use: "role from <role> [network]...", Short: "restrict a role to callers from these networks; without networks, lift the restriction",
+			Use:     "role from <role> [network]...",
+			Short:   "restrict a role to clients from these networks; omit the networks to remove the restriction",
 			Example: "role from auditor 10.1.0.0/16 10.2.0.7 --dry-run\nrole from auditor --dry-run",
 			Min:     1, Max: cli.Unlimited, Run: runRoleFrom, Changes: true, Related: []string{"role list"},
 		}, {
-			Use: "role drop <role>", Short: "remove a role that nobody has",
+			Use: "role drop <role>", Short: "remove a role that is not granted to any user",
 			Example: "role drop auditor --dry-run\nrole drop auditor --dry-run -o json",
 			Min:     1, Max: 1, Run: runDropRole, Changes: true,
 		}, {
-			Use: "oidc set <issuer> <audience>", Short: "accept the tokens of an OpenID Connect provider; grant to oidc:USER and group:GROUP",
+			Use:     "oidc set <issuer> <audience>",
+			Short:   "accept tokens from an OpenID Connect provider; grant roles to oidc:USER and group:GROUP",
 			Example: "oidc set https://id.example.com arion --dry-run\noidc set https://id.example.com arion --user_claim email --dry-run",
 			Min:     2, Max: 2, Flags: providerFlags, Run: runSetProvider, Changes: true, Related: []string{"oidc show", "grant"},
 		}, {
@@ -94,11 +101,11 @@ func RoleVerbs() []cli.Verb {
 			Example: "oidc show\noidc show -o json",
 			Run:     onRules(showProvider),
 		}, {
-			Use: "oidc drop", Short: "stop accepting the provider's tokens",
+			Use: "oidc drop", Short: "stop accepting tokens from the OpenID Connect provider",
 			Example: "oidc drop --dry-run\noidc drop --dry-run -o json",
 			Run:     runDropProvider, Changes: true,
 		}, {
-			Use: "can <user> <right> [table]", Short: "say whether a user has a right on a table, or on the cluster",
+			Use: "can <user> <right> [table]", Short: "check whether a user has a right on a table or on the cluster",
 			Example: "can ada read temp\ncan ada do READ on temp --part eu:7\ncan olga control",
 			Min:     2, Max: 5, Flags: partFlag, Run: runCan, Related: []string{"whoami"},
 		}, {
@@ -132,7 +139,7 @@ func changeRules(ctx context.Context, c *cli.Run, act string, change acl.Change)
 }
 
 func partFlag(f *pflag.FlagSet) {
-	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
+	f.String("part", "", "only this hash key, set or key, depending on the table's model; a trailing * matches a prefix")
 }
 
 // runGrant makes the run function of grant or revoke. do is the kind of acl.Change, and word its
@@ -148,17 +155,18 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 				return err
 			}
 			if onAll { // earlier releases made such a grant for the same flag, and it covers the table
-				c.PrintWarnings([]string{"the grant is on all tables, so it ends for more than " + cli.Quoted(c.TableInUse())})
+				c.PrintWarnings([]string{"the role was granted on all tables, so it is revoked on all tables, not only on " +
+					cli.Quoted(c.TableInUse())})
 			} else {
 				g.Tables = c.TableInUse()
 			}
 		case c.Flags.Changed("table"):
 			g.Tables = c.TableInUse()
 		case do == acl.DoGrant && c.TableIsFromProgramFlag():
-			c.PrintWarnings([]string{"the grant is on all tables, in spite of --table; name a table after the role"})
+			c.PrintWarnings([]string{"the grant is on all tables despite --table; to restrict it, name a table after the role"})
 		}
 		if g.Part == "" && c.Flags.Changed("part") {
-			return cli.Usagef("--part is empty; for whole tables, leave the flag out")
+			return cli.Usagef("--part is empty; omit the flag to cover whole tables")
 		}
 		return changeRules(ctx, c, fmt.Sprintf("%s %s the role %s", word, c.Text(0), g),
 			acl.Change{Do: do, User: c.Text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
@@ -225,10 +233,11 @@ func runPassword(ctx context.Context, c *cli.Run) error {
 // runToken shows a new token. Only its hash is kept, which is why it can be shown just once.
 func runToken(ctx context.Context, c *cli.Run) error {
 	change := acl.Change{Do: acl.DoAddToken, User: c.Text(0)}
-	return changeAccess(ctx, c, cli.Plan{Act: "make a token for " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
-		token, err := a.CreateToken(ctx, change.User)
-		return cli.SummaryWith(token, "token", token), err
-	})
+	return changeAccess(ctx, c, cli.Plan{Act: "create a token for " + change.User}, change,
+		func(a *admin.Admin) (render.Summary, error) {
+			token, err := a.CreateToken(ctx, change.User)
+			return cli.SummaryWith(token, "token", token), err
+		})
 }
 
 func showTokens(c *cli.Run, rules *acl.Rules) error {
@@ -245,7 +254,7 @@ func showTokens(c *cli.Run, rules *acl.Rules) error {
 // given but empty, as from an unset variable, is refused.
 func runDropTokens(ctx context.Context, c *cli.Run) error {
 	if c.Optional(1, "all") == "" {
-		return cli.Usagef("the id is empty; to drop all tokens of the user, give none")
+		return cli.Usagef("the token id is empty; omit it to drop all of the user's tokens")
 	}
 	return changeRules(ctx, c, fmt.Sprintf("drop %s of the tokens of %s", c.Optional(1, "all"), c.Text(0)),
 		acl.Change{Do: acl.DoDropTokens, User: c.Text(0), Token: c.Optional(1, "")})
@@ -283,7 +292,7 @@ func question(c *cli.Run) (right, table string, ok bool) {
 func runCan(ctx context.Context, c *cli.Run) error {
 	right, table, ok := question(c)
 	if !ok {
-		return cli.Usagef("the arguments are not understood; write `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
+		return cli.Usagef("invalid arguments; use `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
 	}
 	want, err := acl.ParseRights(right)
 	if err != nil {
@@ -318,7 +327,7 @@ func newPassword(c *cli.Run) (password string, err error) {
 		ask = c.Session.More
 	}
 	if password == "" && ask != nil {
-		if password, err = ask("new password of " + c.Text(0) + ": "); err != nil && !errors.Is(err, io.EOF) {
+		if password, err = ask("new password for " + c.Text(0) + ": "); err != nil && !errors.Is(err, io.EOF) {
 			return "", err
 		}
 	}
@@ -328,7 +337,7 @@ func newPassword(c *cli.Run) (password string, err error) {
 		password = line.Text()
 	}
 	if password == "" {
-		return "", errors.New("no password is given; pipe it in, or set " + passwordEnv)
+		return "", errors.New("no password was given; pipe it to standard input, or set " + passwordEnv)
 	}
 	return password, nil
 }

@@ -20,7 +20,7 @@ import (
 func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
 	if change.Do == acl.DoDropUser && !acl.ValidExternal(change.User) && change.User != acl.Anonymous {
 		return []string{"a certificate or Kerberos principal for " + change.User +
-			" stays valid, and gets the rights of any later user of that name"}
+			" remains valid, and will get the rights of any future user with that name"}
 	}
 	if !slices.Contains([]string{acl.DoGrant, acl.DoPassword, acl.DoAddToken, acl.DoFrom}, change.Do) {
 		return nil
@@ -28,7 +28,9 @@ func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []
 	if rules, err := a.Rules(ctx); err == nil {
 		warnings = newUser(change.User, rules)
 		if role, _ := rules.Role(change.Role); change.Part != "" && role.Rights.LostOnPart() != 0 {
-			warnings = append(warnings, fmt.Sprintf("with --part the grant does not give %v, which concern whole tables", role.Rights.LostOnPart()))
+			warnings = append(warnings, fmt.Sprintf(
+				"with --part the grant does not include %v, because these rights apply only to whole tables",
+				role.Rights.LostOnPart()))
 		}
 	}
 	if change.Tables == "" || strings.HasSuffix(change.Tables, "*") {

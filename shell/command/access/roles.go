@@ -50,10 +50,10 @@ func runRoleFrom(ctx context.Context, c *cli.Run) error {
 }
 
 func quotaFlags(f *pflag.FlagSet) {
-	f.String("reads", "", "read requests a second")
-	f.String("writes", "", "write requests a second")
-	f.String("bytes", "", "bytes a second, read and written, such as 65536 or 10MB")
-	f.String("connections", "", "connections at once")
+	f.String("reads", "", "maximum read requests per second")
+	f.String("writes", "", "maximum write requests per second")
+	f.String("bytes", "", "maximum bytes read and written per second, such as 65536 or 10MB")
+	f.String("connections", "", "maximum concurrent connections")
 }
 
 // runQuota changes only the limits that are named. In acl.QuotaChange nil keeps a limit and 0
@@ -69,13 +69,13 @@ func runQuota(ctx context.Context, c *cli.Run) (err error) {
 		}
 		n, bad := strconv.ParseUint(text, 10, 31)
 		if bad != nil {
-			err = cli.Usagef(fmt.Sprintf("--%s %s is not a valid limit; give a number from 0 to 2147483647", flag, text))
+			err = cli.Usagef(fmt.Sprintf("--%s %s is not a valid limit; use a number from 0 to 2147483647", flag, text))
 		}
 		return new(uint32(n))
 	}
 	q := acl.QuotaChange{Reads: limit("reads"), Writes: limit("writes"), Bytes: limit("bytes"), Connections: limit("connections")}
 	if q == (acl.QuotaChange{}) {
-		err = cli.Usagef("no limit is given; give --reads, --writes, --bytes or --connections")
+		err = cli.Usagef("no limit was given; use --reads, --writes, --bytes or --connections")
 	}
 	if err != nil {
 		return err
@@ -84,9 +84,9 @@ func runQuota(ctx context.Context, c *cli.Run) (err error) {
 }
 
 func providerFlags(f *pflag.FlagSet) {
-	f.String("user_claim", "sub", "the claim that names the user")
-	f.String("groups_claim", "groups", "the claim that lists the user's groups")
-	f.String("authority", "", "file:PATH with the certificate to trust for the issuer, if the servers' systems lack it")
+	f.String("user_claim", "sub", "token claim that contains the user name")
+	f.String("groups_claim", "groups", "token claim that lists the user's groups")
+	f.String("authority", "", "file:PATH of the issuer's CA certificate, if it is not in the servers' system trust store")
 }
 
 // runSetProvider replaces the cluster's one OpenID Connect provider. The content of --authority is
@@ -97,9 +97,9 @@ func runSetProvider(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if len(authority) > 0 && !x509.NewCertPool().AppendCertsFromPEM(authority) {
-		return cli.Usagef("--authority holds no certificate; say file:PATH of a PEM file")
+		return cli.Usagef("--authority does not contain a certificate; specify a PEM file as file:PATH")
 	}
-	return changeRules(ctx, c, "accept the tokens of "+c.Text(0), acl.Change{Do: acl.DoProvider, OIDC: acl.Provider{
+	return changeRules(ctx, c, "accept tokens from "+c.Text(0), acl.Change{Do: acl.DoProvider, OIDC: acl.Provider{
 		Issuer: c.Text(0), Audience: c.Text(1), Authority: string(authority),
 		UserClaim: c.FlagText("user_claim"), GroupsClaim: c.FlagText("groups_claim"),
 	}})
@@ -107,7 +107,7 @@ func runSetProvider(ctx context.Context, c *cli.Run) error {
 
 // runDropProvider sets the zero provider, which means none.
 func runDropProvider(ctx context.Context, c *cli.Run) error {
-	return changeRules(ctx, c, "accept no provider's tokens", acl.Change{Do: acl.DoProvider})
+	return changeRules(ctx, c, "stop accepting OpenID Connect tokens", acl.Change{Do: acl.DoProvider})
 }
 
 func showProvider(c *cli.Run, rules *acl.Rules) error {
