@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// UserVerbs say who the users are and which roles they have.
+// UserVerbs returns the commands that manage users, their credentials and their roles.
 func UserVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -66,7 +66,8 @@ func UserVerbs() []cli.Verb {
 	}
 }
 
-// RoleVerbs say what roles allow, which provider may hand them out, and what comes of it.
+// RoleVerbs returns the commands that manage roles and the OpenID Connect provider, and that check a user's
+// rights.
 func RoleVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -116,11 +117,11 @@ func RoleVerbs() []cli.Verb {
 	}
 }
 
-// changeAccess applies a change to the access rules. apply makes it, and runs only after the plan is
-// approved, so a dry run neither asks for a password nor generates a token.
+// changeAccess changes the access rules by calling apply. It calls apply only after the plan is approved, so
+// a dry run neither prompts for a password nor generates a token.
 func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change, apply func(*admin.Admin) (render.Summary, error)) error {
 	return c.Change(ctx, p.Fixed, func(_ context.Context, a *admin.Admin) error {
-		// The context of this step is not used: it would expire while a password is typed.
+		// Ignore the callback's context, which could expire while the user is typing a password.
 		var warnings []string
 		_ = c.Brief(ctx, func(ctx context.Context) error { warnings = doubts(ctx, a, change); return nil })
 		summary, err := apply(a)
@@ -133,7 +134,8 @@ func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change
 
 func summaryOK() render.Summary { return render.Summary{Text: "OK", Local: true} }
 
-// changeRules is changeAccess for a change that involves no secret. act describes it in the plan.
+// changeRules is like changeAccess, but for a change that involves no password or token. act describes the
+// change in the plan.
 func changeRules(ctx context.Context, c *cli.Run, act string, change acl.Change) error {
 	return changeAccess(ctx, c, cli.Plan{Act: act}, change, func(a *admin.Admin) (render.Summary, error) { return summaryOK(), a.ChangeAccess(ctx, change) })
 }
@@ -142,8 +144,8 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, depending on the table's model; a trailing * matches a prefix")
 }
 
-// runGrant makes the run function of grant or revoke. do is the kind of acl.Change, and word its
-// name in the plan. Without a pattern of tables, the role applies to everything.
+// runGrant returns the run function of the grant or revoke command. do is the kind of acl.Change, and word is
+// the verb to show in the plan. If no table pattern is given, the role applies to everything.
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
@@ -154,7 +156,7 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 			if err != nil {
 				return err
 			}
-			if onAll { // earlier releases made such a grant for the same flag, and it covers the table
+			if onAll { // with --table, earlier releases granted the role on all tables, so revoke that grant
 				c.PrintWarnings([]string{"the role was granted on all tables, so it is revoked on all tables, not only on " +
 					cli.Quoted(c.TableInUse())})
 			} else {
@@ -173,7 +175,7 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	}
 }
 
-// isGranted reports whether the user in the first argument has a grant.
+// isGranted reports whether the user named by the command's first argument has the grant g.
 func isGranted(ctx context.Context, c *cli.Run, g acl.Granted) (found bool, err error) {
 	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		rules, err := a.Rules(ctx)
@@ -214,11 +216,11 @@ func runFrom(ctx context.Context, c *cli.Run) error {
 		acl.Change{Do: acl.DoFrom, User: c.Text(0), From: from})
 }
 
-// passwordEnv names the variable that scripts hand a password over in: arguments are seen by
-// everybody on the machine.
+// passwordEnv is the environment variable in which scripts pass a new password. An argument would be visible
+// to every user of the machine.
 const passwordEnv = "ARION_NEW_PASSWORD"
 
-// runPassword sets a password, of which only the hash is sent.
+// runPassword sets a user's password. Only the password's hash is sent to the servers.
 func runPassword(ctx context.Context, c *cli.Run) error {
 	change := acl.Change{Do: acl.DoPassword, User: c.Text(0)}
 	return changeAccess(ctx, c, cli.Plan{Act: "set the password of " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
@@ -230,7 +232,8 @@ func runPassword(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runToken shows a new token. Only its hash is kept, which is why it can be shown just once.
+// runToken creates a token and prints it. The servers store only its hash, so the token cannot be shown
+// again.
 func runToken(ctx context.Context, c *cli.Run) error {
 	change := acl.Change{Do: acl.DoAddToken, User: c.Text(0)}
 	return changeAccess(ctx, c, cli.Plan{Act: "create a token for " + change.User}, change,
@@ -243,15 +246,15 @@ func runToken(ctx context.Context, c *cli.Run) error {
 func showTokens(c *cli.Run, rules *acl.Rules) error {
 	c.Columns("user", "id")
 	for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
-		for _, id := range rules.Users[name].Tokens { // the oldest first
+		for _, id := range rules.Users[name].Tokens { // oldest first
 			c.Row(name, id)
 		}
 	}
 	return c.Done(render.Summary{})
 }
 
-// runDropTokens drops one token or all. An empty id means "all" to the servers, so one that is
-// given but empty, as from an unset variable, is refused.
+// runDropTokens drops one or all of a user's tokens. The servers treat an empty id as "all", so an empty
+// argument, which may come from an unset variable, is rejected.
 func runDropTokens(ctx context.Context, c *cli.Run) error {
 	if c.Optional(1, "all") == "" {
 		return cli.Usagef("the token id is empty; omit it to drop all of the user's tokens")
@@ -280,7 +283,8 @@ func showUsers(c *cli.Run, rules *acl.Rules) error {
 	return c.Done(render.Summary{})
 }
 
-// question reads the arguments of can, in either form.
+// question parses the arguments of the can command, which are either USER RIGHT [TABLE] or USER do RIGHT [on
+// TABLE].
 func question(c *cli.Run) (right, table string, ok bool) {
 	if c.Text(1) != "do" {
 		return c.Text(1), c.Optional(2, ""), len(c.Args) <= 3
@@ -288,7 +292,8 @@ func question(c *cli.Run) (right, table string, ok bool) {
 	return c.Optional(2, ""), c.Optional(4, ""), len(c.Args) == 3 || len(c.Args) == 5 && c.Text(3) == "on"
 }
 
-// runCan evaluates the question in the shell, on a copy of the rules fetched from the meta servers.
+// runCan checks whether a user has a right. It fetches the access rules from the meta servers and evaluates
+// them locally.
 func runCan(ctx context.Context, c *cli.Run) error {
 	right, table, ok := question(c)
 	if !ok {
@@ -306,7 +311,7 @@ func runCan(ctx context.Context, c *cli.Run) error {
 	})(ctx, c)
 }
 
-// runWhoami shows as whom the servers see this shell.
+// runWhoami shows the user that the servers have authenticated this shell as.
 func runWhoami(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	me, err := a.WhoAmI(ctx)
 	if err != nil {

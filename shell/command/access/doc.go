@@ -1,2 +1,2 @@
-// Package access has the commands on users, roles and tokens.
+// Package access implements the shell commands that manage users, roles and tokens.
 package access

@@ -12,11 +12,12 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// A grant, a password, a token or a network creates its user, and a grant may name a table that is
-// yet to be made. A typing error therefore succeeds, and only a warning can point it out.
+// Adding a grant, password, token or network creates the user if necessary, and a grant may name a table that
+// does not exist yet. A command with a misspelt name therefore succeeds, so this file warns about likely
+// typos.
 
-// doubts returns the warnings about a change that is about to be made. What the caller may not see
-// gives none.
+// doubts returns warnings about a change before it is applied. Checks are skipped if the caller lacks the
+// right to read the rules or tables that they need.
 func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
 	if change.Do == acl.DoDropUser && !acl.ValidExternal(change.User) && change.User != acl.Anonymous {
 		return []string{"a certificate or Kerberos principal for " + change.User +
@@ -47,8 +48,8 @@ func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []
 	return warnings
 }
 
-// newUser warns if there is no such user yet. Names that are not Arion's to make, such as those of a
-// provider, get a warning only if they look like a slip.
+// newUser returns a warning if the named user does not exist yet. External names, such as those from an
+// OpenID Connect provider, produce a warning only if they look like a typo of an existing name.
 func newUser(name string, rules *acl.Rules) []string {
 	if _, known := rules.Users[name]; known || name == acl.Anonymous {
 		return nil

@@ -28,7 +28,7 @@ func showRoles(c *cli.Run, rules *acl.Rules) error {
 
 func commaList[T fmt.Stringer](all []T) string { return strings.Join(cli.Mapped(all, T.String), ", ") }
 
-// networkArguments are the arguments behind the first.
+// networkArguments parses all arguments after the first as networks.
 func networkArguments(c *cli.Run) (all []netip.Prefix, err error) {
 	for _, text := range c.Texts(1) {
 		p, err := acl.ParseNetwork(text)
@@ -56,8 +56,8 @@ func quotaFlags(f *pflag.FlagSet) {
 	f.String("connections", "", "maximum concurrent connections")
 }
 
-// runQuota changes only the limits that are named. In acl.QuotaChange nil keeps a limit and 0
-// lifts it, which is why the flags are strings with an empty default.
+// runQuota changes only the limits whose flags are given. In acl.QuotaChange, nil keeps a limit and 0 removes
+// it. The flags are strings with an empty default so that an omitted flag can be distinguished from 0.
 func runQuota(ctx context.Context, c *cli.Run) (err error) {
 	limit := func(flag string) *uint32 {
 		text := c.FlagText(flag)
@@ -89,8 +89,8 @@ func providerFlags(f *pflag.FlagSet) {
 	f.String("authority", "", "file:PATH of the issuer's CA certificate, if it is not in the servers' system trust store")
 }
 
-// runSetProvider replaces the cluster's one OpenID Connect provider. The content of --authority is
-// stored with the rules, so the servers need no such file.
+// runSetProvider sets the cluster's OpenID Connect provider, replacing any previous provider. The content of
+// the --authority file is stored with the access rules, so the servers do not need the file.
 func runSetProvider(ctx context.Context, c *cli.Run) error {
 	authority, err := c.FlagBytes("authority")
 	if err != nil {
@@ -105,7 +105,7 @@ func runSetProvider(ctx context.Context, c *cli.Run) error {
 	}})
 }
 
-// runDropProvider sets the zero provider, which means none.
+// runDropProvider removes the OpenID Connect provider by setting it to the zero value.
 func runDropProvider(ctx context.Context, c *cli.Run) error {
 	return changeRules(ctx, c, "stop accepting OpenID Connect tokens", acl.Change{Do: acl.DoProvider})
 }
