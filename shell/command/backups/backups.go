@@ -25,11 +25,11 @@ func BackupVerbs() []cli.Verb {
 			Example: "backup create file:nightly temp --dry-run\nbackup create all --to file:nightly --dry-run\nbackup create s3://bucket/arion --every 24h --keep 7 --name nightly --dry-run",
 			Min:     1, Max: cli.Unlimited, Flags: backupFlags, Run: runBackup, Changes: true, Related: []string{"backup plans", "backup restore", "job list"},
 		}, {
-			Use: "backup plans", Short: "list the backup plans, and the result of each one's last backup",
+			Use: "backup plans", Short: "list the backup plans and the result of each plan's last backup",
 			Example: "backup plans\nbackup plans -o json",
 			Run:     cli.Inspect(runBackupPlans),
 		}, {
-			Use: "backup cancel <plan>", Short: "end a backup plan and its running backup; completed backups are kept",
+			Use: "backup cancel <plan>", Short: "cancel a backup plan and its running backup; completed backups are kept",
 			Example: "backup cancel nightly --dry-run\nbackup cancel once --dry-run",
 			Min:     1, Max: 1, Run: runCancelBackup, Changes: true,
 		}, {
@@ -42,7 +42,8 @@ func BackupVerbs() []cli.Verb {
 			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Copies: true, Changes: true,
 			Related: []string{"backup list", "job list"},
 		}, {
-			Use: "backup verify <from>", Short: "read a whole backup and report any damage; this machine must be able to reach the location",
+			Use:     "backup verify <from>",
+			Short:   "read an entire backup and report any corruption; the location must be accessible from this machine",
 			Example: "backup verify file:///srv/backups/nightly\nbackup verify s3://bucket/arion --backup 20261217-030000",
 			Min:     1, Max: 1, Flags: verifyFlags, Run: runVerify,
 		},
@@ -53,17 +54,18 @@ func backupFlags(f *pflag.FlagSet) {
 	f.String("to", "", "location of the backup; the arguments are then table names, or the word all")
 	f.String("name", admin.DefaultPlan, "name of the plan")
 	f.String("every", "", "repeat the backup at this interval, such as 24h")
-	f.Int("keep", 0, "number of the plan's newest backups to keep; 0 = all")
+	f.Int("keep", 0, "number of the plan's most recent backups to keep; 0 keeps all")
 	f.BoolP("wait", "w", false, "wait until the backup is complete, and show its progress")
 }
 
 func restoreFlags(f *pflag.FlagSet) {
-	f.String("backup", "", "id of the backup; default: the newest that has the table")
+	f.String("backup", "", "id of the backup; default: the newest backup that contains the table")
 	f.String("as", "", "name of the new table; default: its name in the backup")
-	f.String("until", "", "replay the archived changes up to this time, such as 2026-12-17T15:04:05Z, an age such as 5m, or latest")
-	f.IntP("replica_count", "r", 0, "number of replicas; 0 = as in the backup")
-	f.Bool("users", false, "with all: also restore the users and roles whose names are not taken")
-	f.BoolP("wait", "w", false, "wait until it serves, and show its progress")
+	f.String("until", "",
+		"replay archived changes up to this point: a time such as 2026-12-17T15:04:05Z, an age such as 5m, or latest")
+	f.IntP("replica_count", "r", 0, "number of replicas; 0 uses the number in the backup")
+	f.Bool("users", false, "when restoring all tables, also restore the users and roles that do not already exist")
+	f.BoolP("wait", "w", false, "wait until the restored tables are available, and show progress")
 }
 
 func verifyFlags(f *pflag.FlagSet) {
@@ -82,7 +84,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		var err error
 		every, err = duration.Parse(text)
 		if err != nil || every < time.Minute {
-			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of a minute or more, such as 24h")
+			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of at least one minute, such as 24h")
 		}
 	}
 	to, name, tables := c.Text(0), c.FlagText("name"), c.Texts(1)
@@ -92,11 +94,12 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	named := len(tables) > 0
 	switch tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); {
 	case named && len(tables) == 0:
-		return cli.Usagef("the list of tables is empty: name some, or say all")
+		return cli.Usagef("the list of tables is empty; name at least one table, or use all")
 	case slices.Equal(tables, []string{"all"}):
 		tables = nil
 	}
-	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to), Unchecked: "whether the servers can write there"}
+	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to),
+		Unchecked: "whether the servers can write to the location"}
 	p.Check = func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
 		for _, table := range tables {
 			if _, err := a.GetTable(ctx, table); err != nil {
@@ -106,7 +109,9 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		return nil
 	}
 	if keep := c.FlagInt("keep"); keep > 0 {
-		p.Act += fmt.Sprintf(", and delete all but the newest %d backups of plan %s there, whatever tables they have", keep, cli.Quoted(name))
+		p.Act += fmt.Sprintf(
+			", and delete all but the newest %d backups of plan %s in that location, regardless of which tables they contain",
+			keep, cli.Quoted(name))
 	}
 	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		id, err := a.StartBackup(ctx, admin.BackupOptions{To: to, Plan: name, Tables: tables, Every: every, Keep: c.FlagInt("keep")})
@@ -115,7 +120,8 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		}
 		fields := []render.Field{{Name: "backup", Value: id}, {Name: "plan", Value: name}}
 		if !c.FlagOn("wait") {
-			return c.Done(render.Summary{Text: "backup " + id + " is being made; job wait backup:" + name + " waits for it", Fields: fields})
+			return c.Done(render.Summary{Text: "backup " + id + " is in progress; run job wait backup:" + name +
+				" to wait for it", Fields: fields})
 		}
 		made, err := a.WaitBackup(ctx, name, id)
 		if err != nil {
@@ -123,10 +129,12 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		}
 		text := fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent)
 		if made.Sent > made.Bytes {
-			text = fmt.Sprintf("backup %s is complete: %d bytes; the transfer took %d, since some were sent more than once", id, made.Bytes, made.Sent)
+			text = fmt.Sprintf(
+				"backup %s is complete: %d bytes; %d bytes were transferred, because some data was sent more than once", id,
+				made.Bytes, made.Sent)
 		}
 		if made.Warning != "" {
-			text = fmt.Sprintf("backup %s has all its tables, %d bytes, but %s", id, made.Bytes, made.Warning)
+			text = fmt.Sprintf("backup %s contains all its tables (%d bytes), but %s", id, made.Bytes, made.Warning)
 			fields = append(fields, render.Field{Name: "warning", Value: made.Warning})
 		}
 		return c.Done(render.Summary{Text: text,
@@ -165,7 +173,7 @@ func runBackupPlans(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 func runCancelBackup(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "end the backup plan " + cli.Quoted(c.Text(0))}
+	p := cli.Plan{Act: "cancel the backup plan " + cli.Quoted(c.Text(0))}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		return c.Message(a.CancelJob(ctx, admin.JobBackup, c.Text(0)))
 	})
@@ -185,7 +193,7 @@ func runListBackups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		c.Row(b.ID, cli.OrNil(b.Plan), strings.Join(tables, ","), b.Bytes, cli.OrNil(b.Trouble))
 	}
 	if len(all) == 0 && c.Session.Printer.People() {
-		c.Say("there is no backup in %s; backup plans shows where backups go", c.Text(0))
+		c.Say("no backups found in %s; run backup plans to see the backup locations", c.Text(0))
 	}
 	return c.Done(render.Summary{})
 }

@@ -71,13 +71,14 @@ func describeRestore(o admin.RestoreOptions, r *admin.RestorePlan) cli.Plan {
 			ids = append(ids, t.Backup)
 		}
 	}
-	p := cli.Plan{Act: fmt.Sprintf("make %s of backup %s", strings.Join(names, ", "), strings.Join(ids, ", ")), Radius: fmt.Sprintf("%d bytes for each replica", size)}
+	p := cli.Plan{Act: fmt.Sprintf("restore %s from backup %s", strings.Join(names, ", "), strings.Join(ids, ", ")),
+		Radius: fmt.Sprintf("%d bytes per replica", size)}
 	if o.As != "" {
 		p.Act += " as " + cli.Quoted(o.As)
 	}
 	if o.Users {
 		p.Act += ", and " + orNothing(r.NewUsers)
-		p.Radius += "; left as they are: " + orNothing(r.TakenUsers)
+		p.Radius += "; left unchanged: " + orNothing(r.TakenUsers)
 	}
 	if p.Radius += "\n" + strings.Join(append(r.Report(), r.Details...), "\n"); !o.Until.IsZero() {
 		p.Act += " as of " + momentText(o.Until)
