@@ -10,17 +10,17 @@ import (
 )
 
 const (
-	// archiveLag is generously more than a working archive is behind its table.
+	// archiveLag is a generous upper bound on how far a healthy change archive lags behind its table.
 	archiveLag = 15 * time.Second
-	// archivePoll is the pause between two looks at the end of an archive.
+	// archivePoll is the interval at which awaitArchive checks how far the archives have advanced.
 	archivePoll = 500 * time.Millisecond
 )
 
-// awaitArchive waits until the archives reach a moment that has just passed. It gives up silently
-// if they cannot or do not, since planning the restore then explains why.
+// awaitArchive waits for the change archives to reach o.Until, which may be only seconds in the past. It
+// returns silently if they do not catch up, because planning the restore then reports the reason.
 func awaitArchive(ctx context.Context, c *cli.Run, o admin.RestoreOptions) {
 	deadline := o.Until.Add(archiveLag)
-	if o.Until.After(time.Now().Add(time.Second)) { // a time in whole seconds may have been rounded up
+	if o.Until.After(time.Now().Add(time.Second)) { // allow one second, because the time may have been rounded up
 		return
 	}
 	for said := false; time.Now().Before(deadline) && archiveIsBehind(ctx, c, o); said = true {
@@ -35,8 +35,8 @@ func awaitArchive(ctx context.Context, c *cli.Run, o admin.RestoreOptions) {
 	}
 }
 
-// archiveIsBehind reports whether the restore is refused, and one to the end of the archives would
-// stop short of its moment.
+// archiveIsBehind reports whether the restore cannot be planned and at least one table's change archive ends
+// before o.Until.
 func archiveIsBehind(ctx context.Context, c *cli.Run, o admin.RestoreOptions) (behind bool) {
 	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		if _, err := a.PlanRestore(ctx, o); err == nil {

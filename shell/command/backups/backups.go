@@ -17,7 +17,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// BackupVerbs copy tables into a store that all servers see, and bring them back.
+// BackupVerbs returns the commands that back up tables to storage that all servers can access, and that
+// restore them.
 func BackupVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -73,8 +74,8 @@ func verifyFlags(f *pflag.FlagSet) {
 	f.String("key_file", "", "the servers' backup.key_file, if backups are encrypted")
 }
 
-// runBackup registers a plan. An empty list of tables means all of them. With --wait it succeeds
-// only if the very backup that it started has succeeded.
+// runBackup registers a backup plan. If no tables are named, all tables are backed up. With --wait, the
+// command succeeds only if the specific backup that it started succeeds.
 func runBackup(ctx context.Context, c *cli.Run) error {
 	if err := c.RefuseEmpty("to", "name", "every"); err != nil {
 		return err
@@ -142,8 +143,8 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runBackupPlans shows one row for each plan. A running backup takes precedence over a failed one
-// in the state, while last, ended and bytes always describe the backup that ended last.
+// runBackupPlans prints one row per backup plan. The state column shows a running backup in preference to an
+// earlier failure. The last, ended and bytes columns always describe the most recently finished backup.
 func runBackupPlans(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {
@@ -198,7 +199,7 @@ func runListBackups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// runVerify needs no cluster.
+// runVerify verifies a backup by reading it directly, without connecting to a cluster.
 func runVerify(ctx context.Context, c *cli.Run) error {
 	if err := c.RefuseEmpty("backup"); err != nil {
 		return err

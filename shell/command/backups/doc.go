@@ -1,2 +1,2 @@
-// Package backups has the commands that make, verify and restore backups.
+// Package backups implements the shell commands that create, verify and restore backups.
 package backups

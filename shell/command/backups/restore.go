@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// runRestore shows the plan of a restore, and carries it out.
+// runRestore plans a restore, shows the plan and executes it.
 func runRestore(ctx context.Context, c *cli.Run) error {
 	o, err := restoreOptions(c)
 	if err != nil {
@@ -22,7 +22,8 @@ func runRestore(ctx context.Context, c *cli.Run) error {
 	}
 	awaitArchive(ctx, c, o)
 	var restore *admin.RestorePlan
-	// The session's timeout bounds each call of the plan, which has several for each table.
+	// Planning makes several calls per table, so the session's timeout applies to each call and not to the
+	// whole step.
 	if err := c.AdministerFor(ctx, cli.JobWait, func(ctx context.Context, a *admin.Admin) (err error) {
 		restore, err = a.PlanRestore(ctx, o)
 		return err
@@ -33,7 +34,7 @@ func runRestore(ctx context.Context, c *cli.Run) error {
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		err := a.Restore(ctx, restore, c.FlagOn("wait"))
 		if errors.Is(err, admin.ErrIncomplete) {
-			for _, line := range restore.Report() { // also with --quiet, as the error is
+			for _, line := range restore.Report() { // printed even with --quiet, like the error
 				_, _ = fmt.Fprintln(c.Session.Printer.Err, render.SafeText(line))
 			}
 		}
@@ -58,7 +59,7 @@ func restoreOptions(c *cli.Run) (o admin.RestoreOptions, err error) {
 	return o, err
 }
 
-// momentText keeps the milliseconds, so that its result can be passed to --until.
+// momentText formats t with millisecond precision, so that the result can be passed to --until.
 func momentText(t time.Time) string {
 	return t.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
 }
@@ -88,7 +89,7 @@ func describeRestore(o admin.RestoreOptions, r *admin.RestorePlan) cli.Plan {
 
 func orNothing(names []string) string { return cmp.Or(strings.Join(names, ", "), "no users or roles") }
 
-// restored ends the result with the report of a restore.
+// restored prints the summary of a restore that has started or completed.
 func restored(c *cli.Run, o admin.RestoreOptions, r *admin.RestorePlan) error {
 	var tables []map[string]string
 	for _, t := range r.Tables {
