@@ -25,7 +25,8 @@ import (
 // AerospikeVerbs bring data from Aerospike.
 func AerospikeVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which must have the model bins",
+		Use:     "copy_aerospike <address> [namespace]",
+		Short:   "copy a namespace from a running Aerospike cluster into the table, which must use the bins model",
 		Example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
 		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike,
 		Copies: true, Related: []string{"copy_data"},
@@ -33,15 +34,15 @@ func AerospikeVerbs() []cli.Verb {
 }
 
 func copyAerospikeFlags(f *pflag.FlagSet) {
-	f.String("set", "", "only this set")
-	f.String("since", "", "only records written since this time; deletes are not seen")
+	f.String("set", "", "copy only this set")
+	f.String("since", "", "copy only records written since this time; deletes are not copied")
 	f.Int("rate", 0, "maximum records per second")
-	f.String("cursor_file", "", "keeps the progress; with an existing file the copy resumes")
-	f.String("source_user", "", "user of Aerospike")
-	f.String("source_password_file", "", "file with that user's password")
+	f.String("cursor_file", "", "file in which to save progress; if the file exists, the copy resumes from it")
+	f.String("source_user", "", "user name for the Aerospike cluster")
+	f.String("source_password_file", "", "file that contains the password of --source_user")
 	f.String("source_ca", "", "connect with TLS, and trust the certificates in this file")
-	f.String("source_tls_name", "", "name in the certificate of the node at <address>")
-	f.Bool("alternate", false, "reach the other nodes by their alternate addresses")
+	f.String("source_tls_name", "", "TLS name in the certificate of the node at <address>")
+	f.Bool("alternate", false, "connect to the other nodes at their alternate addresses")
 }
 
 // AerospikeCursor is the content of a cursor file.
@@ -98,14 +99,16 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	}
 	if err != nil {
 		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
-		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " + err.Error(), Try: "repeat the command; with --cursor_file it resumes"})
+		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " +
+			err.Error(), Try: "run the command again; with --cursor_file it resumes where it stopped"})
 	}
 	text := fmt.Sprintf("%s, %s and %s copied to %s", plural.Count(records, "record"), plural.Count(indexes, "index"), plural.Count(scripts, "script"), cli.Quoted(a.To.Name()))
 	if refused > 0 {
-		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed, What: fmt.Sprintf("%s: %s, but %d refused", c.Verb, text, refused), Cause: strings.Join(reasons, "; ")}
+		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed,
+			What: fmt.Sprintf("%s: %s, but %d rejected", c.Verb, text, refused), Cause: strings.Join(reasons, "; ")}
 	}
 	began := cursor.Began.UTC().Format(time.RFC3339)
-	return c.DoneWithWarnings(render.Summary{Text: text + "; began at " + began, Fields: []render.Field{
+	return c.DoneWithWarnings(render.Summary{Text: text + "; started at " + began, Fields: []render.Field{
 		{Name: "copied", Value: records}, {Name: "indexes", Value: indexes}, {Name: "scripts", Value: scripts}, {Name: "began", Value: began},
 	}}, warnings)
 }
@@ -162,13 +165,15 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err 
 		return nil, cli.Usagef(err.Error())
 	}
 	if err := a.From.Check(ctx); err != nil {
-		return nil, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed, What: c.Verb + ": Aerospike cannot be read", Cause: err.Error(), Try: "help copy_aerospike"})
+		return nil, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed, What: c.Verb +
+			": cannot read from Aerospike", Cause: err.Error(), Try: "help copy_aerospike"})
 	}
 	return a, records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
 		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {
 			return err
 		}
-		return &cli.Refusal{Code: "NOT_BINS", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(a.To.Name()) + " has another model", Try: "create <table> --model bins"}
+		return &cli.Refusal{Code: "NOT_BINS", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(a.To.Name()) +
+			" does not use the bins model", Try: "create <table> --model bins"}
 	})
 }
 
@@ -194,10 +199,10 @@ func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error
 		}
 		from.TLS = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: c.FlagText("source_tls_name")}
 		if !from.TLS.RootCAs.AppendCertsFromPEM(pem) {
-			return from, fmt.Errorf("%s has no certificate in PEM form", path)
+			return from, fmt.Errorf("%s does not contain a PEM certificate", path)
 		}
 	} else if c.Flags.Changed("source_tls_name") {
-		return from, errors.New("--source_tls_name needs --source_ca, without which there is no TLS")
+		return from, errors.New("--source_tls_name needs --source_ca, which enables TLS")
 	}
 	return from, nil
 }

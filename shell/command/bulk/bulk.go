@@ -32,16 +32,16 @@ import (
 func Verbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
-			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",
+			Use: "copy_data", Short: "copy the table's records to another table, in this cluster or a different one",
 			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp --hash_prefix user --rate 5000\ncopy_data -a copy --no_overwrite",
 			Flags:   copyFlags, Run: runCopyData,
 			Copies: true, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
 		}, {
-			Use: "clear_data", Short: "delete the records of the table, or those that match",
+			Use: "clear_data", Short: "delete all of the table's records, or only those that match the filters",
 			Example: "clear_data --dry-run\nclear_data --hash_prefix tmp- --dry-run\nclear_data --before 30d -f",
 			Flags:   clearDataFlags, Run: runClearData, Changes: true, Deletes: true,
 		}, {
-			Use: "data_size [table]", Short: "show the size of files and memtables, by table or with -d by shard",
+			Use: "data_size [table]", Short: "show the size of files and memtables per table, or per shard with -d",
 			Example: "data_size\ndata_size temp -d --sort -bytes",
 			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: cli.Inspect(runDataSize), Related: []string{"table stat", "count_data"},
 		},
@@ -49,12 +49,13 @@ func Verbs() []cli.Verb {
 }
 
 func copyFlags(f *pflag.FlagSet) {
-	f.StringP("target_cluster_name", "c", "", "profile or meta servers of the other cluster; default: this one")
+	f.StringP("target_cluster_name", "c", "",
+		"profile name or meta servers of the target cluster; default: the current cluster")
 	f.StringP("target_app_name", "a", "", "table to copy to (required)")
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
 	f.IntP("max_batch_count", "b", 500, "records per batch")
-	f.BoolP("no_overwrite", "n", false, "keep records that the target already has")
+	f.BoolP("no_overwrite", "n", false, "do not overwrite records that already exist in the target")
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
 }
 
@@ -117,7 +118,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}
 	n := w.State.Records - state.Kept - state.Expired
 	return c.DoneWithWarnings(render.Summary{
-		Text: fmt.Sprintf("%s copied from %s to %s, %d left as they were",
+		Text: fmt.Sprintf("%s copied from %s to %s, %d left unchanged",
 			plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), state.Kept),
 		Fields: []render.Field{
 			{Name: "copied", Value: n}, {Name: "kept", Value: state.Kept}, {Name: "expired", Value: state.Expired},
@@ -137,7 +138,7 @@ func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) 
 	cluster := c.FlagText("target_cluster_name")
 	if cluster == "" {
 		if name == c.Session.Table {
-			return nil, nil, cli.Usagef("the table would be copied onto itself")
+			return nil, nil, cli.Usagef("cannot copy a table onto itself")
 		}
 		conn, err := c.Session.Connect(ctx)
 		if err != nil {
@@ -152,7 +153,7 @@ func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) 
 	} else if errors.Is(err, profile.ErrFormerTLS) {
 		return nil, nil, cli.Usagef(err.Error())
 	} else if !strings.Contains(cluster, ":") && errors.Is(err, profile.ErrUnknown) {
-		return nil, nil, cli.Usagef(err.Error() + "; ctx list shows them")
+		return nil, nil, cli.Usagef(err.Error() + "; run ctx list to see the profiles")
 	}
 	conn, err := c.Session.Open(ctx, metas, proof)
 	if err != nil {
@@ -211,9 +212,10 @@ func clearDataFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
 	cli.AsWrittenFlag(f)
-	f.String("before", "", "only records last written before this time, or more than this long ago, such as 30d; cannot be combined with filters")
+	f.String("before", "",
+		"only records last written before this time, or older than an age such as 30d; cannot be combined with filters")
 	f.IntP("max_batch_count", "b", 500, "records per batch")
-	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
+	f.BoolP("force", "f", false, "same as --yes, for compatibility with the Pegasus shell")
 }
 
 // clockLeeway is how far ahead of this machine's clock --before may be, since it may come from another.
@@ -233,7 +235,8 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 		err = cli.Usagef("--before cannot be combined with a filter")
 	case c.Flags.Changed("before"): // which is not counted: it would take long, and this does not
 		if wipe.Before, err = c.Moment("before"); time.Until(wipe.Before) > clockLeeway {
-			err = cli.Usagef("--before " + cli.Quoted(c.FlagText("before")) + " is in the future, so every record matches; to delete them all, leave it out")
+			err = cli.Usagef("--before " + cli.Quoted(c.FlagText("before")) +
+				" is in the future, so every record matches; to delete all records, omit --before")
 		}
 		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
 	case c.FlagOn("dry_run") && cmp.Or(c.Session.ModelOf(ctx, c.Session.Table), cli.ModelRecords) == cli.ModelRecords: // no other can be scanned so
@@ -259,7 +262,7 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	selected.NoValue = true
 	table := c.Session.Table
 	if table == "" {
-		return cli.Usagef("no table is in use; choose one: use <table>")
+		return cli.Usagef("no table is selected; select one with: use <table>")
 	}
 	if err := c.CheckChange(ctx, selected.Query(), nil); err != nil {
 		return err
@@ -342,14 +345,14 @@ func clearData(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	text := fmt.Sprintf("%s of %s deleted", plural.Count(deleted, "record"), cli.Quoted(c.Session.Table))
 	summary := cli.SummaryWith(text, "deleted", deleted)
 	if state.Skipped > 0 {
-		summary.Text += fmt.Sprintf(", %d skipped that no longer matched", state.Skipped)
+		summary.Text += fmt.Sprintf(", %d skipped because they no longer matched", state.Skipped)
 		summary.Fields = append(summary.Fields, render.Field{Name: "skipped", Value: state.Skipped})
 	}
 	return c.Done(summary)
 }
 
 func dataSizeFlags(f *pflag.FlagSet) {
-	f.BoolP("detailed", "d", false, "by shard")
+	f.BoolP("detailed", "d", false, "show one row per shard")
 	cli.JSONFlag(f)
 }
 

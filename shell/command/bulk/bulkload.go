@@ -16,12 +16,13 @@ import (
 func LoadVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "bulk_load start <table> <from>", Short: "load a folder that pegasus-spark has written, while the table serves",
+			Use: "bulk_load start <table> <from>", Short: "load a directory written by pegasus-spark; the table stays available",
 			Example: "bulk_load start temp file:loads/onebox/temp --dry-run\nbulk_load start temp s3://bucket/loads/onebox/temp --wait --dry-run",
 			Aliases: []string{"start_bulk_load"}, Min: 2, Max: 2, Flags: bulkLoadFlags, Run: runStartLoad,
 			Copies: true, Changes: true, Related: []string{"bulk_load status", "import"},
 		}, {
-			Use: "bulk_load status [table]", Short: "show the progress of bulk loads, or the results of the last ones",
+			Use:     "bulk_load status [table]",
+			Short:   "show the progress of running bulk loads and the result of each table's last load",
 			Example: "bulk_load status\nbulk_load status temp -o json",
 			Aliases: []string{"query_bulk_load_status", "bulk_load query"}, Max: 1, Run: cli.Inspect(runLoadStatus),
 		}, {
@@ -33,7 +34,8 @@ func LoadVerbs() []cli.Verb {
 			Example: "bulk_load resume temp --dry-run\nbulk_load resume temp --dry-run -o json",
 			Aliases: []string{"restart_bulk_load", "bulk_load restart"}, Min: 1, Max: 1, Run: runControlLoad("resume", admin.LoadResume), Changes: true,
 		}, {
-			Use: "bulk_load cancel <table>", Short: "cancel a bulk load; once it has loaded records this needs --forced, and they are kept",
+			Use:     "bulk_load cancel <table>",
+			Short:   "cancel a bulk load; needs --forced once records have been loaded, and those records are kept",
 			Example: "bulk_load cancel temp --dry-run\nbulk_load cancel temp --forced --dry-run",
 			Aliases: []string{"cancel_bulk_load"}, Min: 1, Max: 1, Flags: cancelLoadFlags, Run: runCancelLoad, Changes: true,
 		}, {
@@ -45,12 +47,12 @@ func LoadVerbs() []cli.Verb {
 }
 
 func bulkLoadFlags(f *pflag.FlagSet) {
-	f.Int("data_version", 1, "form of the values in the files; 0 for files made for Pegasus 1.x")
-	f.BoolP("wait", "w", false, "wait until it has ended, and show its progress")
+	f.Int("data_version", 1, "version of the value format in the files; use 0 for files generated for Pegasus 1.x")
+	f.BoolP("wait", "w", false, "wait until the load has finished, and show progress")
 }
 
 func cancelLoadFlags(f *pflag.FlagSet) {
-	f.Bool("forced", false, "also if a part of the records is loaded")
+	f.Bool("forced", false, "cancel even if some records have already been loaded")
 }
 
 // loadPlan is the plan of a change to the bulk load of the table that the first argument names.
@@ -67,7 +69,7 @@ func runStartLoad(ctx context.Context, c *cli.Run) error {
 	table := c.Text(0)
 	l := setting.BulkLoad{URL: c.Text(1), DataVersion: c.FlagInt("data_version")}
 	if l.DataVersion != 0 && l.DataVersion != 1 {
-		return cli.Usagef("--data_version is 0 or 1")
+		return cli.Usagef("--data_version must be 0 or 1")
 	}
 	return c.ChangeFor(ctx, cli.JobWait, loadPlan(c, "load "+l.URL+" into"), func(ctx context.Context, a *admin.Admin) error {
 		if err := a.StartBulkLoad(ctx, table, l.URL, l.DataVersion); err != nil {
@@ -122,10 +124,11 @@ func runCancelLoad(ctx context.Context, c *cli.Run) error {
 }
 
 func runClearLoad(ctx context.Context, c *cli.Run) error {
-	return c.Change(ctx, loadPlan(c, "forget the last bulk load of"), func(ctx context.Context, a *admin.Admin) error {
-		if err := a.ClearBulkLoad(ctx, c.Text(0)); err != nil {
-			return err
-		}
-		return c.Ok()
-	})
+	return c.Change(ctx, loadPlan(c, "clear the result of the last bulk load of"),
+		func(ctx context.Context, a *admin.Admin) error {
+			if err := a.ClearBulkLoad(ctx, c.Text(0)); err != nil {
+				return err
+			}
+			return c.Ok()
+		})
 }

@@ -19,7 +19,8 @@ import (
 // CopyClusterVerbs returns the commands that copy another cluster.
 func CopyClusterVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_cluster <source> [table...]", Short: "copy all tables of a running Pegasus or earlier Arion into this cluster, and verify them",
+		Use:     "copy_cluster <source> [table...]",
+		Short:   "copy all tables from a running Pegasus or older Arion cluster into this cluster, and verify them",
 		Example: "copy_cluster 127.0.0.1:35601 --dry-run\ncopy_cluster 127.0.0.1:35601 users orders --rate 50000 --cursor_file /tmp/move.cursor",
 		Min:     1, Max: cli.Unlimited, Flags: copyClusterFlags, Run: runCopyCluster,
 		Copies: true, ShowsRows: func(c *cli.Run) bool { return !c.Flags.Changed("like") },
@@ -28,9 +29,10 @@ func CopyClusterVerbs() []cli.Verb {
 }
 
 func copyClusterFlags(f *pflag.FlagSet) {
-	f.String("cursor_file", "copy_cluster.cursor", "where progress is kept, so that the same command goes on after an interruption")
-	f.IntP("replica_count", "r", 0, "replicas of the new tables; 0 = as many as in the source")
-	f.IntP("lanes", "l", walk.CountLanes, "number of parts of a table that are copied in parallel")
+	f.String("cursor_file", "copy_cluster.cursor",
+		"file in which to save progress, so that the same command resumes after an interruption")
+	f.IntP("replica_count", "r", 0, "number of replicas of the new tables; 0 uses the number in the source")
+	f.IntP("lanes", "l", walk.CountLanes, "number of parts of a table to copy in parallel")
 	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
 }
 
@@ -55,13 +57,14 @@ type clusterCopy struct {
 func runCopyCluster(ctx context.Context, c *cli.Run) error {
 	path, cursor := c.FlagText("cursor_file"), clusterCursor{Format: clusterCursorFormat}
 	if c.Session.Allow != nil {
-		return cli.Usagef("copy_cluster keeps a file, and files are out of reach here")
+		return cli.Usagef("copy_cluster needs a cursor file, but this session cannot access files")
 	}
 	if err := cli.ReadCursor(path, &cursor); err != nil {
 		return err
 	}
 	if cursor.Format != clusterCursorFormat {
-		return cli.Usagef(fmt.Sprintf("%s has format %d, which this release does not know; name another file", path, cursor.Format))
+		return cli.Usagef(fmt.Sprintf("%s has format %d, which this release does not support; use a different cursor file",
+			path, cursor.Format))
 	}
 	source, err := openSource(ctx, c)
 	if err != nil {
@@ -95,7 +98,8 @@ func openSource(ctx context.Context, c *cli.Run) (*admin.Admin, error) {
 	}
 	conn, err := c.Session.Open(ctx, metas, proof)
 	if err != nil {
-		c.Say("the source %s cannot be reached; it must be running, and be named by its meta servers", c.Text(0))
+		c.Say("cannot reach the source %s; check that it is running and that these are the addresses of its meta servers",
+			c.Text(0))
 		return nil, err
 	}
 	return admin.New(conn), nil
@@ -116,7 +120,8 @@ func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p cli.Plan
 }
 
 func (r *clusterCopy) droppedNote(t admin.Table) string {
-	return fmt.Sprintf("dropped table %s is not copied: to bring it along, run recall %d on the source, then copy_cluster with its name", cli.Quoted(t.Name), t.ID)
+	return fmt.Sprintf("dropped table %s is not copied: to copy it, run recall %d on the source, then run "+
+		"copy_cluster with the table's name", cli.Quoted(t.Name), t.ID)
 }
 
 func (r *clusterCopy) began(step string) {
@@ -142,7 +147,8 @@ func (r *clusterCopy) copyAll(ctx context.Context) error {
 			state = "verified again"
 		}
 		if result.Expiring > 0 {
-			result.Notes = append(result.Notes, plural.Count(result.Expiring, "record")+" copied but not compared, since they expire within a minute or so")
+			result.Notes = append(result.Notes, plural.Count(result.Expiring, "record")+
+				" copied but not verified, because they expire within about a minute")
 		}
 		for _, note := range result.Notes {
 			notes = append(notes, "table "+cli.Quoted(t.Name)+": "+note)
@@ -173,12 +179,15 @@ func (r *clusterCopy) warn(text string) {
 
 func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {
 	if errors.Is(err, clustercopy.ErrDiffers) && t.Action == clustercopy.Compare {
-		return fmt.Errorf("%w. An earlier run copied it, so one side was written since. If that was the source, drop the table here and "+
-			"repeat the command. If clients already use it here, name the other tables after the source", err)
+		return fmt.Errorf("%w. An earlier run copied this table, so the source or the copy has been modified since. If "+
+			"the source was modified, drop the table in this cluster and repeat the command. If clients already use the "+
+			"copy, repeat the command with only the other tables listed after the source", err)
 	}
 	if errors.Is(err, clustercopy.ErrDiffers) {
-		return fmt.Errorf("%w. Stop all writers of both tables and repeat the command, which drops this copy and makes it anew", err)
+		return fmt.Errorf(
+			"%w. Stop all writes to both tables and repeat the command, which drops this copy and starts it again", err)
 	}
-	r.warn("table " + cli.Quoted(t.Name) + " and those after it are not complete; the same command goes on where this one ended")
+	r.warn("table " + cli.Quoted(t.Name) +
+		" and the tables after it are not complete; run the same command again to resume")
 	return err
 }

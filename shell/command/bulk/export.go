@@ -27,12 +27,14 @@ import (
 func fileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv, xlsx, parquet or binary",
+			Use:     "export <file>",
+			Short:   "export the table's records to a file (- for standard output) as jsonl, csv, xlsx, parquet or binary",
 			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/tickets.csv --fields '*'",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport,
 			Copies: true, Related: []string{"import", "copy_data"},
 		}, {
-			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",
+			Use:   "import <file> [file...]",
+			Short: "import records into the table from CSV, JSON, xlsx, Parquet or RDB files (- for standard input)",
 			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\n" +
 				"import people.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
 			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport,
@@ -42,16 +44,16 @@ func fileVerbs() []cli.Verb {
 }
 
 func exportFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx, parquet or binary; default: by the ending of the file")
+	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx, parquet or binary; default: inferred from the file extension")
 	f.StringArray("fields", nil, "write these fields of JSON documents as columns, such as id,user.name; '*' = all")
 	noEscapesFlag(f)
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
-	f.Bool("overwrite", false, "replace a file that exists")
+	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
 
 func noEscapesFlag(f *pflag.FlagSet) {
-	f.Bool("no_escapes", false, "csv: write cells as they stand, even those that a spreadsheet would run as formulas")
+	f.Bool("no_escapes", false, "csv: do not escape cells, even those that a spreadsheet would evaluate as formulas")
 }
 
 // applyNoEscapes passes that flag on to a new writer.
@@ -65,7 +67,7 @@ func applyNoEscapes(c *cli.Run, w transfer.Writer) {
 func exportFormat(c *cli.Run) (transfer.Format, error) {
 	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
 	if err == nil && c.FlagOn("no_escapes") && format != transfer.CSV && format != transfer.TSV {
-		return "", cli.Usagef("--no_escapes is for csv and tsv, and the format is " + string(format))
+		return "", cli.Usagef("--no_escapes applies only to csv and tsv, but the format is " + string(format))
 	}
 	return format, err
 }
@@ -115,7 +117,8 @@ func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 		byEnding := map[string]transfer.Format{".csv": transfer.CSV, ".bin": transfer.Binary, ".arion": transfer.Binary}
 		earlier, _ := fileFormat(c, cmp.Or(byEnding[filepath.Ext(path)], transfer.JSONL)) // the caller has checked the flag
 		if string(earlier) != form {
-			return cli.Usagef("--resume: an earlier release began " + path + " as " + string(earlier) + ", which its ending no longer means; export it anew")
+			return cli.Usagef("--resume: an earlier release started writing " + path + " as " + string(earlier) +
+				", but this release uses a different format for that extension; start the export again")
 		}
 	}
 	e.Form = form
@@ -129,7 +132,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if format.HasFooter() && c.Flags.Changed("resume") {
-		return cli.Usagef("an export in the format " + string(format) + " cannot be resumed; export it anew")
+		return cli.Usagef("an export in the format " + string(format) + " cannot be resumed; start the export again")
 	}
 	fields, err := exportedFields(c)
 	if err != nil {
@@ -173,9 +176,9 @@ func exportedFields(c *cli.Run) (fields []string, _ error) {
 	}
 	switch {
 	case len(fields) == 0 && c.Flags.Changed("fields"):
-		return nil, cli.Usagef("--fields is empty: give it a value, or leave it out")
+		return nil, cli.Usagef("--fields is empty: give it a value or omit it")
 	case len(fields) > 0 && c.Flags.Changed("resume"):
-		return nil, cli.Usagef("an export with --fields cannot be resumed; export it anew")
+		return nil, cli.Usagef("an export with --fields cannot be resumed; start the export again")
 	}
 	return fields, nil
 }
@@ -218,7 +221,8 @@ func endingWarnings(c *cli.Run) []string {
 	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
 		return plainJSONWarnings(c)
 	}
-	return []string{"the file holds JSON Lines, because export knows no format with its ending; spreadsheets open .xlsx, and --format names the format"}
+	return []string{"the file holds JSON Lines, because export does not recognise its extension; use .xlsx for " +
+		"spreadsheets, or choose a format with --format"}
 }
 
 // plainJSONWarnings reports a file that gets JSON Lines although its name promises a single JSON value.
@@ -226,8 +230,8 @@ func plainJSONWarnings(c *cli.Run) []string {
 	if textfile.Ending(c.Text(0)) != ".json" || !strings.EqualFold(cmp.Or(c.FlagText("format"), "json"), "json") {
 		return nil
 	}
-	return []string{"the file holds JSON Lines, which readers of a single JSON value refuse; " +
-		"read it line by line, as with lines=True in pandas, and name it .jsonl to end this warning"}
+	return []string{"the file holds JSON Lines, which parsers that expect a single JSON value reject; read it line " +
+		"by line (lines=True in pandas), and use the extension .jsonl to avoid this warning"}
 }
 
 // exportStream writes nothing but records to standard output. The summary goes to standard error.
@@ -323,13 +327,13 @@ func BinFileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "bins export <file>",
-			Short:   "write the records of the table to a file as JSON Lines, - for standard output",
+			Short:   "export the table's records to a file (- for standard output) as JSON Lines",
 			Example: "bins export /tmp/users.jsonl\nbins export - -q",
 			Min:     1, Max: 1, Flags: binsExportFlags, Run: runBinsExport,
 			Copies: true, Related: []string{"bins import"},
 		}, {
 			Use:     "bins import <file> [file...]",
-			Short:   "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or a bins export",
+			Short:   "import records into the table from CSV, JSON, xlsx, Parquet or bins export files (- for standard input)",
 			Example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
 			Min:     1, Max: cli.Unlimited, Flags: binsImportFlags, Run: runBinsImport,
 			Copies: true, ShowsRows: isDryRun, Related: []string{"bins export"},
@@ -341,11 +345,13 @@ func BinFileVerbs() []cli.Verb {
 func OrderedFileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "export <file>", Short: "write the records and their index entries to a file, - for standard output: jsonl, csv, xlsx or parquet",
+			Use: "export <file>", Short: "export the records and their index entries to a file (- for standard output) as " +
+				"jsonl, csv, xlsx or parquet",
 			Example: "export /tmp/jobs.jsonl\nexport /tmp/jobs.csv.gz --overwrite", Min: 1, Max: 1, Flags: orderedExportFlags, Run: runOrderedExport,
 			Copies: true,
 		}, {
-			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx or Parquet",
+			Use:     "import <file> [file...]",
+			Short:   "import records into the table from CSV, JSON, xlsx or Parquet files (- for standard input)",
 			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: cli.Unlimited, Flags: orderedImportFlags, Run: runOrderedImport,
 			Copies: true, ShowsRows: isDryRun,
 		},
