@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// AerospikeVerbs bring data from Aerospike.
+// AerospikeVerbs returns the command that copies data from an Aerospike cluster.
 func AerospikeVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "copy_aerospike <address> [namespace]",
@@ -45,22 +45,23 @@ func copyAerospikeFlags(f *pflag.FlagSet) {
 	f.Bool("alternate", false, "connect to the other nodes at their alternate addresses")
 }
 
-// AerospikeCursor is the content of a cursor file.
+// AerospikeCursor is the saved progress of copy_aerospike, as stored in its cursor file.
 type AerospikeCursor struct {
-	Copy        string // what is copied where, so that the file is not taken for that of another copy
+	Copy        string // identifies the source and target, so that another copy's cursor file is detected
 	Began       time.Time
-	Since       time.Time // what --since meant at the first run: it may be an age
+	Since       time.Time // the value of --since as resolved in the first run, because the flag may be a relative age
 	Done        []uint16
 	TableNumber int64 `json:",omitempty"`
 }
 
-// maxNamedRefusals are listed; the rest is counted.
+// maxNamedRefusals is the maximum number of rejected items that the error lists. Further items are only
+// counted.
 const maxNamedRefusals = 10
 
-// runCopyAerospike copies Lua modules, index definitions and records, in that order. A resumed run
-// repeats the first two. What the table refuses does not stop the copy, but makes it fail at the
-// end. The summary gives the start of the first run, from which to choose --since for a second
-// pass.
+// runCopyAerospike copies Lua modules, index definitions and records, in that order. A resumed run copies the
+// modules and index definitions again. Items that the target table rejects do not stop the copy, but the
+// command fails at the end. The summary includes the start time of the first run, which helps the user to
+// choose --since for a second pass.
 func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	a, err := aerospikeCopy(ctx, c)
 	if err != nil {
@@ -98,7 +99,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if err != nil {
-		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
+		// Do not wrap err, or the shell would report an Aerospike failure as a failure of the Arion cluster.
 		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " +
 			err.Error(), Try: "run the command again; with --cursor_file it resumes where it stopped"})
 	}
@@ -113,7 +114,8 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	}}, warnings)
 }
 
-// aerospikeWarnings says what a repeated copy misses. It must be called before anything is written.
+// aerospikeWarnings returns warnings about changes that a repeated copy does not pick up. It must be called
+// before anything is written to the target.
 func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (warnings []string) {
 	if len(a.Done) == aerospike.Partitions {
 		return []string{"the cursor file is of a finished copy, so no record was read; name a new --cursor_file to copy again"}
@@ -121,7 +123,8 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (
 	if len(a.Done) > 0 {
 		return nil
 	}
-	_ = records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error { // a user who may only write gets no warning
+	// a write-only user cannot scan, and gets no warning
+	_ = records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
 		return b.Scan(ctx, a.Set, 1, func(*client.BinRecord) error {
 			warnings = []string{keepsDeleted}
 			return nil
@@ -130,8 +133,9 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (
 	return warnings
 }
 
-// ResumeAerospike loads the cursor file, if there is one, and has the copy update it. The source's
-// address is not part of a copy's identity, so it can be resumed through another node.
+// ResumeAerospike loads the cursor file, if it exists, and configures a to save its progress there. The
+// source address is not part of a copy's identity, so a copy can be resumed through a different Aerospike
+// node.
 func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCursor, error) {
 	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
 	cursor := &AerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
@@ -149,8 +153,8 @@ func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCurso
 	return cursor, nil
 }
 
-// aerospikeCopy parses the arguments and checks both ends. Only tables of the model bins appear as
-// namespaces, so the target's model is checked by asking for its namespace.
+// aerospikeCopy parses the arguments and validates the source and the target. Only tables with the bins model
+// appear as Aerospike namespaces, so it checks the target's model by querying the namespace of that name.
 func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err error) {
 	a = &transfer.Aerospike{Set: c.FlagText("set"), PerSecond: c.FlagInt("rate")}
 	if a.To, err = c.Session.CurrentTable(ctx); err != nil {
@@ -177,8 +181,8 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err 
 	})
 }
 
-// aerospikeSource reads the flags that describe the source. The password comes from a file, which
-// keeps it out of the history and the process list.
+// aerospikeSource parses the flags that describe the source cluster. The password is read from a file to keep
+// it out of the shell history and the process list.
 func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error) {
 	from := transfer.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
 	passwordFile := c.FlagText("source_password_file")

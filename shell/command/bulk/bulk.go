@@ -28,7 +28,8 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// Verbs work on whole tables. Their time limit is that of a step.
+// Verbs returns the commands that operate on whole tables. Their timeout applies to each step, not to the
+// whole command.
 func Verbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
@@ -59,14 +60,14 @@ func copyFlags(f *pflag.FlagSet) {
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
 }
 
-// copyState is copy_data's part of the resume file.
+// copyState is the state that copy_data saves in the resume file.
 type copyState struct {
-	Kept, Expired int64 // on the pages that are done
+	Kept, Expired int64 // counted over completed pages only
 	Target        int64
 }
 
-// runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
-// deletes nothing from the target. It keeps expiry times, but not versions or write times.
+// runCopyData scans the table and writes each page to the target. The copy is not a consistent snapshot, and
+// deletes nothing from the target. It preserves expiry times, but not versions or write times.
 func runCopyData(ctx context.Context, c *cli.Run) error {
 	if err := c.Need("target_app_name"); err != nil {
 		return err
@@ -89,7 +90,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	occupied, _ := hasRecords(ctx, target) // a user who may only write gets no warning
+	occupied, _ := hasRecords(ctx, target) // a write-only user cannot scan, and gets no warning
 	if err := c.KeepTable(ctx, target, &state.Target); err != nil {
 		return err
 	}
@@ -126,13 +127,14 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}, append(warnings, expiry.warnings()...))
 }
 
-// keepsDeleted is the warning of the copies that only add and replace records.
+// keepsDeleted is the warning for copying into a non-empty table. A copy only adds and replaces records, so
+// it does not propagate deletes.
 const keepsDeleted = "the target was not empty, and keeps any records that the source has deleted; for an exact copy, begin with an empty table"
 
-// copyTarget is the table to copy to, in this cluster or another.
+// copyTarget opens the target table, which may be in another cluster, and verifies that it exists.
 //
-// It verifies that the table exists. On success the caller must call the returned function when
-// done. The session's password and token are not sent to another cluster.
+// On success the caller must call the returned function when done. The session's password and token are not
+// sent to another cluster.
 func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) {
 	name := c.FlagText("target_app_name")
 	cluster := c.FlagText("target_cluster_name")
@@ -166,7 +168,7 @@ func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) 
 	return conn.Table(name), func() { conn.Close() }, nil
 }
 
-// unexpired returns the rows that are still alive at now, and counts the others. Expiry times are
+// unexpired returns the rows that have not expired at now, and the number of expired rows. Expiry times are
 // stored as whole seconds.
 func unexpired(rows []client.Row, now time.Time) (alive []client.Row, expired int) {
 	for _, row := range rows {
@@ -181,7 +183,8 @@ func hasExpired(expires, now time.Time) bool {
 	return !expires.IsZero() && expires.Unix() <= now.Unix()
 }
 
-// copyPage writes records, and counts those that --no_overwrite leaves alone.
+// copyPage writes rows to t. It returns the number of existing records that were kept because of
+// --no_overwrite.
 func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (kept int64, err error) {
 	if c.FlagOn("no_overwrite") {
 		return setMissing(ctx, t, rows)
@@ -192,8 +195,8 @@ func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Ro
 	return 0, err
 }
 
-// setMissing writes the records that do not exist and counts the others. It starts all conditional
-// writes at once, and waits for every one of them even after an error.
+// setMissing writes the rows that do not exist in t, and returns the number that already existed. It starts
+// all conditional writes concurrently, and waits for all of them even after an error.
 func setMissing(ctx context.Context, t *client.Table, rows []client.Row) (kept int64, err error) {
 	pending := make([]*client.Deferred[client.CheckResult], len(rows))
 	for i, row := range rows {
@@ -218,13 +221,15 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "same as --yes, for compatibility with the Pegasus shell")
 }
 
-// clockLeeway is how far ahead of this machine's clock --before may be, since it may come from another.
+// clockLeeway is how far --before may be ahead of the local clock, since the time may come from another
+// machine.
 const clockLeeway = 5 * time.Minute
 
-// clearing describes what clear_data deletes. With wipe.All the servers can do it without a scan.
+// clearing returns a description of the records that clear_data will delete. If wipe.All is set, the servers
+// can delete them without a scan.
 //
-// A resumed run is never a wipe: if its filters were forgotten, it has to reach checkScope.
-// --before requires a wipe, because a scan does not tell when a record was written.
+// A resumed run is never a wipe, so that checkScope can reject it if the user forgot to repeat the filters.
+// --before requires a wipe, because a scan does not return write times.
 func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(walk.ScopeFlags, c.Flags.Changed) && !c.Flags.Changed("resume"); wipe.All {
@@ -233,13 +238,14 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 	switch {
 	case c.Flags.Changed("before") && !wipe.All:
 		err = cli.Usagef("--before cannot be combined with a filter")
-	case c.Flags.Changed("before"): // which is not counted: it would take long, and this does not
+	case c.Flags.Changed("before"): // no count, which would take far longer than the wipe itself
 		if wipe.Before, err = c.Moment("before"); time.Until(wipe.Before) > clockLeeway {
 			err = cli.Usagef("--before " + cli.Quoted(c.FlagText("before")) +
 				" is in the future, so every record matches; to delete all records, omit --before")
 		}
 		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
-	case c.FlagOn("dry_run") && cmp.Or(c.Session.ModelOf(ctx, c.Session.Table), cli.ModelRecords) == cli.ModelRecords: // no other can be scanned so
+	// other models do not support this scan
+	case c.FlagOn("dry_run") && cmp.Or(c.Session.ModelOf(ctx, c.Session.Table), cli.ModelRecords) == cli.ModelRecords:
 		var n int64
 		n, err = countMatches(ctx, c, selected)
 		what = plural.Count(n, "record")
@@ -247,12 +253,12 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 	return what, wipe, err
 }
 
-// runClearData deletes records in one of two ways. Without filters the servers wipe the table
-// themselves. With filters, or on servers that cannot wipe, the shell scans the keys and deletes
-// them in batches. Each delete repeats the filters on values as its condition.
+// runClearData deletes records in one of two ways. Without filters, the servers wipe the table themselves.
+// With filters, or if the servers do not support wipes, the shell scans the keys and deletes them in batches.
+// Each delete is conditional on the record still matching the value filters.
 //
-// The deletion uses the verb's context and not the one from change, because it may take much longer
-// than one command timeout.
+// The deletion may take much longer than the command timeout, so it uses the command's context instead of the
+// context that Change passes to the callback.
 func runClearData(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {
@@ -292,7 +298,8 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 			if err == nil {
 				return c.Done(render.Summary{Text: fmt.Sprintf("%s of %s deleted", what, cli.Quoted(table))})
 			}
-			if !errors.Is(err, client.ErrNotSupported) || !wipe.Before.IsZero() { // servers of Apache Pegasus delete one by one
+			// Apache Pegasus cannot wipe, so fall back to a scan
+			if !errors.Is(err, client.ErrNotSupported) || !wipe.Before.IsZero() {
 				return err
 			}
 		}
@@ -300,8 +307,8 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// wipeAll has the servers delete records without a scan. For a table of bins that is Aerospike's
-// truncation of all sets.
+// wipeAll asks the servers to delete records without a scan. For a table with the bins model, it uses
+// Aerospike's truncate operation on all sets.
 func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) error {
 	if model != cli.ModelBins {
 		return t.Wipe(ctx, w)
@@ -313,8 +320,8 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 	return errors.Join(b.Truncate(ctx, "", w.Before), b.Close())
 }
 
-// countMatches counts what clear_data would delete. It saves no checkpoint, because a real run that
-// resumed from it would skip the records that were only counted.
+// countMatches counts the records that clear_data would delete. It saves no checkpoint, because a real run
+// that resumed from the checkpoint would skip records that were counted but not deleted.
 func countMatches(ctx context.Context, c *cli.Run, selected walk.Selection) (int64, error) {
 	w, err := walk.New(ctx, c, selected, nil)
 	if err != nil {
@@ -326,7 +333,7 @@ func countMatches(ctx context.Context, c *cli.Run, selected walk.Selection) (int
 }
 
 func clearData(ctx context.Context, c *cli.Run, selected walk.Selection) error {
-	var state struct{ Skipped int64 } // on the pages that are done
+	var state struct{ Skipped int64 } // counted over completed pages only
 	w, err := walk.New(ctx, c, selected, &state)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// LoadVerbs bring the files that pegasus-spark writes into tables.
+// LoadVerbs returns the commands that bulk load files written by pegasus-spark.
 func LoadVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -55,7 +55,7 @@ func cancelLoadFlags(f *pflag.FlagSet) {
 	f.Bool("forced", false, "cancel even if some records have already been loaded")
 }
 
-// loadPlan is the plan of a change to the bulk load of the table that the first argument names.
+// loadPlan returns the planning function for a bulk load command whose first argument is the table name.
 func loadPlan(c *cli.Run, act string) func(context.Context, *admin.Admin) (cli.Plan, error) {
 	return func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		_, err := a.GetTable(ctx, c.Text(0))
@@ -88,7 +88,7 @@ func runStartLoad(ctx context.Context, c *cli.Run) error {
 func runLoadStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	all, err := a.BulkLoads(ctx)
 	if err == nil && len(c.Args) > 0 {
-		_, err = a.GetTable(ctx, c.Text(0)) // a misspelt name is not a table without a load
+		_, err = a.GetTable(ctx, c.Text(0)) // report a misspelt table name instead of an empty list
 	}
 	if err != nil {
 		return err
@@ -103,8 +103,8 @@ func runLoadStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// runControlLoad makes the run function of a verb that sends one order. The meta servers decide
-// whether the state of the load allows it.
+// runControlLoad returns the run function of a command that sends a control request, such as pause, for a
+// bulk load. The meta servers check whether the load's current state allows the request.
 func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		return c.Change(ctx, loadPlan(c, act+" the bulk load of"), func(ctx context.Context, a *admin.Admin) error {

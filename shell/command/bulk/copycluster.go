@@ -36,8 +36,8 @@ func copyClusterFlags(f *pflag.FlagSet) {
 	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
 }
 
-// clusterCursor is the content of the cursor file. It stays after success, so that repeating the
-// command never overwrites what clients have written since.
+// clusterCursor is the saved progress of copy_cluster. The cursor file is kept after a successful copy, so
+// that repeating the command never overwrites data that clients have written since.
 type clusterCursor struct {
 	Format int               `json:"format"`
 	Tables clustercopy.State `json:"tables"`
@@ -45,7 +45,7 @@ type clusterCursor struct {
 
 const clusterCursorFormat = 1
 
-// clusterCopy is one run of copy_cluster.
+// clusterCopy holds the state of one run of copy_cluster.
 type clusterCopy struct {
 	*cli.Run
 	job     clustercopy.Copy
@@ -81,12 +81,13 @@ func runCopyCluster(ctx context.Context, c *cli.Run) error {
 			return cli.Sleep(ctx, pace.Wait(n))
 		},
 	}
-	// The copy takes the verb's context: it has no time limit, while each of its calls has.
+	// Use the command's context, which has no deadline. Each call within the copy has its own timeout.
 	return c.Change(ctx, r.look, func(context.Context, *admin.Admin) error { return r.copyAll(ctx) })
 }
 
-// openSource connects to a context with its certificate, or to an address without any credentials:
-// those of the session are meant for the target.
+// openSource connects to the source cluster. If the source is a profile name, it uses the profile's
+// certificate. If it is an address, it sends no credentials, because the session's credentials are meant for
+// the target.
 func openSource(ctx context.Context, c *cli.Run) (*admin.Admin, error) {
 	metas, proof := strings.Split(c.Text(0), ","), cli.Proof{}
 	if !strings.Contains(c.Text(0), ":") {
@@ -130,7 +131,8 @@ func (r *clusterCopy) began(step string) {
 	r.bar = r.Progress("records")
 }
 
-// copyAll prints a row for each finished table, also if a later one fails.
+// copyAll copies the tables one after another. It prints a row for each completed table, even if a later
+// table fails.
 func (r *clusterCopy) copyAll(ctx context.Context) error {
 	r.Columns("table", "partitions", "replicas", "records", "state")
 	var records int64
@@ -172,9 +174,9 @@ func (r *clusterCopy) sayNotes(notes []string) {
 	}
 }
 
-// warn prints even with --quiet.
+// warn prints text to standard error, even with --quiet.
 func (r *clusterCopy) warn(text string) {
-	_, _ = fmt.Fprintln(r.Session.Printer.Err, render.SafeText(text)) // a failure has nowhere to go
+	_, _ = fmt.Fprintln(r.Session.Printer.Err, render.SafeText(text)) // there is nowhere to report a write error
 }
 
 func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {

@@ -1,2 +1,3 @@
-// Package bulk has the commands that move whole tables: import, export, copies and bulk loads.
+// Package bulk implements the shell commands that transfer whole tables: imports, exports, copies and bulk
+// loads.
 package bulk

@@ -15,19 +15,21 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// latestExpiry is the last time that a record can store.
+// latestExpiry is the latest expiry time that a record can store.
 var latestExpiry = time.Unix(key.EpochUnix+math.MaxUint32, 0).UTC()
 
-// expiryRules adapt the expiry times of records to a table, and count those that will not expire as they say.
+// expiryRules adjusts the expiry times of records for a target table, and counts the records whose expiry
+// will differ from the source.
 type expiryRules struct {
 	table      string
-	defaultTTL time.Duration // that the table gives to the records without an expiry
+	defaultTTL time.Duration // the table's TTL for records that have no expiry
 	far        int64         // records that expire after latestExpiry
 	defaulted  int64
 }
 
-// apply makes a record permanent that expires too late to store it. Dates such as 9999-12-31 mean just that. In a
-// table with a default TTL it gets the latest time instead, because the default would end it early.
+// apply removes the expiry of a record that expires after latestExpiry, since dates such as 9999-12-31
+// usually mean "never". If the table has a default TTL, it sets the expiry to latestExpiry instead, because
+// the default TTL would expire the record early.
 func (e *expiryRules) apply(r *transfer.Record) {
 	switch {
 	case r.Expires.After(latestExpiry):
@@ -51,18 +53,18 @@ func (e *expiryRules) warnings() (all []string) {
 	return all
 }
 
-// optionalSettings returns the settings of a table in any cluster, or the defaults if they cannot be read: a user may
-// have the right to write a table and no other.
+// optionalSettings returns the settings of t, which may be in another cluster. It returns the defaults if the
+// settings cannot be read, because the user may have only the right to write to the table.
 func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) setting.Values {
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	info, _ := admin.New(t.Client()).GetTable(ctx, t.Name()) // it has no settings after an error
-	values, _ := setting.Parse(info.Envs)                    // what does not parse is not in force
+	info, _ := admin.New(t.Client()).GetTable(ctx, t.Name()) // on error, info has no settings and the defaults apply
+	values, _ := setting.Parse(info.Envs)                    // settings that fail to parse are not in effect
 	return values
 }
 
-// clusterAhead returns how far the clock of a table's cluster is ahead of this machine's. It is 0 if the cluster does
-// not answer, which the next write reports.
+// clusterAhead returns how far the clock of t's cluster is ahead of the local clock. It returns 0 if the
+// cluster does not respond; the next write then reports the error.
 func clusterAhead(ctx context.Context, t *client.Table) time.Duration {
 	now, err := t.Now(ctx)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// fileVerbs move records between tables and files.
+// fileVerbs returns the export and import commands.
 func fileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -56,14 +56,14 @@ func noEscapesFlag(f *pflag.FlagSet) {
 	f.Bool("no_escapes", false, "csv: do not escape cells, even those that a spreadsheet would evaluate as formulas")
 }
 
-// applyNoEscapes passes that flag on to a new writer.
+// applyNoEscapes turns off escaping in the new writer w if --no_escapes is set.
 func applyNoEscapes(c *cli.Run, w transfer.Writer) {
 	if c.FlagOn("no_escapes") {
 		transfer.WithoutEscapes(w)
 	}
 }
 
-// exportFormat returns the format of an export, and checks that the flags suit it.
+// exportFormat returns the format of an export, and checks that the flags are valid for that format.
 func exportFormat(c *cli.Run) (transfer.Format, error) {
 	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
 	if err == nil && c.FlagOn("no_escapes") && format != transfer.CSV && format != transfer.TSV {
@@ -72,7 +72,7 @@ func exportFormat(c *cli.Run) (transfer.Format, error) {
 	return format, err
 }
 
-// fileFormat is that of the flag, or else the fallback.
+// fileFormat returns the format given by --format, or fallback if the flag is not set.
 func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 	if !c.Flags.Changed("format") {
 		return fallback, nil
@@ -84,29 +84,31 @@ func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 	return f, nil
 }
 
-// exporter writes the pages of all scanners to one output, in the order in which they arrive. It
-// is also the export's part of the resume file.
+// exporter writes the pages of all scanners to one output, in order of arrival. Its exported fields are saved
+// in the resume file.
 type exporter struct {
 	mu     sync.Mutex
-	file   *output // nil: to standard output
+	file   *output // nil when writing to standard output
 	out    transfer.Writer
-	fields []string // of --fields
-	// packed is what out writes to. Each page is a compressed stream of its own, so that a resumed
-	// export can append to it.
+	fields []string // the value of --fields
+	// packed compresses the data that out writes. Each page is a separate compressed stream, so that a resumed
+	// export can append to the file.
 	packed *textfile.Compressor
-	// Bytes is the length of the file after the last complete page. A resumed export truncates the
-	// file to it, which removes what was written of a page that failed.
+	// Bytes is the length of the file after the last complete page. A resumed export truncates the file to this
+	// length to remove any partially written page.
 	Bytes int64 `json:"bytes"`
-	// Form is the format and the compression of the file. Earlier releases did not note it, and wrote
-	// plain JSON under most endings.
+	// Form is the format and compression of the file. Earlier releases did not record it, and wrote
+	// uncompressed JSON for most file extensions.
 	Form string `json:"form,omitempty"`
-	// Staged is the temporary file of an export that replaces an earlier one. Its length is StagedBytes, and Bytes is
-	// then -1, which keeps earlier releases from truncating the earlier export.
+	// Staged is the temporary file used when an export overwrites an existing file. If Staged is set, the
+	// length is in StagedBytes and Bytes is -1, so that an earlier release that resumes the export does not
+	// truncate the existing file.
 	Staged      string `json:"staged,omitempty"`
 	StagedBytes int64  `json:"staged_bytes,omitempty"`
 }
 
-// checkForm keeps a resumed export from appending another form to its file.
+// checkForm prevents a resumed export from appending data in a different format or compression than the file
+// already has.
 func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 	path := c.Text(0)
 	form := string(format)
@@ -115,7 +117,8 @@ func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 	}
 	if c.Flags.Changed("resume") && e.Form == "" {
 		byEnding := map[string]transfer.Format{".csv": transfer.CSV, ".bin": transfer.Binary, ".arion": transfer.Binary}
-		earlier, _ := fileFormat(c, cmp.Or(byEnding[filepath.Ext(path)], transfer.JSONL)) // the caller has checked the flag
+		// the caller has validated --format
+		earlier, _ := fileFormat(c, cmp.Or(byEnding[filepath.Ext(path)], transfer.JSONL))
 		if string(earlier) != form {
 			return cli.Usagef("--resume: an earlier release started writing " + path + " as " + string(earlier) +
 				", but this release uses a different format for that extension; start the export again")
@@ -143,7 +146,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	selected.Expiry = true
-	e := &exporter{fields: fields, Bytes: -1} // so that a resume file without a length truncates nothing
+	e := &exporter{fields: fields, Bytes: -1} // -1 prevents truncation if the resume file has no length
 	w, err := walk.New(ctx, c, selected, e)
 	if err != nil {
 		return err
@@ -155,7 +158,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 		return exportStream(ctx, c, format, w, e)
 	}
 	if format.HasFooter() || len(fields) > 0 {
-		w.Path = "" // nothing to resume from
+		w.Path = "" // not resumable, so write no resume file
 	}
 	if err := e.writeFile(ctx, w, format); err != nil {
 		return err
@@ -194,7 +197,8 @@ func (e *exporter) newWriter(c *cli.Run, format transfer.Format) (transfer.Write
 	return w, nil
 }
 
-// writeFile keeps the file of a failed export only if the export can be resumed.
+// writeFile exports the records to a file. If the export fails, the partial file is kept only if the export
+// can be resumed.
 func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.Format) (err error) {
 	c := w.Command
 	if e.file, err = e.open(c); err != nil {
@@ -208,7 +212,7 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 	}
 	if partial, ok := errors.AsType[*cli.Partial](err); ok && partial.Path != "" {
 		e.file.keep = true
-		_ = e.file.Sync() // a resumed export notices a file that is too short
+		_ = e.file.Sync() // a resumed export detects a file that is too short
 	}
 	if e.file.keep && e.Staged != "" {
 		c.PrintWarnings([]string{c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged})
@@ -216,7 +220,8 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 	return err
 }
 
-// endingWarnings reports a file such as x.ods, which gets JSON Lines because its ending names no format.
+// endingWarnings returns a warning if the file's extension, such as .ods, does not match a supported format,
+// in which case the file is written as JSON Lines.
 func endingWarnings(c *cli.Run) []string {
 	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
 		return plainJSONWarnings(c)
@@ -225,7 +230,8 @@ func endingWarnings(c *cli.Run) []string {
 		"spreadsheets, or choose a format with --format"}
 }
 
-// plainJSONWarnings reports a file that gets JSON Lines although its name promises a single JSON value.
+// plainJSONWarnings returns a warning if a .json file is written as JSON Lines, because readers expect such a
+// file to contain a single JSON value.
 func plainJSONWarnings(c *cli.Run) []string {
 	if textfile.Ending(c.Text(0)) != ".json" || !strings.EqualFold(cmp.Or(c.FlagText("format"), "json"), "json") {
 		return nil
@@ -234,12 +240,13 @@ func plainJSONWarnings(c *cli.Run) []string {
 		"by line (lines=True in pandas), and use the extension .jsonl to avoid this warning"}
 }
 
-// exportStream writes nothing but records to standard output. The summary goes to standard error.
+// exportStream exports to standard output. The summary goes to standard error, so that the output contains
+// only records.
 func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *walk.Walk, e *exporter) error {
 	if c.Flags.Changed("resume") {
 		return cli.Usagef("an export to standard output cannot be resumed; export to a file to resume")
 	}
-	w.Path = "" // nothing to resume from
+	w.Path = "" // not resumable, so write no resume file
 	if err := e.run(ctx, w, format, c.Session.Printer.Out); err != nil {
 		return err
 	}
@@ -276,8 +283,9 @@ func createExport(path string, overwrite bool) (*output, error) {
 	return file, nil
 }
 
-// run writes the records of a walk. The header is flushed and its length noted before the first
-// page, because a resumed run does not write it again. Only a complete export gets an end mark.
+// run writes all records of w to the output. It flushes the header and records its length before the first
+// page, because a resumed run does not write the header again. The end marker is written only if the export
+// completes.
 func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format, to io.Writer) (err error) {
 	if e.packed, err = textfile.NewCompressor(to, w.Command.Text(0)); err != nil {
 		return err
@@ -322,7 +330,7 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 	return nil
 }
 
-// BinFileVerbs move records between files and tables of the model bins.
+// BinFileVerbs returns the export and import commands for tables with the bins model.
 func BinFileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -341,7 +349,7 @@ func BinFileVerbs() []cli.Verb {
 	}
 }
 
-// OrderedFileVerbs are the variants of export and import for ordered tables.
+// OrderedFileVerbs returns the variants of export and import for ordered tables.
 func OrderedFileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
