@@ -14,7 +14,7 @@ import (
 var (
 	ErrAddress = errors.New("too many connections from one address")
 	ErrFull    = errors.New("too many connections")
-	ErrFiles   = errors.New("too few file descriptors are left, raise the limit of open files")
+	ErrFiles   = errors.New("too few file descriptors are left; raise the open file limit")
 )
 
 // keptFraction of the connections are for the nodes of the cluster and for this machine,
