@@ -1,4 +1,5 @@
-// Package cached keeps a value that another server knows, so that requests need not wait for that server.
+// Package cached caches a value that is fetched from another server, so that requests do not have to wait for
+// that server.
 package cached
 
 import (
@@ -8,29 +9,31 @@ import (
 )
 
 const (
-	// fetchPause is the least time between two fetches of one value, whatever clients ask for.
+	// fetchPause is the minimum interval between two fetches of the same value, however often clients request
+	// it.
 	fetchPause = 25 * time.Millisecond
-	// idleAge is the age beyond which Recent waits for a new fetch instead of returning the cached
-	// value, unless the last fetch failed.
+	// idleAge is the maximum age of a value that Recent returns without waiting for a new fetch. If the last
+	// fetch failed, Recent returns older values too.
 	idleAge = 5 * time.Second
 )
 
-// Value is a cached value. It is fetched in the background, once for all
-// who want it, and the last one stays in use while fetches fail.
+// Value is a cached value. It is fetched in the background, and concurrent callers share one fetch. If a
+// fetch fails, the previous value remains in use.
 type Value[T any] struct {
-	// Fetch gets the value, and must end by itself. Set it before the first use.
+	// Fetch retrieves the value. It must enforce its own timeout, and must be set before the Value is first
+	// used.
 	Fetch func() (T, error)
 
 	mu           sync.Mutex
 	value        T
-	known        bool          // a fetch has succeeded
-	err          error         // of the last fetch
-	begun, ended time.Time     // of the last fetch that has ended
-	fetching     chan struct{} // closed when the present one ends; nil if there is none
+	known        bool          // at least one fetch has succeeded
+	err          error         // error of the last fetch
+	begun, ended time.Time     // start and end times of the last completed fetch
+	fetching     chan struct{} // closed when the pending fetch completes; nil if no fetch is pending
 }
 
-// Fresh waits for a fetch that began at most maxAge before the call. It fails only if ctx ends
-// or no fetch has ever succeeded.
+// Fresh waits for a fetch that started no more than maxAge before the call, and returns the cached value. It
+// fails only if ctx is done or no fetch has ever succeeded.
 func (c *Value[T]) Fresh(ctx context.Context, maxAge time.Duration) (value T, err error) {
 	since := time.Now().Add(-maxAge)
 	c.mu.Lock()
@@ -51,9 +54,9 @@ func (c *Value[T]) Fresh(ctx context.Context, maxAge time.Duration) (value T, er
 	return c.value, nil
 }
 
-// Recent implements stale-while-revalidate for the request path, which a slow server must not
-// hold up. It returns the cached value and starts a background fetch if that is older than maxAge.
-// It blocks only if there is no value yet, or as described at idleAge.
+// Recent implements stale-while-revalidate, so that a slow server does not delay requests. It returns the
+// cached value, and starts a background fetch if the value is older than maxAge. It blocks only if there is
+// no value yet, or if the last fetch succeeded and is older than idleAge.
 func (c *Value[T]) Recent(ctx context.Context, maxAge time.Duration) (T, error) {
 	c.mu.Lock()
 	age := time.Since(c.ended)
@@ -68,7 +71,7 @@ func (c *Value[T]) Recent(ctx context.Context, maxAge time.Duration) (T, error) 
 	return c.value, nil
 }
 
-// Peek is Recent without any waiting. known is false until a fetch has succeeded.
+// Peek is like Recent, but never blocks. known is false until a fetch has succeeded.
 func (c *Value[T]) Peek(maxAge time.Duration) (value T, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,22 +81,23 @@ func (c *Value[T]) Peek(maxAge time.Duration) (value T, known bool) {
 	return c.value, c.known
 }
 
-// Last returns the value, however old; the zero value before the first fetch.
+// Last returns the cached value regardless of its age, or the zero value if no fetch has succeeded yet.
 func (c *Value[T]) Last() T {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.value
 }
 
-// Failure is the error of the last fetch.
+// Failure returns the error of the last fetch, or nil if it succeeded.
 func (c *Value[T]) Failure() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
 }
 
-// refreshLocked schedules a fetch unless one is pending, and returns a channel that is closed when
-// it ends. A pending fetch may have begun too early for the caller, which is why Fresh loops.
+// refreshLocked schedules a fetch unless one is already pending, and returns a channel that is closed when
+// the fetch completes. A pending fetch may have started too early to satisfy the caller, which is why Fresh
+// loops.
 func (c *Value[T]) refreshLocked() <-chan struct{} {
 	if c.fetching == nil {
 		c.fetching = make(chan struct{})
