@@ -289,13 +289,14 @@ func (c *Clock) tellLocked() {
 	switch {
 	case !c.told && off.Abs() > Tolerance:
 		c.told = true
-		text := "the clock of this node differs from the others and is not followed: look at its time synchronisation"
+		text := "this node's clock differs from the other nodes' clocks and is being ignored; check its time synchronisation"
 		if !c.Known() {
-			text = "two clocks differ and nobody can tell which is right: records may expire early or late; look at the time synchronisation"
+			text = "two nodes' clocks differ and there is no majority to decide which is correct; records may expire early " +
+				"or late; check time synchronisation"
 		}
 		log.Warn(text)
 	case c.told && off.Abs() < Tolerance/2:
 		c.told = false
-		log.Info("the clock of this node is right again")
+		log.Info("this node's clock is back in sync with the cluster")
 	}
 }

@@ -30,7 +30,7 @@ func OpenIn(e env.Env, dir string, log *logrus.Entry, reg prometheus.Registerer)
 	}
 	return c, reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: AheadMetric,
-		Help: "How far the wall clock of this server is ahead of the cluster's time, the median of all clocks.",
+		Help: "How far this server's wall clock is ahead of the cluster time, which is the median of all nodes' clocks.",
 	}, func() float64 {
 		if off, known := c.Off(); known {
 			return off.Seconds()
