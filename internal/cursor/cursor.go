@@ -88,7 +88,7 @@ func (c *Cursor) Int() int64 {
 // 0 for one that is cut off or too large.
 func (c *Cursor) skip(n int) {
 	if n <= 0 {
-		c.Fail("number cut short or too large")
+		c.Fail("number is truncated or too large")
 		return
 	}
 	c.buf = c.buf[n:]
@@ -108,7 +108,7 @@ func (c *Cursor) UpTo(limit uint64) uint64 {
 // appending to them cannot overwrite the next field.
 func (c *Cursor) Bytes(n uint64) []byte {
 	if n > uint64(len(c.buf)) {
-		c.Fail("cut short")
+		c.Fail("truncated data")
 		return nil
 	}
 	b := c.buf[:n:n]
@@ -142,7 +142,7 @@ func (c *Cursor) Text(n int) string {
 func (c *Cursor) Count(width int) int {
 	n := c.Uint()
 	if n > uint64(len(c.buf)/width) {
-		c.Fail("count beyond the data")
+		c.Fail("element count exceeds the remaining data")
 		return 0
 	}
 	return int(n)
