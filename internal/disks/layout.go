@@ -84,9 +84,11 @@ func Read(home string) (*Layout, error) {
 	r := new(record)
 	switch err := json.Unmarshal(raw, r); {
 	case err != nil:
-		return nil, fmt.Errorf("%s is damaged (%w): remove it and list all disks in replica.data_dirs", path, err)
+		return nil, fmt.Errorf("%s is damaged (%w); remove it and list all disks in replica.data_dirs", path, err)
 	case r.Format > format:
-		return nil, fmt.Errorf("%s has format %d, this build knows up to %d: start the node with the newer release", path, r.Format, format)
+		return nil, fmt.Errorf(
+			"%s has format %d, but this build supports formats up to %d; start the node with the newer release", path,
+			r.Format, format)
 	case r.Format < 1 || len(r.Disks) == 0 || r.Disks[0].Tag != HomeTag || r.Replicas == nil:
 		return nil, fmt.Errorf("%s is damaged: remove it and list all disks in replica.data_dirs", path)
 	}

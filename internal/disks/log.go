@@ -39,7 +39,8 @@ func logTarget(home, logDir string, used bool) (string, error) {
 	linked, notLink := fsys.Readlink(link)
 	if logDir == "" || sameDir(home, logDir) {
 		if notLink == nil && used && !holdsFiles(link) {
-			return "", fmt.Errorf("%s is a link to %s, where there is no raft log: mount that disk, or set replica.log_dir to where the log is", link, linked)
+			return "", fmt.Errorf("%s is a link to %s, which contains no raft log: mount that disk, or set replica.log_dir "+
+				"to the location of the log", link, linked)
 		}
 		return "", nil
 	}
@@ -55,11 +56,15 @@ func logTarget(home, logDir string, used bool) (string, error) {
 		link = linked
 		fallthrough
 	case holdsFiles(link):
-		return "", fmt.Errorf("replica.log_dir is %s, but the raft log is in %s: while the server is stopped, move that directory to %s", logDir, link, target)
+		return "", fmt.Errorf(
+			"replica.log_dir is %s, but the raft log is in %s: stop the server and move that directory to %s", logDir, link,
+			target)
 	case used && !holdsFiles(target):
-		return "", fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server, start it, and run node replace with its address", target)
+		return "", fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk. If the disk is lost, empty "+
+			"all of this server's directories, start the server, and run `node replace` with its address", target)
 	case !used && holdsFiles(target):
-		return "", fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is right and mounted, or remove that log", target, home)
+		return "", fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is "+
+			"correct and mounted, or remove that log", target, home)
 	case errors.Is(missing, fs.ErrNotExist):
 		return "", fmt.Errorf("replica.log_dir: %s does not exist: mount the disk and create the directory", logDir)
 	}

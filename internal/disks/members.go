@@ -40,7 +40,7 @@ func readLabel(dir string) (b label, err error) {
 		return b, fmt.Errorf("%s is damaged: %w", path, err)
 	}
 	if b.Format != format {
-		return b, fmt.Errorf("%s has format %d, this build knows %d", path, b.Format, format)
+		return b, fmt.Errorf("%s has format %d, but this build supports only format %d", path, b.Format, format)
 	}
 	return b, nil
 }
@@ -55,7 +55,7 @@ func (l *Layout) Present(d Disk) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s has no %s: the disk is not mounted, or has been replaced", d.Dir, labelFile)
 	case err == nil && b.DiskID != d.ID:
-		return fmt.Errorf("%s holds another disk, of node %v", d.Dir, b.NodeID)
+		return fmt.Errorf("%s holds a different disk, which belongs to node %v", d.Dir, b.NodeID)
 	}
 	return err
 }
@@ -65,7 +65,8 @@ func (l *Layout) Probe(d Disk) error {
 	if err := l.Present(d); err != nil || d.Tag == HomeTag {
 		return err
 	}
-	err := durable.ReplaceFile(filepath.Join(d.Dir, probeFile), []byte("The server writes this file to find out whether the disk works.\n"))
+	err := durable.ReplaceFile(filepath.Join(d.Dir, probeFile),
+		[]byte("The server writes this file to check that the disk is writable.\n"))
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return nil
 	}
@@ -78,12 +79,12 @@ var validTag = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 func parse(text string) (d Disk, err error) {
 	if tag, dir, found := strings.Cut(text, ":"); found && !strings.ContainsRune(tag, filepath.Separator) {
 		if !validTag.MatchString(tag) {
-			return d, fmt.Errorf("%q is no tag for a disk: use up to 64 letters, digits, dots, dashes and underscores", tag)
+			return d, fmt.Errorf("%q is not a valid disk tag: use up to 64 letters, digits, dots, dashes and underscores", tag)
 		}
 		d.Tag, text = tag, dir
 	}
 	if text == "" {
-		return d, errors.New("the directory of a disk is empty")
+		return d, errors.New("the path of a disk must not be empty")
 	}
 	d.Dir, err = filepath.Abs(text)
 	return d, err
@@ -116,7 +117,7 @@ func (l *Layout) Add(text string) (added Disk, err error) {
 		return d, err
 	}
 	if !strings.HasSuffix(strings.TrimRight(text, "/"), d.Dir) {
-		return d, fmt.Errorf("%q is no plain absolute path", text)
+		return d, fmt.Errorf("%q is not a clean absolute path", text)
 	}
 	err = l.edit(func(r *record) error {
 		l.follow(r, d.Dir)
@@ -126,12 +127,13 @@ func (l *Layout) Add(text string) (added Disk, err error) {
 		}
 		switch old, missing := &r.Disks[i], l.Present(r.Disks[i]); {
 		case missing == nil && d.Tag != "" && d.Tag != old.Tag:
-			return fmt.Errorf("%s is the disk %s already", d.Dir, old.Tag)
+			return fmt.Errorf("%s is already in use as disk %s", d.Dir, old.Tag)
 		case missing == nil:
 			old.Removed = false
 			return nil
 		case !old.Removed:
-			return fmt.Errorf("%w. Mount it, or give its replicas up with `node remove_disk NODE %s --give-up --yes` and add it again", missing, old.Tag)
+			return fmt.Errorf("%w. Mount the disk, or abandon its replicas with `node remove_disk NODE %s --give-up --yes` "+
+				"and then add it again", missing, old.Tag)
 		}
 		return l.add(r, d)
 	})
@@ -150,7 +152,7 @@ func (l *Layout) add(r *record, d Disk) error {
 	})
 	taken := func(tag string) bool { return slices.ContainsFunc(r.Disks, func(o Disk) bool { return o.Tag == tag }) }
 	if taken(d.Tag) {
-		return fmt.Errorf("the tag %s is that of another disk", d.Tag)
+		return fmt.Errorf("the tag %s is already used by another disk", d.Tag)
 	}
 	if d.Tag == "" {
 		d.Tag = filepath.Base(d.Dir)
@@ -160,7 +162,7 @@ func (l *Layout) add(r *record, d Disk) error {
 	}
 	for _, o := range r.Disks {
 		if o.Dir == d.Dir {
-			return fmt.Errorf("%s is the place of the disk %s, which still has replicas", d.Dir, o.Tag)
+			return fmt.Errorf("%s is the directory of disk %s, which still has replicas", d.Dir, o.Tag)
 		}
 	}
 	b, err := l.labelled(d.Dir)
@@ -168,7 +170,7 @@ func (l *Layout) add(r *record, d Disk) error {
 		return err
 	}
 	if i := slices.IndexFunc(r.Disks, func(o Disk) bool { return o.ID == b.DiskID }); i >= 0 {
-		return fmt.Errorf("%s is the disk %s at %s, or a copy of it", d.Dir, r.Disks[i].Tag, r.Disks[i].Dir)
+		return fmt.Errorf("%s is the same as disk %s at %s, or is a copy of it", d.Dir, r.Disks[i].Tag, r.Disks[i].Dir)
 	}
 	d.ID = b.DiskID
 	r.Disks = append(r.Disks, d)
@@ -184,7 +186,8 @@ func (l *Layout) labelled(dir string) (label, error) {
 	b, err := readLabel(dir)
 	switch {
 	case err == nil && b.NodeID != l.node:
-		return b, fmt.Errorf("%s belongs to node %v, and %s is node %v: check that node.dir is right and mounted, or empty %s to use it here",
+		return b, fmt.Errorf("%s belongs to node %v, but %s is the directory of node %v: check that node.dir is correct "+
+			"and mounted, or empty %s to use it for this node",
 			dir, b.NodeID, l.home, l.node, dir)
 	case !errors.Is(err, fs.ErrNotExist):
 		return b, err
@@ -199,7 +202,7 @@ func (l *Layout) labelled(dir string) (label, error) {
 	for _, e := range entries {
 		// The raft log may share a disk with replicas.
 		if !slices.Contains([]string{"lost+found", identity.RaftDir, labelFile + durable.TmpSuffix}, e.Name()) {
-			return b, fmt.Errorf("%s is not empty (it holds %s): a new disk needs a directory of its own", dir, e.Name())
+			return b, fmt.Errorf("%s is not empty (it contains %s): a new disk needs its own directory", dir, e.Name())
 		}
 	}
 	b = label{Format: format, NodeID: l.node, DiskID: identity.ID(1 + rand.Int64N(1<<62))}
@@ -217,7 +220,7 @@ func (l *Layout) Remove(tag string, lost bool) error {
 			return fmt.Errorf("the node has no disk %q", tag)
 		}
 		if r.Disks[i].Removed = true; !slices.ContainsFunc(r.Disks, func(d Disk) bool { return !d.Removed }) {
-			return fmt.Errorf("%s is the last disk of the node: add another one first", tag)
+			return fmt.Errorf("%s is the last disk of the node: add another disk first", tag)
 		}
 		maps.DeleteFunc(r.Replicas, func(_ string, p Place) bool { return lost && p.Disk == tag })
 		return nil
