@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// Check returns the error with which PlaceLog or Open would refuse the directories of a node, and
-// otherwise the listed directories that are new to it. It writes nothing. A known disk that has failed
-// is no error, since the node starts without it.
+// Check validates a node's directories without writing anything. It returns the error that PlaceLog or Open
+// would return or, if there is none, the listed directories that would be added as new disks. A known disk
+// that has failed is not an error, because the node can start without it.
 func Check(home, logDir string, listed []string) (added []string, _ error) {
 	id, err := identity.Peek(home)
 	if err != nil {
@@ -36,7 +36,7 @@ func Check(home, logDir string, listed []string) (added []string, _ error) {
 	return added, nil
 }
 
-// sameDir reports whether two paths lead to one directory, or will once that has been created.
+// sameDir reports whether two paths refer to the same directory. The directory does not have to exist yet.
 func sameDir(a, b string) bool {
 	absA, errA := filepath.Abs(a)
 	absB, errB := filepath.Abs(b)

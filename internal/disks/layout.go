@@ -1,9 +1,9 @@
-// Package disks records which disks a replica server has, and which replica lies on which.
+// Package disks records the disks of a replica server, and the disk on which each replica is stored.
 //
-// The record is disks.json in the node's directory. Each other disk carries a label, disk.json,
-// with the ids of the node and of the disk. A recorded disk whose label cannot be read has failed or
-// is not mounted, and is never taken for an empty one. A node that keeps all in its own directory
-// has neither file. See docs/design/0036-several-disks.md.
+// The layout is stored in disks.json in the node's directory. Every other disk has a label file, disk.json,
+// that contains the node id and the disk id. If the label of a recorded disk cannot be read, the disk is
+// considered failed or unmounted; it is never treated as empty. A node that stores everything in its own
+// directory has neither file. See docs/design/0036-several-disks.md.
 package disks
 
 import (
@@ -23,28 +23,31 @@ import (
 )
 
 const (
-	// HomeTag names the disk that is the node's own directory.
+	// HomeTag is the disk tag of the node's own directory.
 	HomeTag = "data"
-	// format is that of disks.json and disk.json.
+	// format is the format version of disks.json and disk.json.
 	format = 1
 )
 
-// Disk is a directory for replicas.
+// Disk is a directory in which replicas are stored.
 type Disk struct {
 	Tag string `json:"tag"`
-	// ID and Dir are left out for the node's own directory, which may be moved.
+	// ID and Dir are omitted for the node's own directory, so that it can be moved.
 	ID  identity.ID `json:"id,omitzero"`
 	Dir string      `json:"dir,omitempty"`
-	// Removed means that the disk takes no replicas, and that those on it are to be moved away.
+	// Removed means that the disk accepts no new replicas, and that its existing replicas must be moved
+	// elsewhere.
 	Removed bool `json:"removed,omitempty"`
 }
 
-// Place says where a replica lies.
+// Place records where a replica is stored.
 type Place struct {
-	Disk string `json:"disk"` // tag
-	// TableNumber completes the name of the replica, so that it can be reported without its disk.
+	Disk string `json:"disk"` // tag of the disk
+	// TableNumber is the part of the replica's identity that its directory name lacks. It lets the node report
+	// the replica even if the disk is unavailable.
 	TableNumber int64 `json:"table_number"`
-	// Leftover is the tag of a disk with a copy that a move has made obsolete, or has not completed.
+	// Leftover is the tag of a disk that holds an obsolete or incomplete copy of the replica, left by a move
+	// between disks.
 	Leftover string `json:"leftover,omitempty"`
 }
 
@@ -52,26 +55,27 @@ type Place struct {
 type record struct {
 	Format   int              `json:"format"`
 	Disks    []Disk           `json:"disks"`    // the node's own directory comes first
-	Replicas map[string]Place `json:"replicas"` // by the name of the replica's directory
+	Replicas map[string]Place `json:"replicas"` // keyed by the name of the replica's directory
 }
 
-// Layout is the record of one node. It is safe for concurrent use, and reading it never waits for a disk.
+// Layout holds a node's disks and the locations of its replicas. It is safe for concurrent use, and reads
+// never block on disk I/O.
 type Layout struct {
 	home    string
 	node    identity.ID
-	dryRun  bool // new disks get no label
+	dryRun  bool // do not write labels to new disks
 	editing sync.Mutex
-	now     atomic.Pointer[record] // replaced as a whole
+	now     atomic.Pointer[record] // copy-on-write
 }
 
-// Single returns the layout of a node that has only its own directory.
+// Single returns the layout of a node whose only disk is its own directory.
 func Single(home string) *Layout {
 	l := &Layout{home: home}
 	l.now.Store(&record{Format: format, Disks: []Disk{{Tag: HomeTag}}, Replicas: map[string]Place{}})
 	return l
 }
 
-// Read returns the layout that is recorded in the directory of a node. It changes nothing.
+// Read loads the layout from a node's directory. It does not modify any file.
 func Read(home string) (*Layout, error) {
 	l, path := Single(home), filepath.Join(home, identity.DisksFile)
 	raw, err := fsys.ReadFile(path)
@@ -96,9 +100,9 @@ func Read(home string) (*Layout, error) {
 	return l, nil
 }
 
-// Open reads the layout of a node that starts, and adds the listed disks that are new to it. Each
-// is written "DIR" or "TAG:DIR". If the first disks are added in this way and the node's own
-// directory is not among them, that counts as removed.
+// Open loads the layout when a node starts, and adds any listed disks that are not yet recorded. Each disk
+// has the form "DIR" or "TAG:DIR". If the node had no other disks before and its own directory is not listed,
+// that directory is marked as removed.
 func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	l, err := Read(home)
 	if err != nil {
@@ -111,7 +115,7 @@ func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	return l, l.edit(func(r *record) error { return l.enlist(r, listed) })
 }
 
-// enlist enters the listed disks into r.
+// enlist adds the listed disks to r.
 func (l *Layout) enlist(r *record, listed []string) (err error) {
 	wanted := make([]Disk, len(listed))
 	for i, text := range listed {
@@ -133,7 +137,7 @@ func (l *Layout) enlist(r *record, listed []string) (err error) {
 	return nil
 }
 
-// edit changes a copy of the record, and makes that durable before it takes effect.
+// edit applies change to a copy of the record, persists the copy, and only then publishes it.
 func (l *Layout) edit(change func(*record) error) error {
 	l.editing.Lock()
 	defer l.editing.Unlock()
@@ -164,14 +168,14 @@ func writeJSON(path string, v any) error {
 	return durable.ReplaceFile(path, append(raw, '\n'))
 }
 
-// Disks lists the disks, also the removed ones. The node's own directory comes first.
+// Disks returns all disks, including removed ones. The node's own directory comes first.
 func (l *Layout) Disks() []Disk {
 	all := slices.Clone(l.now.Load().Disks)
 	all[0].Dir = l.home
 	return all
 }
 
-// Disk returns the disk of a tag.
+// Disk returns the disk with the given tag.
 func (l *Layout) Disk(tag string) (_ Disk, found bool) {
 	all := l.Disks()
 	if i := slices.IndexFunc(all, func(d Disk) bool { return d.Tag == tag }); i >= 0 {
@@ -180,20 +184,20 @@ func (l *Layout) Disk(tag string) (_ Disk, found bool) {
 	return Disk{}, false
 }
 
-// Place returns where a replica lies, by the name of its directory.
+// Place returns the location of the replica with the given directory name.
 func (l *Layout) Place(replica string) (_ Place, found bool) {
 	p, found := l.now.Load().Replicas[replica]
 	return p, found
 }
 
-// Holds reports whether any replica lies on the disk of a tag.
+// Holds reports whether any replica is stored on the disk with the given tag.
 func (l *Layout) Holds(tag string) bool { return l.now.Load().uses(tag) }
 
-// Places returns where all replicas lie. The map must not be changed.
+// Places returns the locations of all replicas. The caller must not modify the map.
 func (l *Layout) Places() map[string]Place { return l.now.Load().Replicas }
 
-// EditPlaces durably changes where replicas lie, unless change returns an error. It runs beside no
-// other change of the layout.
+// EditPlaces lets change modify the replica locations, and persists the result unless change returns an
+// error. It is serialised with all other changes to the layout.
 func (l *Layout) EditPlaces(change func(map[string]Place) error) error {
 	return l.edit(func(r *record) error { return change(r.Replicas) })
 }

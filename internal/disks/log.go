@@ -11,10 +11,12 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// PlaceLog makes the raft directory of a node a symbolic link to that in logDir, unless logDir is
-// empty. All paths, including those that the log itself records, thus stay the same wherever it lies.
+// PlaceLog makes the node's raft directory a symbolic link to the raft directory in logDir. It creates no
+// link if logDir is empty. Because of the link, all paths are independent of where the log is stored,
+// including the paths that the log itself records.
 //
-// used says that the node has run before. Its log must then exist, and is never moved.
+// used indicates that the node has run before. In that case the log must already exist, and PlaceLog never
+// moves it.
 func PlaceLog(home, logDir string, used bool) error {
 	target, err := logTarget(home, logDir, used)
 	if err != nil || target == "" {
@@ -33,7 +35,7 @@ func PlaceLog(home, logDir string, used bool) error {
 	return durable.SyncDir(home)
 }
 
-// logTarget returns the directory that PlaceLog has to link to, or "" if the log is in its place.
+// logTarget returns the directory that PlaceLog must link to, or "" if no new link is needed.
 func logTarget(home, logDir string, used bool) (string, error) {
 	link := filepath.Join(home, identity.RaftDir)
 	linked, notLink := fsys.Readlink(link)
@@ -71,7 +73,7 @@ func logTarget(home, logDir string, used bool) (string, error) {
 	return target, nil
 }
 
-// LogHome returns the directory that holds the raft directory of a node.
+// LogHome returns the parent of a node's raft directory, following the link that PlaceLog creates.
 func LogHome(home string) string {
 	if target, err := fsys.Readlink(filepath.Join(home, identity.RaftDir)); err == nil && filepath.IsAbs(target) && filepath.Base(target) == identity.RaftDir {
 		return filepath.Dir(target)
@@ -80,6 +82,6 @@ func LogHome(home string) string {
 }
 
 func holdsFiles(dir string) bool {
-	entries, _ := fsys.ReadDir(dir) // what cannot be read is of no use either
+	entries, _ := fsys.ReadDir(dir) // treat an unreadable directory as empty
 	return len(entries) > 0
 }

@@ -45,7 +45,8 @@ func readLabel(dir string) (b label, err error) {
 	return b, nil
 }
 
-// Present returns nil if d is where the record says, and otherwise why not.
+// Present checks that disk d is mounted at its recorded directory, and returns an error that explains the
+// problem if it is not.
 func (l *Layout) Present(d Disk) error {
 	if d.Tag == HomeTag {
 		return nil
@@ -60,7 +61,7 @@ func (l *Layout) Present(d Disk) error {
 	return err
 }
 
-// Probe is Present, and also writes to the disk. A disk that is merely full passes.
+// Probe is like Present, but also checks that the disk is writable. A full disk is not treated as an error.
 func (l *Layout) Probe(d Disk) error {
 	if err := l.Present(d); err != nil || d.Tag == HomeTag {
 		return err
@@ -75,7 +76,7 @@ func (l *Layout) Probe(d Disk) error {
 
 var validTag = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 
-// parse reads "DIR" or "TAG:DIR".
+// parse parses a disk specification of the form "DIR" or "TAG:DIR".
 func parse(text string) (d Disk, err error) {
 	if tag, dir, found := strings.Cut(text, ":"); found && !strings.ContainsRune(tag, filepath.Separator) {
 		if !validTag.MatchString(tag) {
@@ -92,7 +93,7 @@ func parse(text string) (d Disk, err error) {
 
 func (l *Layout) isHome(dir string) bool { return sameDir(l.home, dir) }
 
-// index returns which of the recorded disks is at dir, or -1.
+// index returns the index in r.Disks of the disk at dir, or -1.
 func (l *Layout) index(r *record, dir string) int {
 	if l.isHome(dir) {
 		return 0
@@ -100,7 +101,7 @@ func (l *Layout) index(r *record, dir string) int {
 	return slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Dir == dir })
 }
 
-// follow notes the new place of a recorded disk that is now mounted at dir.
+// follow updates the path of a recorded disk that has been remounted at dir.
 func (l *Layout) follow(r *record, dir string) {
 	b, err := readLabel(dir)
 	i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.ID == b.DiskID })
@@ -109,8 +110,8 @@ func (l *Layout) follow(r *record, dir string) {
 	}
 }
 
-// Add takes a directory, written "DIR" or "TAG:DIR", into use. It must be empty or a disk that this
-// node has used before.
+// Add adds a disk, specified as "DIR" or "TAG:DIR". The directory must be empty, or be a disk that this node
+// has used before.
 func (l *Layout) Add(text string) (added Disk, err error) {
 	d, err := parse(text)
 	if err != nil {
@@ -143,10 +144,10 @@ func (l *Layout) Add(text string) (added Disk, err error) {
 	return l.Disks()[l.index(l.now.Load(), d.Dir)], nil
 }
 
-// add labels a new disk and enters it into r. The label comes first, so a crash in between leaves a
-// disk that can be added again.
+// add labels a new disk and adds it to r. The label is written first, so that the disk can be added again
+// after a crash between the two steps.
 func (l *Layout) add(r *record, d Disk) error {
-	// A removed disk that is empty gives up its directory and its tag.
+	// The directory and the tag of a removed disk can be reused once it holds no replicas.
 	r.Disks = slices.DeleteFunc(r.Disks, func(o Disk) bool {
 		return o.Removed && o.Tag != HomeTag && (o.Dir == d.Dir || o.Tag == d.Tag) && !r.uses(o.Tag)
 	})
@@ -181,7 +182,8 @@ func (r *record) uses(tag string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.Replicas)), func(p Place) bool { return p.Disk == tag })
 }
 
-// labelled returns the label of a directory that belongs to this node, and gives an empty one its label.
+// labelled returns the label of dir, which must belong to this node. If dir is empty, labelled creates the
+// label.
 func (l *Layout) labelled(dir string) (label, error) {
 	b, err := readLabel(dir)
 	switch {
@@ -212,7 +214,7 @@ func (l *Layout) labelled(dir string) (label, error) {
 	return b, errors.Join(writeJSON(filepath.Join(dir, labelFile), b), durable.SyncDir(filepath.Dir(dir)))
 }
 
-// Remove marks a disk as removed. If lost is set, the record also forgets the replicas on it.
+// Remove marks a disk as removed. If lost is set, it also deletes the disk's replicas from the layout.
 func (l *Layout) Remove(tag string, lost bool) error {
 	return l.edit(func(r *record) error {
 		i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Tag == tag })
