@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// ExplainReadOnly adds advice to the error of a write to a read-only file system, and returns other
-// errors as they are. The packaged services see every directory but their own as read-only, so the
-// bare error sends an operator to a disk that is in order.
+// ExplainReadOnly adds advice to an error caused by a read-only file system, and returns other errors
+// unchanged. The packaged systemd services can write only to their own directories, so without the advice an
+// operator would suspect a healthy disk.
 func ExplainReadOnly(err error) error {
 	if !errors.Is(err, syscall.EROFS) {
 		return err
