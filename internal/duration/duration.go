@@ -1,4 +1,4 @@
-// Package duration reads lengths of time as people write them.
+// Package duration parses human-readable durations.
 package duration
 
 import (
@@ -10,12 +10,12 @@ import (
 
 var daysOrWeeks = regexp.MustCompile(`[\d.]+[dw]`)
 
-// Parse reads a length of time that has a unit. It takes what time.ParseDuration does, and also days and weeks,
-// as in 7d, 1d12h, 1.5d or 4w.
+// Parse parses a duration with a unit. It accepts the syntax of time.ParseDuration, plus days and weeks, as
+// in 7d, 1d12h, 1.5d or 4w.
 func Parse(text string) (time.Duration, error) {
 	return time.ParseDuration(daysOrWeeks.ReplaceAllStringFunc(text, func(part string) string {
 		number, unit := part[:len(part)-1], part[len(part)-1]
-		days, err := time.ParseDuration(number + "h") // an hour for each, which is exact where a float is not
+		days, err := time.ParseDuration(number + "h") // parse as hours and scale below, to avoid floating-point rounding
 		hours := map[byte]time.Duration{'d': 24, 'w': 7 * 24}[unit]
 		if err != nil || days > math.MaxInt64/hours {
 			return part
@@ -24,8 +24,8 @@ func Parse(text string) (time.Duration, error) {
 	}))
 }
 
-// InUnits converts a duration such as 2h to a plain number of units, for a flag or setting that takes one. Any other
-// text is returned as it is, and so is a duration that would have to be rounded.
+// InUnits converts a duration such as 2h to a whole number of the given unit, for a flag or setting that
+// expects a plain number. It returns text unchanged if it is not a duration or would have to be rounded.
 func InUnits(text string, unit time.Duration) string {
 	if d, err := Parse(text); err == nil && d%unit == 0 {
 		return strconv.FormatInt(int64(d/unit), 10)

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// InSetting converts a duration with a unit, such as 7d, to the number that the servers expect for a table's
-// setting. Any other value is returned as it is.
+// InSetting converts a duration with a unit, such as 7d, to the plain number that the servers expect for the
+// named table setting. Any other value is returned unchanged.
 func InSetting(name, value string) string {
 	s := setting.Find(name)
 	switch {
@@ -27,8 +27,9 @@ func InSetting(name, value string) string {
 	return value
 }
 
-// TTL reads a number of seconds, or what Parse takes. Only a plain 0 yields zero, which means no expiry; a duration
-// below one second is refused rather than rounded to it. The upper bound comes from the protocol's 32-bit field.
+// TTL parses a time to live, given either as a number of seconds or in the syntax of Parse. Only a plain 0
+// yields zero, which means no expiry; a duration below one second is rejected rather than rounded down to
+// zero. The upper bound comes from the protocol's 32-bit field.
 func TTL(text string) (_ time.Duration, ok bool) {
 	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n >= 0 {
 		return time.Duration(n) * time.Second, true
