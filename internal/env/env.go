@@ -1,5 +1,5 @@
-// Package env is what a server takes from its machine: the network, the clock, a source of random
-// numbers and the file system. They are the real ones unless a test supplies others; see
+// Package env abstracts a server's environment: the network, the clock, a source of random numbers and the
+// file system. The real implementations are used unless a test substitutes its own; see
 // docs/internals/simulation.md.
 package env
 
@@ -14,12 +14,13 @@ import (
 	"github.com/arionkv/arion/internal/resolver"
 )
 
-// Env is the environment of one server. A nil field stands for the real thing, so the zero Env is
-// the machine that the process runs on.
+// Env is the environment of one server. A nil field selects the real implementation, so the zero Env is the
+// machine on which the process runs.
 type Env struct {
 	Network Network
 	Clock   Clock
-	// Random draws the ids of the node and of its lives. It must be safe for concurrent use.
+	// Random generates the node id, and the id of each run of the node (identity.Life). It must be safe for
+	// concurrent use.
 	Random mathrand.Source
 }
 
@@ -30,17 +31,18 @@ type Network interface {
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Clock describes how a machine's clocks differ from those of package time.
+// Clock describes how a simulated machine's clocks deviate from the clocks of package time.
 type Clock interface {
 	// Running converts a recent result of time.Now to the machine's monotonic clock.
 	Running(now time.Time) time.Time
-	// Span returns the time that passes, by package time, while the machine counts d.
+	// Span converts d, measured by the machine's clock, to the equivalent duration on the clock of package
+	// time.
 	Span(d time.Duration) time.Duration
-	// WallOffset is how far the machine's wall clock is ahead of its monotonic clock.
+	// WallOffset returns how far the machine's wall clock is ahead of its monotonic clock.
 	WallOffset() time.Duration
 }
 
-// Listen accepts TCP connections at address.
+// Listen opens a TCP listener on address.
 func (e Env) Listen(address string) (net.Listener, error) {
 	if e.Network != nil {
 		return e.Network.Listen("tcp", address)
@@ -56,7 +58,7 @@ func (e Env) ListenPacket(address string) (net.PacketConn, error) {
 	return net.ListenPacket("udp", address)
 }
 
-// Dial is net.Dialer.DialContext.
+// Dial behaves like net.Dialer.DialContext.
 func (e Env) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if e.Network != nil {
 		return e.Network.Dial(ctx, network, address)
@@ -64,8 +66,8 @@ func (e Env) Dial(ctx context.Context, network, address string) (net.Conn, error
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// DialPeer is Dial for a server of the same cluster. While the name service is slow or fails, it uses the last known
-// addresses of the host.
+// DialPeer is like Dial, for connections to other servers of the cluster. If DNS is slow or failing, it uses
+// the host's last known addresses.
 func (e Env) DialPeer(ctx context.Context, network, address string) (net.Conn, error) {
 	if e.Network != nil {
 		return e.Network.Dial(ctx, network, address)
@@ -80,7 +82,8 @@ func (e Env) DialTimeout(network, address string, timeout time.Duration) (net.Co
 	return e.DialPeer(ctx, network, address)
 }
 
-// Now reads the machine's monotonic clock. Compare the result only with others of Now or Running.
+// Now reads the machine's monotonic clock. The result is comparable only with other results of Now or
+// Running.
 func (e Env) Now() time.Time { return e.Running(time.Now()) }
 
 // Running converts a recent result of time.Now to the machine's monotonic clock.
@@ -91,7 +94,7 @@ func (e Env) Running(now time.Time) time.Time {
 	return now
 }
 
-// Span returns the duration for a timer that is to last d by the machine's clock.
+// Span returns the duration to pass to a timer that should fire after d has elapsed on the machine's clock.
 func (e Env) Span(d time.Duration) time.Duration {
 	if e.Clock != nil {
 		return e.Clock.Span(d)
@@ -99,8 +102,8 @@ func (e Env) Span(d time.Duration) time.Duration {
 	return d
 }
 
-// Uint64 draws a random number. The real source is the kernel, so that clones of one running
-// machine do not draw the same.
+// Uint64 returns a random number. By default it reads from the kernel, so that clones of a running virtual
+// machine do not generate the same numbers.
 func (e Env) Uint64() uint64 {
 	if e.Random != nil {
 		return e.Random.Uint64()
