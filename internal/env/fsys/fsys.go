@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-// OpenFile is os.OpenFile.
+// OpenFile is like os.OpenFile, but also supports simulated file systems.
 func OpenFile(path string, flag int, perm fs.FileMode) (File, error) {
 	if m := at(path); m != nil {
 		return m.OpenFile(path, flag, perm)
@@ -24,15 +24,15 @@ func OpenFile(path string, flag int, perm fs.FileMode) (File, error) {
 	return f, nil
 }
 
-// Open is os.Open.
+// Open is like os.Open, but also supports simulated file systems.
 func Open(path string) (File, error) { return OpenFile(path, os.O_RDONLY, 0) }
 
-// Create is os.Create.
+// Create is like os.Create, but also supports simulated file systems.
 func Create(path string) (File, error) {
 	return OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o666)
 }
 
-// ReadFile is os.ReadFile.
+// ReadFile is like os.ReadFile, but also supports simulated file systems.
 func ReadFile(path string) ([]byte, error) {
 	if !Simulated(path) {
 		return os.ReadFile(path)
@@ -45,7 +45,7 @@ func ReadFile(path string) ([]byte, error) {
 	return content, errors.Join(err, f.Close())
 }
 
-// WriteFile is os.WriteFile.
+// WriteFile is like os.WriteFile, but also supports simulated file systems.
 func WriteFile(path string, content []byte, perm fs.FileMode) error {
 	f, err := OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, perm)
 	if err != nil {
@@ -55,7 +55,7 @@ func WriteFile(path string, content []byte, perm fs.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// Stat is os.Stat.
+// Stat is like os.Stat, but also supports simulated file systems.
 func Stat(path string) (fs.FileInfo, error) {
 	if m := at(path); m != nil {
 		return m.Stat(path)
@@ -63,7 +63,7 @@ func Stat(path string) (fs.FileInfo, error) {
 	return os.Stat(path)
 }
 
-// ReadDir is os.ReadDir.
+// ReadDir is like os.ReadDir, but also supports simulated file systems.
 func ReadDir(path string) ([]fs.DirEntry, error) {
 	if m := at(path); m != nil {
 		return m.ReadDir(path)
@@ -71,7 +71,7 @@ func ReadDir(path string) ([]fs.DirEntry, error) {
 	return os.ReadDir(path)
 }
 
-// Mkdir is os.Mkdir.
+// Mkdir is like os.Mkdir, but also supports simulated file systems.
 func Mkdir(path string, perm fs.FileMode) error {
 	if m := at(path); m != nil {
 		return m.Mkdir(path, perm)
@@ -79,7 +79,7 @@ func Mkdir(path string, perm fs.FileMode) error {
 	return os.Mkdir(path, perm)
 }
 
-// MkdirAll is os.MkdirAll.
+// MkdirAll is like os.MkdirAll, but also supports simulated file systems.
 func MkdirAll(path string, perm fs.FileMode) error {
 	if !Simulated(path) {
 		return os.MkdirAll(path, perm)
@@ -96,7 +96,7 @@ func MkdirAll(path string, perm fs.FileMode) error {
 	return err
 }
 
-// MkdirTemp is os.MkdirTemp.
+// MkdirTemp is like os.MkdirTemp, but also supports simulated file systems.
 func MkdirTemp(dir, pattern string) (string, error) {
 	if !Simulated(dir) {
 		return os.MkdirTemp(dir, pattern)
@@ -106,7 +106,7 @@ func MkdirTemp(dir, pattern string) (string, error) {
 	return path, Mkdir(path, 0o700)
 }
 
-// Remove is os.Remove.
+// Remove is like os.Remove, but also supports simulated file systems.
 func Remove(path string) error {
 	if m := at(path); m != nil {
 		return m.Remove(path)
@@ -114,14 +114,14 @@ func Remove(path string) error {
 	return os.Remove(path)
 }
 
-// RemoveAll is os.RemoveAll.
+// RemoveAll is like os.RemoveAll, but also supports simulated file systems.
 func RemoveAll(path string) error {
 	if !Simulated(path) {
 		return os.RemoveAll(path)
 	}
 	err := Remove(path)
 	if errors.Is(err, syscall.ENOTEMPTY) {
-		entries, _ := ReadDir(path) // the second Remove tells
+		entries, _ := ReadDir(path) // if this fails, the second Remove returns an error
 		for _, e := range entries {
 			if err := RemoveAll(filepath.Join(path, e.Name())); err != nil {
 				return err
@@ -135,7 +135,7 @@ func RemoveAll(path string) error {
 	return err
 }
 
-// Rename is os.Rename.
+// Rename is like os.Rename, but also supports simulated file systems.
 func Rename(from, to string) error {
 	switch m := at(from); {
 	case m != at(to):
@@ -146,7 +146,7 @@ func Rename(from, to string) error {
 	return os.Rename(from, to)
 }
 
-// Symlink is os.Symlink.
+// Symlink is like os.Symlink, but also supports simulated file systems.
 func Symlink(target, path string) error {
 	if m := at(path); m != nil {
 		return m.Symlink(target, path)
@@ -154,7 +154,7 @@ func Symlink(target, path string) error {
 	return os.Symlink(target, path)
 }
 
-// Readlink is os.Readlink.
+// Readlink is like os.Readlink, but also supports simulated file systems.
 func Readlink(path string) (string, error) {
 	if m := at(path); m != nil {
 		return m.Readlink(path)
@@ -162,8 +162,8 @@ func Readlink(path string) (string, error) {
 	return os.Readlink(path)
 }
 
-// Space returns the size in bytes of the file system that holds path, and how much of it is free.
-// Free blocks that are reserved for root count as neither.
+// Space returns the capacity and the available space, in bytes, of the file system that contains path. Both
+// values exclude free blocks that are reserved for root.
 func Space(path string) (capacity, available int64, _ error) {
 	if m := at(path); m != nil {
 		capacity, available = m.Space()
@@ -172,7 +172,7 @@ func Space(path string) (capacity, available int64, _ error) {
 	return realSpace(path)
 }
 
-// DirFS is os.DirFS.
+// DirFS is like os.DirFS, but also supports simulated file systems.
 func DirFS(dir string) fs.FS { return dirFS(dir) }
 
 type dirFS string
@@ -183,7 +183,7 @@ func (d dirFS) Open(name string) (fs.File, error)          { return Open(d.path(
 func (d dirFS) Stat(name string) (fs.FileInfo, error)      { return Stat(d.path(name)) }
 func (d dirFS) ReadDir(name string) ([]fs.DirEntry, error) { return ReadDir(d.path(name)) }
 
-// WalkDir is filepath.WalkDir.
+// WalkDir is like filepath.WalkDir, but also supports simulated file systems.
 func WalkDir(root string, visit fs.WalkDirFunc) error {
 	if !Simulated(root) {
 		return filepath.WalkDir(root, visit)

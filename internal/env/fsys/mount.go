@@ -1,8 +1,8 @@
-// Package fsys is the file system of a server. Its functions are those of package os, and call
-// them unless a test has mounted a simulated file system at the path. The directory in a server's
-// settings thus decides what it stores on, as it does on a real machine.
+// Package fsys provides a server's access to the file system. Its functions mirror those of package os, and
+// delegate to them unless a test has mounted a simulated file system at the path. As on a real machine, the
+// directory in a server's configuration therefore determines which file system the server uses.
 //
-// All code that touches a server's directories must use this package, except the RocksDB engine.
+// All code that accesses a server's directories must use this package, except the RocksDB engine.
 package fsys
 
 import (
@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 )
 
-// FS is a file system that can be mounted. Its methods behave like the functions of this package,
-// and are given whole paths, including the mount point.
+// FS is a file system that can be mounted. Its methods behave like the functions of this package, and receive
+// full paths that include the mount point.
 type FS interface {
 	OpenFile(path string, flag int, perm fs.FileMode) (File, error)
 	Stat(path string) (fs.FileInfo, error)
@@ -29,7 +29,7 @@ type FS interface {
 	Space() (capacity, available int64)
 }
 
-// File is an open file or directory. A real one is an *os.File.
+// File is an open file or directory. On the real file system it is an *os.File.
 type File interface {
 	io.ReadWriteSeeker
 	io.ReaderAt
@@ -51,8 +51,7 @@ var (
 	mounting sync.Mutex
 )
 
-// Mount makes f the file system of the absolute path dir and of all below it, until unmount is
-// called. A later mount hides an earlier one.
+// Mount mounts f at the absolute path dir until unmount is called. A later mount hides an earlier one.
 func Mount(dir string, f FS) (unmount func()) {
 	m := &mount{filepath.Clean(dir), f}
 	editMounts(func(all []*mount) []*mount { return slices.Insert(all, 0, m) })
@@ -86,5 +85,5 @@ func at(path string) FS {
 	return nil
 }
 
-// Simulated reports whether path lies in a file system that was given to Mount.
+// Simulated reports whether path is on a file system that was mounted with Mount.
 func Simulated(path string) bool { return at(path) != nil }

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// SameFile reports whether two paths lead to the same file or directory. One that does not exist
-// is compared by its name.
+// SameFile reports whether two paths refer to the same file or directory. If either does not exist, it
+// compares the cleaned paths.
 func SameFile(a, b string) bool {
 	first, errFirst := os.Stat(a)
 	second, errSecond := os.Stat(b)
@@ -16,8 +16,8 @@ func SameFile(a, b string) bool {
 	return filepath.Clean(a) == filepath.Clean(b)
 }
 
-// Device identifies the file system that holds path, for comparison with ==. It is nil if that
-// cannot be told.
+// Device returns an identifier of the file system that contains path, for comparison with ==. It returns nil
+// if the file system cannot be determined.
 func Device(path string) any {
 	if m := at(path); m != nil {
 		return m

@@ -4,5 +4,5 @@ package fsys
 
 import "syscall"
 
-// blockBytes returns the unit of the counts in st.
+// blockBytes returns the size in bytes of the blocks that st counts.
 func blockBytes(st *syscall.Statfs_t) int64 { return int64(st.Bsize) }

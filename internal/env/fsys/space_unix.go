@@ -17,7 +17,8 @@ func realSpace(path string) (capacity, available int64, _ error) {
 	return capacity, available, nil
 }
 
-// Available returns the free bytes of the file system that holds f, as Space counts them. f may have been deleted.
+// Available returns the available space in bytes, as defined by Space, on the file system that contains f. It
+// works even if f has been deleted.
 func Available(f *os.File) (int64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Fstatfs(int(f.Fd()), &st); err != nil {
@@ -27,7 +28,7 @@ func Available(f *os.File) (int64, error) {
 	return available, nil
 }
 
-// spaceOf counts as df does, so that both show the same percentage.
+// spaceOf computes capacity and available space the same way as df, so that both report the same percentage.
 func spaceOf(st *syscall.Statfs_t) (capacity, available int64) {
 	block := blockBytes(st)
 	used, free := int64(st.Blocks-st.Bfree), int64(st.Bavail)
