@@ -54,7 +54,7 @@ func decodeEndpoint(b []byte) (*arion.NodeEndpoint, error) {
 	e.RPCAddress, e.RaftAddress, e.GossipAddress = d.text(), d.text(), d.text()
 	e.Version, e.Zone = d.text(), d.text()
 	if e.NodeID <= 0 {
-		d.Fail("node id")
+		d.Fail("invalid node id")
 	}
 	return e, d.Finish()
 }
@@ -182,7 +182,7 @@ func newDecoder(b []byte) decoder { return decoder{cursor.New(b, errMalformed)} 
 
 func (d *decoder) kind(want byte) {
 	if d.Byte() != want {
-		d.Fail("kind or version")
+		d.Fail("unexpected message kind or version")
 	}
 }
 

@@ -133,7 +133,7 @@ type alive Gossip
 func (a *alive) NotifyAlive(n *memberlist.Node) error {
 	e, err := endpointOf(n)
 	if err == nil && !a.members.room(e.NodeID) {
-		return fmt.Errorf("there are %d members already", maxOrigins)
+		return fmt.Errorf("the limit of %d gossip members has been reached", maxOrigins)
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (a *alive) NotifyAlive(n *memberlist.Node) error {
 func endpointOf(n *memberlist.Node) (*arion.NodeEndpoint, error) {
 	e, err := decodeEndpoint(n.Meta)
 	if err == nil && memberName(e.NodeID, e.Boot) != n.Name {
-		err = fmt.Errorf("%w: node %x under another name", errMalformed, e.NodeID)
+		err = fmt.Errorf("%w: the member name does not match node id %x", errMalformed, e.NodeID)
 	}
 	return e, err
 }

@@ -240,7 +240,8 @@ func hostPort(addr string) (string, int, error) {
 func (g *Gossip) setEndpoint(e *arion.NodeEndpoint) error {
 	b := appendEndpoint(nil, e)
 	if len(b) > memberlist.MetaMaxSize {
-		return fmt.Errorf("gossip: addresses, version and zone of this node take %d bytes, at most %d fit", len(b), memberlist.MetaMaxSize)
+		return fmt.Errorf("gossip: this node's addresses, version and zone take %d bytes, but the limit is %d", len(b),
+			memberlist.MetaMaxSize)
 	}
 	g.meta.Store(&b)
 	return nil
@@ -291,7 +292,7 @@ func (g *Gossip) join(ctx context.Context, seed string) {
 	}
 	if err != nil {
 		g.metrics.failedJoins.Inc()
-		g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
+		g.log.WithError(err).WithField("seed", seed).Debug("cannot reach gossip seed")
 	}
 }
 
@@ -365,7 +366,7 @@ func (g *Gossip) tellMetas(msg []byte) {
 // no error: when a whole cluster stops there is nobody left to hear it.
 func (g *Gossip) Leave(timeout time.Duration) error {
 	if err := g.list.Leave(timeout); err != nil {
-		g.log.WithError(err).Debug("gossip good-bye was not confirmed")
+		g.log.WithError(err).Debug("gossip leave message was not confirmed")
 	}
 	return nil
 }

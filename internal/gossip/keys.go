@@ -20,7 +20,7 @@ func (g *Gossip) rekey() {
 	}
 	for _, k := range wanted {
 		if err := g.ring.AddKey(k); err != nil {
-			g.log.WithError(err).Warn("gossip key is not used")
+			g.log.WithError(err).Warn("ignoring an invalid gossip key")
 			return
 		}
 	}
@@ -28,7 +28,7 @@ func (g *Gossip) rekey() {
 		return
 	}
 	if err := g.ring.UseKey(wanted[0]); err != nil {
-		g.log.WithError(err).Warn("gossip key is not used")
+		g.log.WithError(err).Warn("ignoring an invalid gossip key")
 		return
 	}
 	for _, old := range slices.Clone(g.ring.GetKeys()) {

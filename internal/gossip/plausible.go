@@ -81,7 +81,7 @@ func plausibleAnswer(b []byte) bool {
 func (d *decoder) pushPullHeader() (nodes, user uint64) {
 	const mapOf3, shortText, isFalse, isTrue = 0x83, 0xa0, 0xc2, 0xc3
 	if d.Byte() != mapOf3 {
-		d.Fail("push-pull header")
+		d.Fail("invalid push-pull header")
 	}
 	for range 3 {
 		switch d.Text(int(d.Byte()) - shortText) {
@@ -91,10 +91,10 @@ func (d *decoder) pushPullHeader() (nodes, user uint64) {
 			user = d.msgpackUint()
 		case "Join":
 			if b := d.Byte(); b != isFalse && b != isTrue {
-				d.Fail("push-pull header")
+				d.Fail("invalid push-pull header")
 			}
 		default:
-			d.Fail("push-pull header")
+			d.Fail("invalid push-pull header")
 		}
 	}
 	return nodes, user

@@ -102,7 +102,7 @@ func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
 		port = t.port()
 	}
 	if own == nil || own.IsUnspecified() {
-		return nil, 0, fmt.Errorf("gossip address %q is none that others can reach", ip)
+		return nil, 0, fmt.Errorf("gossip address %q is not reachable by other nodes", ip)
 	}
 	if v4 := own.To4(); v4 != nil {
 		own = v4
