@@ -1,11 +1,11 @@
-// Package halving divides a write that a server has refused as too large. A sender cannot tell that size in advance,
-// since it depends on the index entries of the stored records.
+// Package halving splits a write that a server has rejected as too large. The sender cannot compute the size
+// in advance, because it depends on the index entries of the stored records.
 package halving
 
 import "errors"
 
-// Write passes all items to write, in their order. Whenever that fails with tooLarge, it tries again with half as many.
-// It returns the number of items in the calls that have succeeded.
+// Write passes all items to write, in order. Whenever a call fails with tooLarge, Write halves the batch size
+// and retries. It returns the number of items that were written successfully.
 func Write[T any](items []T, tooLarge error, write func([]T) error) (written int, _ error) {
 	size := len(items)
 	for written < len(items) {
