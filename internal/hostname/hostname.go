@@ -1,4 +1,4 @@
-// Package hostname judges the Host header of HTTP requests.
+// Package hostname validates the Host header of HTTP requests.
 package hostname
 
 import (
@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// IsAddress reports whether a host, with or without a port, is an IP address or localhost. Any other name
-// may be that of a web page whose owner has pointed it at this server (DNS rebinding).
+// IsAddress reports whether host, which may include a port, is an IP address or localhost. Any other name
+// could belong to a malicious web site whose DNS record points at this server (DNS rebinding).
 func IsAddress(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
