@@ -160,13 +160,17 @@ func read(path string) (Identity, error) {
 func (id Identity) check(path, role, cluster string) error {
 	switch {
 	case id.Format > DisksFormat:
-		return fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, id.Format, DisksFormat)
+		return fmt.Errorf(
+			"%s has format %d, but this build supports formats up to %d: start the node with the newer release", path,
+			id.Format, DisksFormat)
 	case id.Format < 1:
-		return fmt.Errorf("%s has format %d, the first one is 1", path, id.Format)
+		return fmt.Errorf("%s has invalid format %d (the minimum is 1)", path, id.Format)
 	case id.NodeID <= 0:
 		return fmt.Errorf("%s has no node id", path)
 	case id.Role != role:
-		return fmt.Errorf("%s belongs to a %s server, not to a %s server: correct node.dir, or give each server its own directory back", path, id.Role, role)
+		return fmt.Errorf(
+			"%s belongs to a %s server, not to a %s server: correct node.dir so that each server uses its own directory", path,
+			id.Role, role)
 	case id.Cluster != cluster:
 		return fmt.Errorf("%s belongs to cluster %q, not to %q: correct node.cluster or node.dir", path, id.Cluster, cluster)
 	}
@@ -185,7 +189,9 @@ const (
 func fresh(e env.Env, dir, role, cluster string) (Identity, error) {
 	for _, sub := range []string{RaftDir, ShardsDir} {
 		if entries, err := fsys.ReadDir(filepath.Join(dir, sub)); err == nil && len(entries) > 0 {
-			return Identity{}, fmt.Errorf("%s holds data in %s but no %s: restore that file, or move the data away to join as a new node", dir, sub, FileName)
+			return Identity{}, fmt.Errorf(
+				"%s contains data in %s but no %s: restore that file, or move the data elsewhere to join as a new node", dir, sub,
+				FileName)
 		}
 	}
 	return Identity{
