@@ -1,16 +1,16 @@
-// Package invariant checks what must hold in a correct server, in builds for tests.
-// Guard each check with `if invariant.On`, so that other builds run none of it.
+// Package invariant checks a server's invariants in test builds. Guard each check with `if invariant.On`, so
+// that other builds skip it entirely.
 package invariant
 
 import "fmt"
 
-// On is true in builds with the tag "invariants", and where the linker has set linked. The Makefile uses the linker,
-// because the tag makes Go compile most of the server again.
+// On is true if the build has the tag "invariants", or if the variable linked was set with a linker flag. The
+// Makefile uses the linker flag, because the tag forces Go to recompile most of the server.
 var On = tagged || linked != ""
 
 var linked string
 
-// Check panics unless holds is true. It must not be called where panics are recovered.
+// Check panics if holds is false. It must not be called from code whose panics are recovered.
 func Check(holds bool, format string, args ...any) {
 	if !holds {
 		panic("invariant violated: " + fmt.Sprintf(format, args...))
