@@ -8,25 +8,26 @@ import (
 	"slices"
 )
 
-// Index finds the last element with a given key in a list that only grows. It is a hash table with linear probing
-// that holds no keys, and is several times faster to build than a map. The random seed cannot make replicas diverge,
-// because keys are compared in full.
+// Index finds the last element with a given key in an append-only list. It is a hash table with linear
+// probing that does not store the keys, and is several times faster to build than a map. The random seed
+// cannot make replicas diverge, because keys are always compared in full.
 type Index struct {
-	cells   []indexCell // a power of two, of which at most half are used
-	entered int         // so many elements of the list
+	cells   []indexCell // the length is a power of two; at most half of the cells are used
+	entered int         // number of list elements indexed so far
 }
 
 type indexCell struct {
 	hash  uint32
-	place int32 // in the list, plus one; 0 = unused
+	place int32 // position in the list plus one; 0 marks an unused cell
 }
 
-// None is the place of a key that is not in the list.
+// None is the position returned for a key that is not in the list.
 const None = -1
 
 var indexSeed = maphash.MakeSeed()
 
-// Last returns the place of key in a list of n elements, or None. keyAt returns false for an element without a key.
+// Last returns the position of the last element with the given key in a list of n elements, or None. keyAt
+// returns the key of an element, or false if the element has no key.
 func (x *Index) Last(key []byte, n int, keyAt func(int) ([]byte, bool)) int {
 	if 2*n >= len(x.cells) {
 		x.grow(n)
@@ -39,7 +40,7 @@ func (x *Index) Last(key []byte, n int, keyAt func(int) ([]byte, bool)) int {
 	return int(x.cellOf(key, keyAt).place) - 1
 }
 
-// cellOf returns the cell that has key, or the unused one that is ready for it.
+// cellOf returns the cell for key. If key is absent, it returns the unused cell in which to insert it.
 func (x *Index) cellOf(key []byte, keyAt func(int) ([]byte, bool)) *indexCell {
 	hash := uint32(maphash.Bytes(indexSeed, key))
 	for i := hash; ; i++ {
@@ -73,7 +74,7 @@ func (x *Index) grow(n int) {
 	}
 }
 
-// Reset is for a list that has been emptied. It keeps the memory.
+// Reset clears the index but retains its memory. Call it after emptying the list.
 func (x *Index) Reset() {
 	if x.entered > 0 {
 		clear(x.cells)
@@ -81,7 +82,8 @@ func (x *Index) Reset() {
 	}
 }
 
-// Append is append for a list that may get long, which append would copy five times over.
+// Append is like append, but always doubles the capacity. The built-in grows long slices more slowly, and so
+// copies each element about five times.
 func Append[T any](list []T, v T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, len(list)+1)
