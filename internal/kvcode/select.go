@@ -18,7 +18,7 @@ type SelectReply struct {
 	Extent string // an acl.Extent
 }
 
-var errSelectCodec = errors.New("the reply to a select is written by a binproto.Writer, and read as a blob")
+var errSelectCodec = errors.New("a select reply must be written with a binproto.Writer and read as a blob")
 
 // EncodedSize implements frame.Sized.
 func (r *SelectReply) EncodedSize() int {
