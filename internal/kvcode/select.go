@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// SelectReply is the reply to RPC_ARION_SELECT, for rows that a kv.RowEncoder has written. It travels as a blob, and is
-// written straight into the connection's buffer.
+// SelectReply is the reply to RPC_ARION_SELECT, for rows encoded by a kv.RowEncoder. It is sent as a blob,
+// which is written directly into the connection's buffer.
 type SelectReply struct {
 	kv.Rows
 	Extent string // an acl.Extent
@@ -50,7 +50,8 @@ func (r *SelectReply) Write(_ context.Context, to thrift.TProtocol) error {
 	return nil
 }
 
-// WriteExtent adds a field to the reply of a scan or a select, unless the user may read the whole table.
+// WriteExtent appends e, the acl.Extent that describes which part of the table the user may read, to a scan
+// or select reply. It writes nothing if the user may read the whole table.
 func WriteExtent(w *binproto.Writer, e string) {
 	const extentField = 101
 	if e != "" {
