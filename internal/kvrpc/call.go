@@ -1,5 +1,5 @@
-// Package kvrpc carries the terms and the errors of kv over the calls of package rpc. What needs no transport is in
-// package kvcode, so that test/fakekv does not link the servers' libraries.
+// Package kvrpc transmits kv's request options (kv.Terms) and errors over package rpc. Code that needs no
+// transport is in package kvcode, so that test/fakekv does not link the server's libraries.
 package kvrpc
 
 import (
@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// ErrorOfCall classifies the error of a call through an rpc.Pool: the other server's refusal,
-// kv.ErrNotLeader if it was never sent, and else kv.ErrTimeout, since the outcome is unknown.
+// ErrorOfCall converts the error of a call through an rpc.Pool to a kv error. If the server replied, the
+// result is the server's error. If the request was never sent, it is kv.ErrNotLeader. Otherwise the outcome
+// is unknown, and the result is kv.ErrTimeout.
 func ErrorOfCall(err error) error {
 	refused, answered := errors.AsType[*code.Error](err)
 	switch {

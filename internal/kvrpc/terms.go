@@ -10,18 +10,19 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// TermsOf returns the terms of a client's request, which they alias. If they are malformed, it answers the request and
-// returns false.
+// TermsOf decodes the kv.Terms of a client's request. The result aliases the request's buffer. If the terms
+// are malformed, TermsOf sends an error reply and returns false.
 func TermsOf(req *rpc.Request) (kv.Terms, bool) {
 	terms, err := kv.DecodeTerms(req.Trailer)
-	if err != nil || terms.ID.Named() || len(terms.Riders) > 0 { // only a server may vouch for these
+	if err != nil || terms.ID.Named() || len(terms.Riders) > 0 { // only servers may set these fields
 		req.Fail(code.InvalidParameters)
 		return terms, false
 	}
 	return terms, true
 }
 
-// Refuse answers a request with the code of an error. The refusal of an id tells the shard's time.
+// Refuse replies to a request with the code for err. If err is a kv.UntimelyError, which rejects a write id
+// because of its timestamp, the reply also includes the shard's time.
 func Refuse(req *rpc.Request, err error) {
 	if untimely, ok := errors.AsType[*kv.UntimelyError](err); ok {
 		req.FailWith(kvcode.CodeOf(err), &base.Int64{V: int64(untimely.RetryMS())})
