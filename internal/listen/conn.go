@@ -97,7 +97,7 @@ func (c *conn) frontOf(first []byte) Front {
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
 	if why == "" && !IsTLS(first) && c.needsTLS() {
-		const advice = "a client began without TLS, which tls.mode \"only\" requires"
+		const advice = "a client connected without TLS, but tls.mode \"only\" requires TLS"
 		c.turnAway(c.nc, advice, thriftRefusal(c.nc, first, advice))
 		return nil, nil, plain
 	}
@@ -105,7 +105,7 @@ func (c *conn) greet() (net.Conn, []byte, Reason) {
 		return c.nc, first, why
 	}
 	if c.srv.opts.TLS == nil {
-		c.turnAway(c.nc, "a client began with TLS, which this port does not speak", []byte(noTLSAnswer))
+		c.turnAway(c.nc, "a client connected with TLS, but TLS is not enabled on this port", []byte(noTLSAnswer))
 		return nil, nil, noTLS
 	}
 	secure := tls.Server(&Peeked{Conn: c.nc, First: first}, c.srv.opts.TLS)

@@ -21,7 +21,7 @@ func (c *conn) endWithCertificate(nc net.Conn, s Session) (cancel func()) {
 	}
 	stop := time.AfterFunc(time.Until(end), func() {
 		log := c.srv.opts.Log.WithField("remote", c.nc.RemoteAddr())
-		c.srv.throttle.Log(log, logrus.InfoLevel, string(expired), "closing connection: the client's certificate has ended")
+		c.srv.throttle.Log(log, logrus.InfoLevel, string(expired), "closing connection: the client's certificate has expired")
 		s.Stop()
 	})
 	abort := time.AfterFunc(time.Until(end.Add(expiryGrace)), func() { s.Abort(expired) })

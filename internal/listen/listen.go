@@ -117,8 +117,9 @@ func New(o Options) *Server {
 	}
 	return &Server{
 		opts: o, limit: admission.NewConnLimit(o.MaxConns, o.Nodes), throttle: obs.NewThrottle(10 * time.Second),
-		open:      obs.Gauge(o.Registerer, "arion_connections", "Open connections of all protocols."),
-		refused:   obs.Counters(o.Registerer, "arion_connections_refused_total", "Connections closed before a protocol was known, by reason.", "reason"),
+		open: obs.Gauge(o.Registerer, "arion_connections", "Open connections of all protocols."),
+		refused: obs.Counters(o.Registerer, "arion_connections_refused_total",
+			"Connections closed before their protocol was detected, by reason.", "reason"),
 		listeners: map[net.Listener]struct{}{}, conns: map[*conn]struct{}{},
 	}
 }

@@ -45,9 +45,9 @@ func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 		advice = "this port does not serve plain Thrift" + remedy
 		return advice, thriftRefusal(nc, first, advice)
 	case isThriftJSON(first):
-		return "Thrift's JSON protocol is not served: " + dialect.ErrUnknown.Error(), nil
+		return "Thrift's JSON protocol is not supported: " + dialect.ErrUnknown.Error(), nil
 	case isZlib(first):
-		return "Thrift's zlib transport is not served: " + dialect.ErrUnknown.Error(), nil
+		return "Thrift's zlib transport is not supported: " + dialect.ErrUnknown.Error(), nil
 	case aerospike.Detect(first):
 		return "this port does not serve Aerospike" + remedy, nil // its clients show no text from a seed
 	}

@@ -42,9 +42,9 @@ func inTurn(h http.Handler) http.Handler {
 		case c.api:
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = io.WriteString(w, `{"error":"too many requests at once, try again"}`) // the peer may be gone
+			_, _ = io.WriteString(w, `{"error":"too many concurrent requests, try again"}`) // the peer may be gone
 		default:
-			http.Error(w, "too many requests at once, try again", http.StatusServiceUnavailable)
+			http.Error(w, "too many concurrent requests, try again", http.StatusServiceUnavailable)
 		}
 	})
 }
