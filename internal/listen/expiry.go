@@ -8,12 +8,14 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// expiryGrace is how long a connection whose certificate has ended may take for its last answers.
+// expiryGrace is how long a connection may continue to send pending replies after the client's certificate
+// has expired.
 const expiryGrace = time.Second
 
-// endWithCertificate ends the session when the client's certificate does, or one in its chain. TLS
-// looks at the dates only in the handshake, and a certificate cannot be revoked, so a connection would
-// otherwise keep its rights for ever. The caller calls cancel when the session is over.
+// endWithCertificate closes the session when the client's certificate, or any certificate in its chain,
+// expires. TLS checks validity dates only during the handshake, and certificates cannot be revoked, so the
+// connection would otherwise keep its privileges indefinitely. The caller must call cancel when the session
+// ends.
 func (c *conn) endWithCertificate(nc net.Conn, s Session) (cancel func()) {
 	end, lasting := certificateEnd(nc), c.srv.opts.Lasting
 	if end.IsZero() || lasting != nil && lasting(nc) {
@@ -28,8 +30,8 @@ func (c *conn) endWithCertificate(nc net.Conn, s Session) (cancel func()) {
 	return func() { stop.Stop(); abort.Stop() }
 }
 
-// certificateEnd returns until when some verified chain of the peer is valid, or the zero time if there
-// is none.
+// certificateEnd returns the time at which the last of the peer's verified certificate chains expires, or the
+// zero time if there is no verified chain.
 func certificateEnd(nc net.Conn) (end time.Time) {
 	secure, ok := nc.(*tls.Conn)
 	if !ok {

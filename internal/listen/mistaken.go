@@ -13,21 +13,24 @@ import (
 	"github.com/arionkv/arion/idl/thrift/dialect"
 )
 
-// A client that has come to the wrong port would see nothing but a closed connection. The cause is
-// logged, and told to the client where its protocol has a way.
+// A client that connects to the wrong port would normally see only a closed connection. The code in this file
+// logs the cause, and also sends it to the client if the client's protocol can carry an error message.
 
 const (
-	// partingTime and partingBytes bound what a refused client may still cost. Its request has to be
-	// read, or closing would reset the connection and might discard the answer.
+	// partingTime and partingBytes limit how long and how much the server reads from a rejected client. The
+	// request must be read, because closing a socket with unread data resets the connection, which may discard
+	// the reply.
 	partingTime  = time.Second
 	partingBytes = 64 << 10
 )
 
-// noTLSAnswer is no TLS record, which is what Go and OpenSSL need to report that the peer has no TLS.
+// noTLSAnswer is the reply to a TLS client on a port without TLS. It is deliberately not a TLS record, so
+// that Go and OpenSSL report that the server does not use TLS.
 const noTLSAnswer = "HTTP/1.0 400 Bad Request\r\n\r\nThis server has no certificate, so it does not use TLS.\n"
 
-// misdirected returns the advice for a connection whose first bytes match no front of this port, and
-// that advice in the client's protocol. Both are empty if the protocol is not known.
+// misdirected handles a connection whose first bytes match no front on this port. It returns advice for the
+// log, and the same advice encoded in the client's protocol. Both are empty if the protocol is not
+// recognised.
 func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	const remedy = " clients: connect to the RPC port of a replica server, 34801 by default"
 	switch {
@@ -35,7 +38,7 @@ func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 		advice = "this port does not serve Oxia or other gRPC" + remedy
 		var b bytes.Buffer
 		frames := http2.NewFramer(&b, nil)
-		_ = frames.WriteSettings() // a Buffer does not fail
+		_ = frames.WriteSettings() // writes to a bytes.Buffer cannot fail
 		_ = frames.WriteGoAway(0, http2.ErrCodeRefusedStream, []byte(advice))
 		return advice, b.Bytes()
 	case first[0] == '*' || bytes.EqualFold(first, []byte("PING")):
@@ -49,12 +52,13 @@ func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	case isZlib(first):
 		return "Thrift's zlib transport is not supported: " + dialect.ErrUnknown.Error(), nil
 	case aerospike.Detect(first):
-		return "this port does not serve Aerospike" + remedy, nil // its clients show no text from a seed
+		// Aerospike clients do not display errors from a seed node
+		return "this port does not serve Aerospike" + remedy, nil
 	}
 	return "", nil
 }
 
-// turnAway logs advice, at most once in a while, and sends answer over nc unless it is empty.
+// turnAway logs advice, subject to a rate limit, and sends answer on nc unless it is empty.
 func (c *conn) turnAway(nc net.Conn, advice string, answer []byte) {
 	if advice != "" {
 		c.srv.throttle.Log(c.srv.opts.Log.WithField("remote", c.nc.RemoteAddr()), logrus.InfoLevel, advice, advice)
@@ -63,6 +67,6 @@ func (c *conn) turnAway(nc net.Conn, advice string, answer []byte) {
 		return
 	}
 	if _, err := nc.Write(answer); err == nil {
-		_, _ = io.CopyN(io.Discard, nc, partingBytes) // until the client closes, or the deadline
+		_, _ = io.CopyN(io.Discard, nc, partingBytes) // drain until the client closes the connection or the deadline passes
 	}
 }

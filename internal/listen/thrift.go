@@ -10,8 +10,10 @@ import (
 	"github.com/arionkv/arion/idl/thrift/dialect"
 )
 
-// ambiguous reports whether FirstBytes bytes do not tell the protocol. Each header of Aerospike is also the length of a
-// Thrift frame, such as one of exactly 128 KiB. The next byte decides: Thrift's would announce 2 GiB to Aerospike.
+// ambiguous reports whether the first FirstBytes bytes are insufficient to identify the protocol. Every
+// Aerospike header is also a valid Thrift frame length, for example exactly 128 KiB. The next byte resolves
+// the ambiguity: in an Aerospike header, the first byte of a Thrift message would imply a size of at least 2
+// GiB.
 func ambiguous(first []byte) bool { return aerospike.Detect(first) }
 
 // IsThrift reports whether the first bytes of a connection may be plain Thrift.
@@ -22,7 +24,8 @@ func IsThrift(first []byte) bool {
 	return dialect.BeginsConnection(first[0]) && !IsTLS(first)
 }
 
-// thriftRefusal returns advice as the answer to a Thrift client's first call, or nil for any other client.
+// thriftRefusal encodes advice as the reply to a Thrift client's first call. It returns nil if the client
+// does not use Thrift.
 func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
 	if !IsThrift(first) || nc.SetDeadline(time.Now().Add(partingTime)) != nil {
 		return nil
@@ -30,11 +33,11 @@ func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
 	return dialect.Refusal(io.LimitReader(&Peeked{Conn: nc, First: first}, partingBytes), advice)
 }
 
-// isThriftJSON reports whether the first bytes are those of Thrift's JSON protocol, without a frame.
+// isThriftJSON reports whether the first bytes match Thrift's unframed JSON protocol.
 func isThriftJSON(first []byte) bool { return string(first) == `[1,"` }
 
-// isZlib reports whether the first bytes are a header of RFC 1950, with the usual window and no dictionary. The second
-// byte depends on the level of compression.
+// isZlib reports whether the first bytes are a zlib header (RFC 1950) with the default window size and no
+// dictionary. The second byte depends on the compression level.
 func isZlib(first []byte) bool {
 	return first[0] == 0x78 && slices.Contains([]byte{0x01, 0x5e, 0x9c, 0xda}, first[1])
 }

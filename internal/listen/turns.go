@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// RecordsPath begins the paths of records. Their handler bounds its requests by itself.
+	// RecordsPath is the URL prefix of the records API, whose handler enforces its own concurrency limit.
 	RecordsPath = "/api/v1/tables/"
-	// apiPath begins the paths of all JSON calls.
+	// apiPath is the URL prefix of all JSON API calls.
 	apiPath = "/api/"
-	// apiTurnTimeout is how long a JSON call waits for its turn.
+	// apiTurnTimeout is how long a JSON API call may wait when the concurrency limit is reached.
 	apiTurnTimeout = 30 * time.Second
 )
 
-// inTurn limits concurrent requests. Beyond the limit JSON calls wait, and other requests get 503.
-// Requests with a body have separate limits, so that slow uploads cannot block the others. Health
-// checks are exempt.
+// inTurn limits the number of concurrent requests. When the limit is reached, JSON API calls wait and other
+// requests fail with status 503. Requests with a body have separate limits, so that slow uploads cannot block
+// other requests. Health checks are exempt.
 func inTurn(h http.Handler) http.Handler {
 	type class struct{ api, body bool }
 	turnsOf := map[class]chan struct{}{}
@@ -33,7 +33,7 @@ func inTurn(h http.Handler) http.Handler {
 			defer func() { <-turnsOf[c] }()
 		}
 		if c.body {
-			// Fails for none of our connections.
+			// SetReadDeadline is supported by all connection types used here.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(httpMoveTimeout))
 		}
 		switch {
@@ -42,14 +42,15 @@ func inTurn(h http.Handler) http.Handler {
 		case c.api:
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = io.WriteString(w, `{"error":"too many concurrent requests, try again"}`) // the peer may be gone
+			_, _ = io.WriteString(w, `{"error":"too many concurrent requests, try again"}`) // the client may have disconnected
 		default:
 			http.Error(w, "too many concurrent requests, try again", http.StatusServiceUnavailable)
 		}
 	})
 }
 
-// takeTurn reports whether the request has got one of the turns.
+// takeTurn acquires the semaphore turns for a request, and reports whether it succeeded. If wait is set, it
+// waits for up to apiTurnTimeout.
 func takeTurn(r *http.Request, turns chan<- struct{}, wait bool) bool {
 	select {
 	case turns <- struct{}{}:
