@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-var errNoThrottle = errors.New("no memory.high is set")
+var errNoThrottle = errors.New("memory.high is not set")
 
 // memoryHigh returns the lowest memory.high of the process's cgroup v2 and those above it. Beyond that
 // size the kernel throttles the process. It is what MemoryHigh= of systemd sets, and automemlimit does
