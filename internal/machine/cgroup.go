@@ -11,9 +11,9 @@ import (
 
 var errNoThrottle = errors.New("memory.high is not set")
 
-// memoryHigh returns the lowest memory.high of the process's cgroup v2 and those above it. Beyond that
-// size the kernel throttles the process. It is what MemoryHigh= of systemd sets, and automemlimit does
-// not read it. root is the root of the file system.
+// memoryHigh returns the lowest memory.high value of the process's cgroup v2 and its ancestors. The kernel
+// throttles the process above that size. systemd's MemoryHigh= sets this value, but automemlimit does not
+// read it. root is the root of the file system.
 func memoryHigh(root fs.FS) (uint64, error) {
 	dirs, err := cgroupDirs(root, unified)
 	if err != nil {
@@ -21,7 +21,7 @@ func memoryHigh(root fs.FS) (uint64, error) {
 	}
 	var limits []uint64
 	for _, dir := range dirs {
-		// The file is missing where the memory controller is off, and says "max" if there is no limit.
+		// The file is missing if the memory controller is disabled, and contains "max" if there is no limit.
 		if text, err := fs.ReadFile(root, path.Join(dir, "memory.high")); err == nil {
 			if limit, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
 				limits = append(limits, limit)
@@ -34,11 +34,11 @@ func memoryHigh(root fs.FS) (uint64, error) {
 	return slices.Min(limits), nil
 }
 
-// unified stands for cgroup v2 in place of a controller of v1.
+// unified is passed instead of a cgroup v1 controller name to select cgroup v2.
 const unified = ""
 
-// cgroupDirs returns the directory of the process's group under a controller, and those above it within
-// the mount. See cgroups(7) and proc_pid_mountinfo(5).
+// cgroupDirs returns the directories of the process's cgroup for the given controller and of its ancestors,
+// up to the mount point. See cgroups(7) and proc_pid_mountinfo(5).
 func cgroupDirs(root fs.FS, controller string) (dirs []string, err error) {
 	groups, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err != nil {
