@@ -86,7 +86,7 @@ func login(s *command.Session) (err error) {
 	case s.User == "" || s.Password != "" || s.Token != "":
 		return nil
 	case s.Secret == nil:
-		return errors.New("--user needs a password, and there is no terminal to ask on: give it as ARION_PASSWORD")
+		return errors.New("--user needs a password, but there is no terminal to prompt for it; set ARION_PASSWORD")
 	}
 	s.Password, err = s.Secret("password of " + render.SafeText(s.User) + ": ")
 	return err
