@@ -21,13 +21,13 @@ const FilterHelp = `filters (put them in single quotes):
 
 // WhereFlags adds a filter that the servers test, and its parameters. Run.Where reads them.
 func WhereFlags(f *pflag.FlagSet) {
-	f.String("where", "", `only records that pass a filter, such as 'status = "open" and total > 100'`)
+	f.String("where", "", `only records that match this filter, such as 'status = "open" and total > 100'`)
 	ParameterFlags(f)
 }
 
 // ParameterFlags adds the values of the question marks in a command's expressions. Run.Parameters reads them.
 func ParameterFlags(f *pflag.FlagSet) {
-	f.StringArray("arg", nil, "text for the next ? in an expression, taken as it stands; may be repeated")
+	f.StringArray("arg", nil, "literal text for the next ? in an expression; may be repeated")
 	f.String("args", "", `values for all ? as a JSON array, such as '["open", 100]'`)
 }
 
@@ -48,7 +48,7 @@ func (c *Run) Parameters() (*Parameters, error) {
 	switch {
 	case !c.Flags.Changed("args"):
 	case c.Flags.Changed("arg"):
-		return nil, Usagef("--arg and --args exclude each other; put all values into --args")
+		return nil, Usagef("--arg and --args cannot be combined; put all values into --args")
 	case json.Unmarshal([]byte(c.FlagText("args")), &values) != nil:
 		return nil, Usagef(`--args is not a JSON array; write it as in --args '["open", 100]'`)
 	}
@@ -82,13 +82,13 @@ func (p *Parameters) WarnOfShifts(u *expr.Update) {
 }
 
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
-const SyntaxAdvice = "help query shows the forms of filters, and help update those of changes"
+const SyntaxAdvice = "help query shows the syntax of filters, and help update the syntax of updates"
 
 // adviseOnSyntax recognises the doubled quote with which SQL writes a quote within a text.
 func adviseOnSyntax(err error) string {
 	e, ok := errors.AsType[*expr.SyntaxError](err)
 	if ok && e.Offset > 0 && strings.HasPrefix(e.Text[e.Offset-1:], "''") {
-		return `write a quote within a text as \', as in 'O\'Brien'`
+		return `escape a quote inside a string as \', as in 'O\'Brien'`
 	}
 	return SyntaxAdvice
 }
@@ -115,7 +115,8 @@ func parseExpression[T any](
 // Done refuses parameters that no expression has taken.
 func (p *Parameters) Done() error {
 	if len(p.left) > 0 {
-		return Usagef(fmt.Sprintf("there are more values than question marks, by %d; write a ? without quotes for each --arg", len(p.left)))
+		return Usagef(fmt.Sprintf("too many values for the ? placeholders (%d extra); write an unquoted ? for each --arg",
+			len(p.left)))
 	}
 	return nil
 }

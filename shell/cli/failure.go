@@ -52,10 +52,12 @@ var remedies = []struct {
 	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
 	{client.ErrStorage, ExitFailed, "doctor shows whether a disk has failed or a replica is damaged"},
 	{client.ErrDenied, ExitRefused, askForRight},
-	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
-	{client.ErrTimeout, ExitUnreachable, "doctor shows whether a node is down or overloaded; timeout <ms> gives more time"},
-	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
-	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
+	{client.ErrDisabled, ExitRefused,
+		"envs get shows what is disabled for the table; after dup switch, write to the other cluster"},
+	{client.ErrTimeout, ExitUnreachable,
+		"doctor shows whether a node is down or overloaded; timeout <ms> raises the timeout"},
+	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list shows the leaders"},
+	{client.ErrNotSupported, ExitFailed, "this server does not support the operation; server_info shows the versions"},
 	{client.ErrChangesLost, ExitFailed, "start again with --copy, and with new files for the output and the cursor"},
 	{client.ErrNoIndex, ExitFailed, "index list shows the indexes, and index create makes one; query --scan reads the whole table"},
 	{client.ErrIndexNotReady, ExitBusy, "index list shows the progress; job wait index:TABLE/INDEX waits for it"},
@@ -106,7 +108,8 @@ func failureOf(err error, verb string) render.Failure {
 	case errors.As(err, &remote):
 		return failureOfServer(remote, verb)
 	case errors.As(err, &syntax):
-		return render.Failure{What: syntax.Error(), Code: "SYNTAX", Try: "quote with '…' what must be taken as it stands", Exit: ExitUsage}
+		return render.Failure{What: syntax.Error(), Code: "SYNTAX",
+			Try: "put text in single quotes to have it taken literally", Exit: ExitUsage}
 	case isCanceled(err):
 		return interrupted(err, verb)
 	case errors.As(err, &refused):
@@ -152,7 +155,8 @@ func failureOfCall(e *client.Error) render.Failure {
 		}
 	}
 	if errors.Is(e, client.ErrCannotTell) {
-		f.Code, f.Exit, f.Try = "CANNOT_TELL", ExitInDoubt, "ask in the cluster to which the transaction was sent, or read its records"
+		f.Code, f.Exit, f.Try = "CANNOT_TELL", ExitInDoubt,
+			"ask the cluster to which the transaction was sent, or read the records that it writes"
 		return f
 	}
 	if e.Unknown {
@@ -206,29 +210,36 @@ var refusals = []struct {
 	exit       int
 }{
 	{ops: "start-compaction query-compaction double-partitions propose detect-hotkey diagnose",
-		fits: answered(code.ServiceNotActive), try: "server_info shows the versions: this server does not offer it", exit: ExitFailed},
+		fits: answered(code.ServiceNotActive),
+		try:  "this server does not support the operation; server_info shows the versions", exit: ExitFailed},
 	{ops: "remote-command", fits: func(e *admin.Error) bool { return silent(e) && errors.Is(e, context.DeadlineExceeded) },
-		cause: "no answer came in time", try: "repeat the command; does the server at TARGET run? node list and cluster metas show who is alive"},
+		cause: "timed out waiting for a reply", try: "repeat the command; is the server at TARGET running? node list " +
+			"and cluster metas show which servers are alive"},
 	{ops: "remote-command status query-disks detect-hotkey",
-		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
-	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
-	{ops: "set-replica-count", fits: answered(code.OperationDisabled), cause: "an earlier change of the replica count is still under way",
-		try: "cluster status shows what it waits for, such as another node; repeat the command when it has ended", exit: ExitBusy},
-	{ops: "start-compaction", fits: answered(code.OperationDisabled), try: "envs get shows what is switched off for the table"},
+		fits: silent, try: "is the server at TARGET running? node list and cluster metas show which servers are alive"},
+	{fits: silent, try: "check --meta: are the meta servers running? doctor shows which of them respond"},
+	{ops: "set-replica-count", fits: answered(code.OperationDisabled),
+		cause: "an earlier change of the replica count is still in progress",
+		try:   "cluster status shows what it is waiting for, such as another node; repeat the command when it has finished",
+		exit:  ExitBusy},
+	{ops: "start-compaction", fits: answered(code.OperationDisabled),
+		try: "envs get shows what is disabled for the table"},
 	{ops: "set-atomic-idempotent", fits: answered(code.OperationDisabled)},
-	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "the same command again", exit: ExitBusy},
-	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState), try: "bulk_load status shows the progress; bulk_load cancel TARGET --forced ends it"},
-	{ops: "control-bulk-load", fits: answered(code.InactiveState), try: "bulk_load status shows how the last one has ended"},
-	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows what each env takes"},
+	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "repeat the command", exit: ExitBusy},
+	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState),
+		try: "bulk_load status shows the progress; bulk_load cancel TARGET --forced stops the load"},
+	{ops: "control-bulk-load", fits: answered(code.InactiveState),
+		try: "bulk_load status shows the result of the last bulk load"},
+	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows the valid values of each env"},
 	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // no meta server is without them
 		fits: answered(code.HandlerNotFound), try: NotMeta},
-	{ops: "propose", fits: Unexplained, cause: "the node is not known, holds a replica already, or holds none",
-		try: "node list shows the nodes, shard list who holds what"},
-	{ops: "recall-table", fits: Unexplained, cause: "the name is in use, or not one that a table can have",
-		try: "table recall takes a new name"},
+	{ops: "propose", fits: Unexplained, cause: "the node is unknown, already has a replica of the shard, or has none",
+		try: "node list shows the nodes, and shard list shows where the replicas are"},
+	{ops: "recall-table", fits: Unexplained, cause: "the name is in use, or is not a valid table name",
+		try: "give table recall a new name for the table"},
 	{ops: "create-table", fits: Unexplained,
-		cause: "the meta servers cannot place it: fewer nodes are in service than it has replicas",
-		try:   "node list, and node drain_status for nodes taken out of service; -r asks for fewer replicas"},
+		cause: "the meta servers cannot place the table: its replica count exceeds the number of nodes in service",
+		try:   "check node list, and node drain_status for nodes taken out of service; -r sets a lower replica count"},
 }
 
 func answered(c code.Code) func(*admin.Error) bool {
@@ -336,13 +347,14 @@ func other(err error, verb string) render.Failure {
 	case errors.Is(err, admin.ErrTableExists) && verb == "backup restore":
 		f.Try = "add --as <new_name>; table swap exchanges the tables afterwards"
 	case errors.Is(err, admin.ErrState) && verb == "backup restore":
-		f.Try = "backup list URL shows the backups, and doctor the tables whose archives lack one"
+		f.Try = "backup list URL shows the backups, and doctor shows the tables whose archives have no backup"
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(f.Cause, "client options:"):
-		f.Try = "check --cert and ARION_CERT: they name a directory that arion cert client has made, or a file ca.crt"
+		f.Try = "check --cert and ARION_CERT: they must name a directory created by arion cert client, or a ca.crt file"
 	case code.Of(err) == code.Unauthenticated:
 		f.Cause, f.Try = "the servers do not accept this user and password, or this token", "check --user and its password, or ARION_TOKEN; an administrator can set a new password with user passwd"
 	case errors.Is(err, client.ErrNeedsTLS):
-		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
+		f.Cause, f.Try = "tokens and passwords are only sent over TLS, but no CA certificate was given to verify the "+
+			"servers", "add --cert ca.crt, or set ARION_CERT"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
 		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
 	case errors.Is(err, client.ErrOtherCluster):
@@ -353,7 +365,7 @@ func other(err error, verb string) render.Failure {
 	case errors.Is(err, client.ErrUnavailable):
 		f.Code, f.Try = "UNREACHABLE", "check --meta: is a meta server running there?"
 		if verb == "doctor" {
-			f.Try += " Until one is, restart no replica server. " + metasLost
+			f.Try += " Do not restart any replica server until one is running. " + metasLost
 		}
 	case errors.Is(err, client.ErrInvalidArgument):
 		f.Try = "--meta takes host:port, several separated by commas"
@@ -362,7 +374,7 @@ func other(err error, verb string) render.Failure {
 }
 
 // metasLost is what to do if meta servers never come back.
-const metasLost = "If their disks are lost for good: arion meta rebuild --help"
+const metasLost = "If their disks are permanently lost, see arion meta rebuild --help"
 
 // Quoted writes text in quotes, with the escapes that the shell reads.
 func Quoted(text string) string { return string(render.AppendQuoted(nil, []byte(text))) }
@@ -447,7 +459,7 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	case errors.Is(e, admin.ErrNotReady):
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
 	case errors.Is(e, admin.ErrBusy):
-		f.Try = cmp.Or(f.Try, "repeat the command when the work that is under way has ended")
+		f.Try = cmp.Or(f.Try, "repeat the command when the current operation has finished")
 	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)

@@ -26,7 +26,7 @@ func OpenOutput(path string, flag int) (*os.File, error) {
 	}
 	info, err := f.Stat()
 	if err == nil && info.Mode().IsRegular() && (!tryLock(f) || wasReplaced(path, info)) {
-		err = fmt.Errorf("another process is writing %s; wait until it has ended, or name another file", path)
+		err = fmt.Errorf("another process is writing %s; wait for it to finish, or use another file", path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -49,7 +49,7 @@ func ReopenAt(path string, flag int, size int64) (*os.File, error) {
 	}
 	end, err := f.Seek(0, io.SeekEnd)
 	if err == nil && end < size {
-		err = fmt.Errorf("%s is shorter than it was: %d bytes, not %d; begin anew with another file", path, end, size)
+		err = fmt.Errorf("%s is shorter than it was: %d bytes instead of %d; start again with another file", path, end, size)
 	}
 	if err == nil {
 		_, err = f.Seek(size, io.SeekStart)
@@ -77,7 +77,7 @@ func ReadCursor(path string, to any) error {
 		err = d.Decode(to)
 	}
 	if err != nil {
-		return fmt.Errorf("cursor of an earlier run: %w; name another file, or delete %s to begin anew", err, path)
+		return fmt.Errorf("cursor of an earlier run: %w; use another file, or delete %s to start from scratch", err, path)
 	}
 	return nil
 }
