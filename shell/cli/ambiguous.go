@@ -11,16 +11,18 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// Any word can be a key or a value, so unquoted JSON, a trailing comment or SQL's SET can form a valid command that
-// writes the wrong records. Such a command may also be intended. It keeps its meaning and gets a warning, and a person
-// must confirm it. Quotes make a word unambiguous.
+// Any word can be a key or a value, so unquoted JSON, a trailing comment or SQL's SET can form a valid
+// command that writes the wrong records. Because the user may also have intended exactly that command, the
+// shell does not reinterpret it. Instead it prints a warning and, at the prompt, asks for confirmation.
+// Quoting a word makes it unambiguous.
 
-// checkAmbiguity warns of ambiguous arguments. It returns a refusal if Session.AcceptAmbiguous rejects the change.
+// checkAmbiguity prints a warning for each ambiguous argument. It returns a Refusal if the command changes
+// data and the user declines it through Session.AcceptAmbiguous.
 func (c *Run) checkAmbiguity(v *Verb) error {
 	warnings := c.ambiguities(v)
 	c.PrintWarnings(warnings)
 	s := c.Session
-	asks := s.AcceptAmbiguous != nil && s.ScriptLine == nil && !s.Yes // the prompt may be running a script
+	asks := s.AcceptAmbiguous != nil && s.ScriptLine == nil && !s.Yes // a script can also be run from the prompt
 	if len(warnings) == 0 || !v.changesData() || !asks || c.FlagOn("dry_run") {
 		return nil
 	}
@@ -38,7 +40,8 @@ func (c *Run) ambiguities(v *Verb) []string {
 	for _, arg := range c.Args {
 		words = append(words, parse.WordOf(arg))
 	}
-	// On a command line, the system's shell has removed the quotes that would show which words are meant literally.
+	// On the command line, the system shell has already removed the quotes, so we cannot see which words were
+	// quoted.
 	hasQuotes := c.Session.Interactive || c.Session.ScriptLine != nil
 	var warnings []string
 	if hasQuotes {
@@ -65,8 +68,8 @@ func (c *Run) flagWords(name string) []parse.Word {
 
 func isBare(w parse.Word) bool { return !w.Literal }
 
-// trailingComment looks for a comment of SQL or C after a command's required arguments. dash is the number of
-// arguments before "--", or -1.
+// trailingComment returns a warning if the words after the required arguments look like an SQL or C comment,
+// and "" otherwise. dash is the number of arguments before "--", or -1 if there is no "--".
 func trailingComment(words []parse.Word, dash, required int) string {
 	warning := func(mark, otherwise string) string {
 		return "the words after " + mark + " are taken as arguments, not as a comment; " +
@@ -89,7 +92,7 @@ func trailingComment(words []parse.Word, dash, required int) string {
 	return ""
 }
 
-// opensBracket reports whether a bare word begins with a bracket that it does not close.
+// opensBracket reports whether w is an unquoted word that starts with a bracket and does not close it.
 func opensBracket(w parse.Word) bool {
 	if w.Literal || strings.IndexAny(w.Text, "{[") != 0 || strings.ContainsAny(w.Text, " \t\r\n") {
 		return false
@@ -103,7 +106,8 @@ func closesBracket(w parse.Word) bool {
 	return depth < 0
 }
 
-// splitJSON looks for a value that its spaces have split into several arguments.
+// splitJSON returns a warning if an unquoted JSON value appears to have been split at its spaces into several
+// arguments, and "" otherwise.
 func splitJSON(words []parse.Word) string {
 	first := slices.IndexFunc(words, opensBracket)
 	if first < 0 || !slices.ContainsFunc(words[first+1:], closesBracket) {
@@ -113,7 +117,8 @@ func splitJSON(words []parse.Word) string {
 		"put the whole value in single quotes, or write " + Quoted(words[first].Text) + " for a separate argument"
 }
 
-// openJSON looks for the first line of a JSON value, which the command has not waited to complete.
+// openJSON returns a warning if an argument looks like the first line of an unquoted multi-line JSON value,
+// and "" otherwise.
 func openJSON(words []parse.Word) string {
 	first := slices.IndexFunc(words, opensBracket)
 	if first < 0 || splitJSON(words) != "" {
@@ -127,14 +132,16 @@ func openJSON(words []parse.Word) string {
 		"put JSON of several lines in single quotes, or write " + Quoted(text) + " for the text"
 }
 
-// sqlAssignment matches the arguments of SQL's SET. The word "to" alone is no evidence, as in "set mail1 to bob".
+// sqlAssignment matches the arguments of SQL's SET statement. The word "to" is not sufficient for a match,
+// because "set mail1 to bob" is an ordinary write.
 var sqlAssignment = regexp.MustCompile(`(?i)^(\S+ [-+:]?= |(session|local|global) \S+ (:?=|to) |` +
 	`((autocommit|search_path|client_\w+|timezone|datestyle|\w+_(timeout|mem)) to|time zone|character set) |` +
 	`(transaction read (only|write)|constraints all (deferred|immediate))$)`)
 
 func sqlSet(words []parse.Word) string {
 	masked := Mapped(words, func(w parse.Word) string {
-		if w.Literal || strings.ContainsAny(w.Text, " \t\r\n") { // a word with spaces was quoted on a command line
+		// a word that contains spaces must have been quoted on the command line
+		if w.Literal || strings.ContainsAny(w.Text, " \t\r\n") {
 			return "'"
 		}
 		return w.Text

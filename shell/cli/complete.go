@@ -20,8 +20,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Complete gives what may follow: words are those before, last is the one being
-// typed. Every candidate begins with last.
+// Complete returns the completions for last, the word being typed. words are the preceding words on the line.
+// Every candidate starts with last.
 func (s *Session) Complete(words []string, last string) []string {
 	var candidates []string
 	v, used := Find(words)
@@ -32,11 +32,11 @@ func (s *Session) Complete(words []string, last string) []string {
 		candidates = nameParts(words, last)
 	default:
 		candidates = slices.Concat(s.completeArgument(v, words[used:], last), s.completeLead(v, words[used:], last))
-		if used == len(words) { // "table" is a name of its own and a noun as well
+		if used == len(words) { // "table" is both a command and the first word of other commands
 			candidates = append(nameParts(words, last), candidates...)
 		}
 	}
-	candidates = slices.Compact(slices.Sorted(slices.Values(candidates))) // a copy: some lists are shared
+	candidates = slices.Compact(slices.Sorted(slices.Values(candidates))) // sort a copy, because some lists are shared
 	return slices.DeleteFunc(candidates, func(c string) bool { return !strings.HasPrefix(c, last) })
 }
 
@@ -44,8 +44,8 @@ func (v *Verb) takesArguments() bool { return v.Max != 0 }
 
 func isNoun(words []string) bool { return len(words) > 0 && len(Under(words[0])) > 0 }
 
-// nameParts gives the next word of the names that begin with words and last. The
-// other spellings come only when none of those in the help fits.
+// nameParts returns the next word of each command name that starts with words. It includes aliases only if
+// none of the names shown in the help continues with last.
 func nameParts(words []string, last string) []string {
 	next := continuations(registry.names, words)
 	if slices.ContainsFunc(next, func(name string) bool { return strings.HasPrefix(name, last) }) {
@@ -69,7 +69,7 @@ func continuations(names, words []string) []string {
 	return next
 }
 
-// completeArgument completes a flag, the value of one, or the next argument.
+// completeArgument returns the completions for a flag name, a flag value or the next positional argument.
 func (s *Session) completeArgument(v *Verb, words []string, last string) []string {
 	if s.Allow != nil && s.Allow(v.Name()) != nil {
 		return nil
@@ -110,22 +110,24 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 	return s.candidates(placeholder(v, positional(flags, words)), last)
 }
 
-// positional counts the words that are no flags.
+// positional returns the number of positional arguments in words.
 func positional(flags *pflag.FlagSet, words []string) int { return len(positionalWords(flags, words)) }
 
-// positionalWords returns the words that are no flags. A negative number is one of them.
+// positionalWords returns words without the flags and their values. Negative numbers count as arguments, not
+// as flags.
 func positionalWords(flags *pflag.FlagSet, words []string) (args []string) {
 	for i := 0; i < len(words); i++ {
 		if rest, dashed := strings.CutPrefix(words[i], "-"); !dashed || rest == "" || IsNumber(rest) {
 			args = append(args, words[i])
 		} else if f := flagOf(flags, words[i]); f != nil && f.NoOptDefVal == "" && !strings.Contains(words[i], "=") {
-			i++ // its value
+			i++ // skip the flag's value
 		}
 	}
 	return args
 }
 
-// placeholder is what the synopsis calls argument n; the last one repeats.
+// placeholder returns the name of argument n in the verb's synopsis. If the verb takes any number of
+// arguments, the last name applies to all remaining ones.
 func placeholder(v *Verb, n int) string {
 	var names []string
 	for _, word := range v.Arguments() {
@@ -158,10 +160,10 @@ func flagOf(flags *pflag.FlagSet, word string) *pflag.Flag {
 	return flags.ShorthandLookup(word[1:])
 }
 
-// ValuesMark is the annotation with which a flag lists the words that it takes, for completion.
+// ValuesMark is the key of the flag annotation that lists the flag's valid values for completion.
 const ValuesMark = "values"
 
-// flagValues are the words that a flag takes.
+// flagValues lists the valid values of flags, by flag name.
 var flagValues = map[string][]string{
 	"output":               render.FormatNames(),
 	"format":               {"jsonl", "csv", "binary"},
@@ -190,7 +192,8 @@ func (s *Session) completeValue(f *pflag.Flag, last string) []string {
 	return flagValues[f.Name]
 }
 
-// candidates lists what can stand for a placeholder of a synopsis.
+// candidates returns the completions for an argument with the given placeholder name, such as "table" or
+// "node".
 func (s *Session) candidates(name, last string) []string {
 	switch name {
 	case "user":
@@ -214,7 +217,7 @@ func (s *Session) candidates(name, last string) []string {
 	case "command":
 		return nameParts(nil, last)
 	case "context":
-		profiles, _, _ := s.Profiles.List() // completion has nobody to tell
+		profiles, _, _ := s.Profiles.List() // completion ignores errors
 		return Mapped(profiles, func(p *profile.Profile) string { return p.Name })
 	}
 	if rest, ok := strings.CutPrefix(last, "file:"); ok {
@@ -223,9 +226,9 @@ func (s *Session) candidates(name, last string) []string {
 	return nil
 }
 
-// files lists what begins with last, directories with a slash.
+// files lists the directory that the partial path last refers to. Subdirectory names end with a slash.
 func (s *Session) files(last string) []string {
-	if s.Allow != nil { // they would be those of a server
+	if s.Allow != nil { // the web console must not reveal the server's files
 		return nil
 	}
 	dir, _ := filepath.Split(last)
@@ -247,8 +250,8 @@ func (s *Session) files(last string) []string {
 	return names
 }
 
-// Hint gives what a person is to type next, in grey behind the line: the rest of
-// the synopsis. blank says that the last word is complete.
+// Hint returns the part of the command's synopsis that has not been typed yet, which the prompt shows in grey
+// after the input. blank is true if the input ends with a space.
 func Hint(words []string, blank bool) string {
 	v, used := Find(words)
 	if v == nil {
@@ -268,7 +271,7 @@ func Hint(words []string, blank bool) string {
 	return " " + rest
 }
 
-// Mapped gives a text for each item.
+// Mapped returns the result of calling text on each item.
 func Mapped[T any](items []T, text func(T) string) (all []string) {
 	for _, item := range items {
 		all = append(all, text(item))
@@ -276,11 +279,12 @@ func Mapped[T any](items []T, text func(T) string) (all []string) {
 	return all
 }
 
-// rulesWait is how long completion waits for the names of users and roles.
+// rulesWait is the timeout for fetching user and role names during completion.
 const rulesWait = 300 * time.Millisecond
 
-// KnownRules are empty for a caller who may not see them. They are asked for only when a name is to be
-// completed, since each question is a line in the audit log.
+// KnownRules fetches the users and roles for completion. The result is empty if the caller is not allowed to
+// see them. Each call adds a line to the audit log, so call it only when a user or role name is being
+// completed.
 func (s *Session) KnownRules() *acl.Rules {
 	ctx, cancel := context.WithTimeout(context.Background(), rulesWait)
 	defer cancel()
@@ -289,6 +293,6 @@ func (s *Session) KnownRules() *acl.Rules {
 		return new(acl.Rules)
 	}
 	defer a.Close()
-	rules, _ := a.Rules(ctx) // completion has nobody to tell
+	rules, _ := a.Rules(ctx) // completion ignores errors
 	return cmp.Or(rules, new(acl.Rules))
 }

@@ -16,31 +16,33 @@ var (
 	testStarts  = []string{"not", "exists(", "begins_with(", "ends_with(", "contains(", "size(", "nocase("}
 )
 
-// clauseOrder lists the clauses of each statement, by the last word of its lead.
+// clauseOrder lists the clauses of each kind of statement in order. The key is the keyword that introduces
+// the statement text: "select", "set" for update, or "from" for delete.
 var clauseOrder = map[string][]string{
 	"select": {"select", "from", "where", "group by", "order by", "limit"},
 	"set":    {"set", "where", "limit"},
 	"from":   {"from", "where", "limit"},
 }
 
-// beforeField has the tokens after which a field may stand, with the keywords that may stand there too.
+// beforeField maps each token that can be followed by a field to the keywords that can also follow it.
 var beforeField = map[string][]string{
 	"select": append([]string{"distinct"}, aggregators...), "distinct": nil, "set": nil, "by": nil, ",": nil, "(": nil,
 	"where": testStarts, "and": testStarts, "or": testStarts, "not": testStarts[1:],
 }
 
-// afterKeyword has the tokens after which only certain keywords, or values, may stand.
+// afterKeyword maps each token that cannot be followed by a field to the keywords that can follow it. A nil
+// list means that there is nothing to suggest.
 var afterKeyword = map[string][]string{
 	"group": {"by"}, "order": {"by"}, "is": {"null", "not null"}, "is not": {"null"},
 	"=": nil, "<": nil, ">": nil, "as": nil, "in": nil, "like": nil, "ilike": nil, "between": nil, "limit": nil,
 }
 
-// afterOperand has the keywords that may follow a field or a value within a clause.
+// afterOperand lists, for each clause, the keywords that can follow a field or a value.
 var afterOperand = map[string][]string{
 	"select": {"as"}, "where": {"and", "or", "between", "in", "is", "like", "ilike", "not"}, "order by": {"asc", "desc"},
 }
 
-// completeLead completes the words between update or delete and its statement.
+// completeLead completes the opening words of "update TABLE set" and "delete from".
 func (s *Session) completeLead(v *Verb, args []string, last string) []string {
 	switch {
 	case s.Allow != nil && s.Allow(v.Name()) != nil:
@@ -54,9 +56,10 @@ func (s *Session) completeLead(v *Verb, args []string, last string) []string {
 	return nil
 }
 
-// completeStatement completes the end of text, which follows the words of lead. Each candidate is a whole text.
+// completeStatement completes the last token of text, the part of a statement that follows the opening words
+// in lead. Each candidate is the whole of text with that token completed.
 func (s *Session) completeStatement(lead []string, text string) (candidates []string) {
-	if strings.ContainsAny(quotedText.ReplaceAllString(text, ""), `"'`) { // a quote is open
+	if strings.ContainsAny(quotedText.ReplaceAllString(text, ""), `"'`) { // inside an unclosed quote
 		return nil
 	}
 	kind, last := strings.ToLower(lead[len(lead)-1]), tokenAtEnd.FindString(text)
@@ -68,7 +71,8 @@ func (s *Session) completeStatement(lead []string, text string) (candidates []st
 		words = s.Known().Tables
 	}
 	for _, word := range words {
-		// The prompt adds no blank within a statement, since a path may go on.
+		// The prompt does not append a space to completions within a statement, because a field path may
+		// continue. Add the space here for keywords and table names.
 		if s.Interactive && s.Allow == nil && !strings.HasSuffix(word, "(") {
 			word += " "
 		}
@@ -88,9 +92,10 @@ func (s *Session) completeStatement(lead []string, text string) (candidates []st
 	return append(candidates, s.completeField(table, text)...)
 }
 
-// expectedAfter returns the keywords that may follow the tokens of a statement, and whether a field may.
+// expectedAfter returns the keywords that can follow the given tokens of a statement, and whether a field can
+// follow.
 func expectedAfter(tokens []string) (keywords []string, fields bool) {
-	clauses := clauseOrder[tokens[0]] // the current clause, and those that may still come
+	clauses := clauseOrder[tokens[0]] // the current clause and the clauses that can follow it
 	previous := ""
 	for _, token := range tokens {
 		pair := previous + " " + token
@@ -112,7 +117,7 @@ func expectedAfter(tokens []string) (keywords []string, fields bool) {
 	return slices.Concat(afterOperand[clauses[0]], clauses[1:]), false
 }
 
-// inCaseOf writes a keyword in capitals if its beginning was typed so.
+// inCaseOf returns keyword in upper case if the typed prefix contains an upper-case letter.
 func inCaseOf(typed, keyword string) string {
 	if typed != strings.ToLower(typed) {
 		return strings.ToUpper(keyword)

@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// callOf gives, for the operations that errors of the client name, a call with the same needs. In
-// Pegasus's protocol a denial is a bare code, so the shell has to look up which right it was about.
+// callOf maps the operation names that appear in client errors to an RPC that requires the same rights.
+// Pegasus's protocol reports a denial only as an error code, so the shell has to look up which right was
+// missing.
 var callOf = map[string]string{
 	"get": frame.RPCGet, "exist": frame.RPCTTL, "ttl": frame.RPCTTL, "get-record": frame.RPCArionGet, "sort-key-count": frame.RPCSortkeyCount,
 	"multi-get": frame.RPCMultiGet, "multi-get-range": frame.RPCMultiGet, "get-sort-keys": frame.RPCMultiGet, "batch-get": frame.RPCBatchGet,
@@ -34,7 +35,8 @@ var callOf = map[string]string{
 	"query-disks": frame.RPCQueryDiskInfo, "detect-hotkey": frame.RPCDetectHotkey, "status": frame.RPCArionStatus,
 }
 
-// missingRight says why the servers have denied the operation op on a table, which may be unknown.
+// missingRight returns a message that names the rights which the denied operation op requires. table is empty
+// if the table is unknown.
 func missingRight(op, table string) string {
 	need, where := needs.Calls[callOf[op]], strings.TrimSpace("the table "+table)
 	if need.Scope == needs.OnCluster || need.Scope == needs.OnServer {
@@ -43,7 +45,7 @@ func missingRight(op, table string) string {
 	switch rights := strings.Split(need.Want.String(), ","); {
 	case need.Want == 0:
 		return "you lack a right that this command needs"
-	case op == "update": // of an ordered table's records, or of fields
+	case op == "update": // updates either an ordered table's records or the fields of a record
 		return "this needs the right write on " + where + ", and an update of fields needs read as well"
 	case len(rights) == 1:
 		return "you lack the right " + rights[0] + " on " + where

@@ -8,8 +8,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ColumnsWithFormer is columns for a result whose rows end with the values of former members. Only formats
-// that name their members show those, since an added column would shift what others read by position.
+// ColumnsWithFormer is like Columns, for a result whose rows end with the deprecated columns listed in
+// former. Those columns appear only in JSON, JSONL and YAML output. Other formats are read by position, so
+// extra columns could break scripts.
 func (i *Invocation) ColumnsWithFormer(former []string, names ...string) {
 	if f := i.Session.Printer.Format; f == render.JSON || f == render.JSONL || f == render.YAML {
 		i.Columns(slices.Concat(names, former)...)
@@ -19,7 +20,7 @@ func (i *Invocation) ColumnsWithFormer(former []string, names ...string) {
 	i.Result = firstColumns{i.Result, len(names)}
 }
 
-// firstColumns is a result that drops the values after the first n of each row.
+// firstColumns wraps a result and keeps only the first n values of each row.
 type firstColumns struct {
 	render.Result
 	n int
@@ -27,9 +28,9 @@ type firstColumns struct {
 
 func (r firstColumns) Row(values ...any) error { return r.Result.Row(values[:r.n]...) }
 
-// KeepImportFlag returns the words of a command line, in which --literal marks the words behind it as
-// data. For import it is also a deprecated flag. It is taken as that, and spelt so that it no longer
-// looks like the marker, unless the name of the file is all that follows.
+// KeepImportFlag resolves the two meanings of --literal on a command line. Normally it marks the words after
+// it as data, but it is also a deprecated flag of import. For import, KeepImportFlag rewrites it as
+// --literal=true so that it is parsed as the flag, unless the only word after it is the file name.
 func KeepImportFlag(words []string) []string {
 	at := slices.Index(words, "--literal")
 	v, n := Find(words)

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Elsewhere has the words of other tools that are no commands here, each row with the
-// command that does the same or with the reason why none does. docs/reference/shell.md has the
-// list of the Pegasus tools for people.
+// Elsewhere lists commands of other tools that do not exist in this shell. Each row gives either the
+// equivalent Arion command (Here) or an explanation (Reason). docs/reference/shell.md has the corresponding
+// list for the Pegasus tools.
 var Elsewhere = []struct{ Words, Here, Reason string }{
-	// Other stores, SQL and redis-cli, where the letters do not tell.
+	// Commands of other stores, SQL and redis-cli that are too different from ours for a spelling suggestion.
 	{Words: "put insert write hset", Here: "set"},
 	{Words: "setex", Here: "set with a ttl_in_seconds"},
 	{Words: "pexpire expireat", Here: "expire"},
@@ -105,7 +105,8 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "convert", Reason: "key encode and key decode turn keys into bytes and back"},
 }
 
-// AdviceFor returns what to use instead of another tool's command, or "" for an unknown word.
+// AdviceFor returns advice on what to use instead of another tool's command, or "" if word is not a known
+// command of another tool.
 func AdviceFor(word string) string {
 	if strings.HasPrefix(word, "db.") { // as in db.orders.find()
 		word = "db"

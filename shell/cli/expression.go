@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// FilterHelp summarises the language of --where and --if, for Verb.Details.
+// FilterHelp summarises the filter syntax of --where and --if. It is meant for Verb.Details.
 const FilterHelp = `filters (put them in single quotes):
   status = "open" and (total > 100 or not exists(address.city))
   items[0].sku in ("a", "b"), total between 5 and 9, begins_with(name, "A"), contains(tags, "new")
@@ -19,26 +19,29 @@ const FilterHelp = `filters (put them in single quotes):
   $hash_key, $sort_key and $value name the keys and the whole value
   each ? stands for the next --arg, or the next element of --args`
 
-// WhereFlags adds a filter that the servers test, and its parameters. Run.Where reads them.
+// WhereFlags adds the --where flag, a filter that the servers evaluate, and the flags for its parameters.
+// Run.Where reads them.
 func WhereFlags(f *pflag.FlagSet) {
 	f.String("where", "", `only records that match this filter, such as 'status = "open" and total > 100'`)
 	ParameterFlags(f)
 }
 
-// ParameterFlags adds the values of the question marks in a command's expressions. Run.Parameters reads them.
+// ParameterFlags adds --arg and --args, which supply the values for the ? placeholders in a command's
+// expressions. Run.Parameters reads them.
 func ParameterFlags(f *pflag.FlagSet) {
 	f.StringArray("arg", nil, "literal text for the next ? in an expression; may be repeated")
 	f.String("args", "", `values for all ? as a JSON array, such as '["open", 100]'`)
 }
 
-// Parameters are the values that the expressions of a command have not taken yet. Parse the expressions in the order in
-// which they were typed, and then call Done.
+// Parameters holds the placeholder values that a command's expressions have not consumed yet. Parse the
+// expressions in the order in which they were typed, and then call Done.
 type Parameters struct {
 	left []any
 	run  *Run
 }
 
-// Parameters reads the ParameterFlags. An --arg has no forms such as file:, so that any user's text is safe in it.
+// Parameters reads the flags added by ParameterFlags. Prefixes such as file: are not interpreted in --arg, so
+// it is safe to pass untrusted text in it.
 func (c *Run) Parameters() (*Parameters, error) {
 	p := &Parameters{run: c}
 	for _, text := range c.FlagList("arg") {
@@ -58,12 +61,12 @@ func (c *Run) Parameters() (*Parameters, error) {
 	return p, nil
 }
 
-// Filter parses a filter. place names it in an error, as "--where" does.
+// Filter parses a filter. place identifies the filter in error messages, for example "--where".
 func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
 	return parseExpression(p, place, writtenExpression{text: text, isFilter: true}, expr.ParseFilter)
 }
 
-// SQLFilter is Filter for a select, where a name in double quotes is a field.
+// SQLFilter is like Filter, but for select statements, where a name in double quotes refers to a field.
 func (p *Parameters) SQLFilter(place, text string) (*expr.Filter, error) {
 	return parseExpression(p, place, writtenExpression{text: text, isFilter: true, isSQL: true}, expr.ParseSQLFilter)
 }
@@ -73,7 +76,8 @@ func (p *Parameters) Update(place, text string) (*expr.Update, error) {
 	return parseExpression(p, place, writtenExpression{text: text}, expr.ParseUpdate)
 }
 
-// WarnOfShifts warns of an update that names a position which an earlier action has moved.
+// WarnOfShifts prints a warning if u refers to an array index that an earlier removal in the same update has
+// shifted.
 func (p *Parameters) WarnOfShifts(u *expr.Update) {
 	if u.ShiftedRemoval() {
 		p.run.PrintWarnings([]string{"actions run in order, so the positions after a removed element have moved up; " +
@@ -84,7 +88,8 @@ func (p *Parameters) WarnOfShifts(u *expr.Update) {
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
 const SyntaxAdvice = "help query shows the syntax of filters, and help update the syntax of updates"
 
-// adviseOnSyntax recognises the doubled quote with which SQL writes a quote within a text.
+// adviseOnSyntax returns the advice for a syntax error. It gives specific advice if the user escaped a quote
+// by doubling it, as in SQL.
 func adviseOnSyntax(err error) string {
 	e, ok := errors.AsType[*expr.SyntaxError](err)
 	if ok && e.Offset > 0 && strings.HasPrefix(e.Text[e.Offset-1:], "''") {
@@ -98,7 +103,7 @@ func parseExpression[T any](
 ) (*T, error) {
 	p.run.expressions = append(p.run.expressions, written)
 	text := written.text
-	if text == "" { // as from a variable that is not set
+	if text == "" { // for example, an unset variable
 		return nil, Usagef(place + " is empty; give it an expression")
 	}
 	n := expr.Parameters(text)
@@ -112,7 +117,7 @@ func parseExpression[T any](
 	return parsed, nil
 }
 
-// Done refuses parameters that no expression has taken.
+// Done returns a usage error if there are more values than placeholders.
 func (p *Parameters) Done() error {
 	if len(p.left) > 0 {
 		return Usagef(fmt.Sprintf("too many values for the ? placeholders (%d extra); write an unquoted ? for each --arg",
@@ -121,7 +126,8 @@ func (p *Parameters) Done() error {
 	return nil
 }
 
-// Where reads the WhereFlags. The filter is nil without --where, and its String has the parameters filled in.
+// Where parses the flags added by WhereFlags. It returns nil if --where was not given. The filter's String
+// method returns its text with the parameters substituted.
 func (c *Run) Where() (where *expr.Filter, _ error) {
 	p, err := c.Parameters()
 	if err == nil && c.Flags.Changed("where") {

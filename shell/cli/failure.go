@@ -20,23 +20,22 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// The exit statuses of commands, and of the shell that ran them.
+// Exit statuses of a command. The shell process exits with the same values.
 const (
-	ExitOK          = 0   // done
+	ExitOK          = 0   // success
 	ExitFailed      = 1   // the operation failed on the server
 	ExitUsage       = 2   // usage error, nothing was sent
-	ExitUnreachable = 3   // meta or node not reached, or timeout: not applied
+	ExitUnreachable = 3   // server unreachable or timeout; the change was not applied
 	ExitNotFound    = 4   // not found, or the condition was not met
-	ExitRefused     = 5   // no authentication, privilege or confirmation, or a warning in strict mode
-	ExitBusy        = 6   // busy or throttled: safe to repeat
-	ExitInDoubt     = 7   // sent, no answer: may or may not have happened
+	ExitRefused     = 5   // not authenticated, authorised or confirmed, or a warning in strict mode
+	ExitBusy        = 6   // busy or throttled; safe to retry
+	ExitInDoubt     = 7   // sent but not answered; the change may have been applied
 	ExitInterrupted = 130 // Ctrl-C
 )
 
 const askForRight = "whoami shows who you are logged in as; an administrator can give you the right with grant"
 
-// remedies says, for each error a caller can tell apart, which exit status it
-// has and what to try. The first that matches counts.
+// remedies maps each kind of client error to an exit status and advice. The first match is used.
 var remedies = []struct {
 	kind error
 	exit int
@@ -69,9 +68,9 @@ var remedies = []struct {
 	{admin.ErrState, ExitFailed, "table list -s all shows the state of the tables"},
 }
 
-// failureOf converts an error to a message, advice and an exit status. The order of the cases
-// matters, since an error can match several. Wrappers that add resume advice come first, and
-// cancellation precedes the client errors that may carry it.
+// failureOf converts an error to a message, advice and an exit status. The order of the cases matters,
+// because an error can match several of them. Wrappers that add advice on resuming come first, and
+// cancellation is checked before the client errors that may wrap it.
 func failureOf(err error, verb string) render.Failure {
 	var typed *client.Error
 	var refused *admin.Error
@@ -131,8 +130,8 @@ func interrupted(err error, verb string) render.Failure {
 	return f
 }
 
-// failureOfCall describes a failed record operation. An unknown outcome overrides every other exit
-// status, so that a script does not take the write for one that is safe to repeat.
+// failureOfCall describes a failed record operation. An unknown outcome overrides every other exit status, so
+// that a script does not assume that the write is safe to retry.
 func failureOfCall(e *client.Error) render.Failure {
 	f := render.Failure{What: place(e), Code: codeName(e.Code, e.Kind), Cause: e.Kind.Error()}
 	f.Exit, f.Try = remedy(e)
@@ -150,7 +149,7 @@ func failureOfCall(e *client.Error) render.Failure {
 	}
 	if errors.Is(e, client.ErrInvalidArgument) && e.Node != "" {
 		f.Exit, f.Cause = ExitFailed, refusedBecause(e)
-		if isExplained(e) { // its arguments have been checked, and the cause names the stored value or the id
+		if isExplained(e) { // the shell has validated the arguments, so the cause concerns the stored value or the ID
 			f.Try = ""
 		}
 	}
@@ -170,24 +169,25 @@ func failureOfCall(e *client.Error) render.Failure {
 	return f
 }
 
-// askForOutcome is the advice after a transaction whose outcome is unknown.
+// askForOutcome returns the advice for a transaction whose outcome is unknown.
 func askForOutcome(id string) string {
 	return fmt.Sprintf("within %.0f minutes, transaction_outcome %s tells whether it was done", client.TransactionIDLifetime.Minutes(), AsWord(id))
 }
 
-// isTransaction reports whether e belongs to a transaction across hash keys, whose errors come with their cause.
+// isTransaction reports whether e comes from a transaction across hash keys. Such errors include their cause.
 func isTransaction(e *client.Error) bool { return strings.Contains(e.Op, "transaction") }
 
-// isExplained reports whether a server's refusal of e's arguments comes with its cause.
+// isExplained reports whether e is from an operation for which the server explains why it rejected the
+// arguments.
 func isExplained(e *client.Error) bool {
 	return isTransaction(e) || slices.Contains([]string{"update", "group", "change-group"}, e.Op) && e.Cause != nil
 }
 
-// NotMeta is the advice for an address at which another kind of server answers.
+// NotMeta is the advice for an address that responds but is not a meta server.
 const NotMeta = "check --meta: it must name meta servers, not replica servers"
 
-// refusedBecause says what a server may have meant by an invalid argument: its
-// answer is a number without words.
+// refusedBecause returns the likely reason for an invalid-argument error. For most operations the server
+// sends only an error code.
 func refusedBecause(e *client.Error) string {
 	if isExplained(e) && e.Cause != nil {
 		return e.Cause.Error()
@@ -201,12 +201,12 @@ func refusedBecause(e *client.Error) string {
 	return "the server has rejected the arguments as invalid"
 }
 
-// refusals say what to make of a failure of administration where its code alone says
-// too little. The first that fits counts.
+// refusals gives a more specific cause, advice or exit status for administrative errors whose code alone is
+// not informative. The first match is used.
 var refusals = []struct {
-	ops        string // the operations, separated by blanks; empty = all
+	ops        string // space-separated operation names; empty matches all
 	fits       func(*admin.Error) bool
-	cause, try string // empty = what the code says; TARGET is the table or node
+	cause, try string // an empty cause keeps the default; TARGET in try is replaced by the table or node
 	exit       int
 }{
 	{ops: "start-compaction query-compaction double-partitions propose detect-hotkey diagnose",
@@ -231,7 +231,7 @@ var refusals = []struct {
 	{ops: "control-bulk-load", fits: answered(code.InactiveState),
 		try: "bulk_load status shows the result of the last bulk load"},
 	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows the valid values of each env"},
-	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // no meta server is without them
+	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // every meta server implements these
 		fits: answered(code.HandlerNotFound), try: NotMeta},
 	{ops: "propose", fits: Unexplained, cause: "the node is unknown, already has a replica of the shard, or has none",
 		try: "node list shows the nodes, and shard list shows where the replicas are"},
@@ -246,25 +246,24 @@ func answered(c code.Code) func(*admin.Error) bool {
 	return func(e *admin.Error) bool { return e.Code == c }
 }
 
-// silent: nobody answered.
+// silent reports whether the call failed because no server replied.
 func silent(e *admin.Error) bool {
 	return e.Code == code.OK && (errors.Is(e, client.ErrTimeout) || errors.Is(e, client.ErrUnavailable))
 }
 
-// Unexplained reports whether a meta server refused an argument without saying why.
+// Unexplained reports whether a meta server rejected an argument without giving a reason.
 func Unexplained(e *admin.Error) bool { return e.Code == code.InvalidParameters && e.Hint == "" }
 
-// FailureOfAdmin shows what a meta server refused, in its own words if it had
-// any.
+// FailureOfAdmin describes a failed administrative call, using the meta server's own message if it sent one.
 //
-// The client cannot tell whether a text command modifies anything, so an unanswered one is reported
-// as in doubt only if the verb is an administrative one.
+// The client cannot know whether a text command modifies anything, so an unanswered text command is reported
+// as in doubt only if the verb makes changes.
 func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
 	what := strings.TrimSpace(strings.ReplaceAll(e.Op, "-", " ") + " " + e.Target)
 	f := render.Failure{What: what, Code: codeName(e.Code, e.Kind), Cause: causeOf(e)}
 	f.Exit, f.Try = remedy(e)
 	if f.Exit == ExitUsage && e.Code != code.OK {
-		f.Exit = ExitFailed // it was sent
+		f.Exit = ExitFailed // ExitUsage would imply that nothing was sent
 	}
 	for _, r := range refusals {
 		if (r.ops == "" || slices.Contains(strings.Fields(r.ops), e.Op)) && r.fits(e) {
@@ -302,10 +301,10 @@ func causeOf(e *admin.Error) string {
 	return e.Kind.Error()
 }
 
-// logIn is the advice for a caller who was refused and has shown no credentials.
+// logIn is the advice for a caller who was denied access and presented no credentials.
 const logIn = "you are not logged in: set ARION_CERT or --cert to the directory of your certificate, or ARION_TOKEN to a token"
 
-// refusedAsAnonymous reports whether the servers have denied a right to a caller without credentials.
+// refusedAsAnonymous reports whether err is a permission error for a caller without credentials.
 func refusedAsAnonymous(err error) bool {
 	return strings.Contains(err.Error(), "the user "+acl.Anonymous+" lacks the right")
 }
@@ -322,15 +321,15 @@ func remedy(err error) (exit int, try string) {
 	return ExitFailed, ""
 }
 
-// place says what was done where: "set users/2.7 on 10.0.0.3:34801".
+// place returns the operation and the location of an error, such as "set users/2.7 on 10.0.0.3:34801".
 func place(e *client.Error) string {
-	// The error's own text begins with it, up to the kind.
+	// This is the part of the error's text that precedes the kind.
 	what, _, _ := strings.Cut(e.Error(), ": "+e.Kind.Error())
 	return what
 }
 
-// codeName is the name a script can rely on: the server's own, or that of the
-// client's decision.
+// codeName returns a stable error name for scripts: the server's error code if there is one, and otherwise a
+// name derived from the kind of client error.
 func codeName(c code.Code, kind error) string {
 	if c != code.OK {
 		return c.String()
@@ -338,8 +337,8 @@ func codeName(c code.Code, kind error) string {
 	return strings.ToUpper(strings.ReplaceAll(kind.Error(), " ", "_"))
 }
 
-// other covers what is neither the user's mistake nor a call's failure: no meta
-// server, a timeout before a call began, a closed pipe.
+// other describes errors that are neither usage errors nor failed calls, such as unreachable meta servers, a
+// timeout before a call was sent, or a closed pipe.
 func other(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + " failed", Code: "FAILED", Cause: err.Error()}
 	f.Exit, f.Try = remedy(err)
@@ -373,13 +372,13 @@ func other(err error, verb string) render.Failure {
 	return f
 }
 
-// metasLost is what to do if meta servers never come back.
+// metasLost is the advice for meta servers that are permanently lost.
 const metasLost = "If their disks are permanently lost, see arion meta rebuild --help"
 
-// Quoted writes text in quotes, with the escapes that the shell reads.
+// Quoted returns text in double quotes, escaped so that the shell parses it back unchanged.
 func Quoted(text string) string { return string(render.AppendQuoted(nil, []byte(text))) }
 
-// AsWord writes text as one word of a command, in quotes only where it needs them.
+// AsWord returns text as a single command argument, quoted only if necessary.
 func AsWord(text string) string {
 	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r)
@@ -390,13 +389,13 @@ func AsWord(text string) string {
 	return Quoted(text)
 }
 
-// isCanceled tells Ctrl-C from a failure.
+// isCanceled reports whether err was caused by cancellation, such as Ctrl-C.
 func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, client.ErrCanceled)
 }
 
-// stoppedKinds give the code and the exit status of each kind of admin.Failure. An exit status of 0 is
-// that of the cause, and ExitInDoubt gives way to an interrupt.
+// stoppedKinds maps each kind of admin.Failure to an error code and an exit status. A status of 0 means that
+// the status of the cause is used. ExitInDoubt becomes ExitInterrupted if the user interrupted the operation.
 var stoppedKinds = map[error]struct {
 	code string
 	exit int
@@ -408,7 +407,7 @@ var stoppedKinds = map[error]struct {
 	admin.ErrCannotTell: {"CANNOT_TELL", ExitFailed},
 }
 
-// failureOfOperation describes an operation that package admin has stopped.
+// failureOfOperation describes a multi-step operation that package admin could not complete.
 func failureOfOperation(e *admin.Failure, verb string) render.Failure {
 	if errors.Is(e.Kind, client.ErrInvalidArgument) {
 		return failureOf(&UsageError{Text: e.What, Try: e.Advice}, verb)
@@ -423,7 +422,8 @@ func failureOfOperation(e *admin.Failure, verb string) render.Failure {
 	return render.Failure{What: e.What, Code: cmp.Or(kind.code, "FAILED"), Cause: e.Why, Try: e.Advice, Exit: cmp.Or(kind.exit, ExitFailed)}
 }
 
-// ExitHalfDone is the exit status of a command that err has stopped after it may have changed something.
+// ExitHalfDone returns the exit status for a command that failed with err after it may have changed
+// something.
 func ExitHalfDone(err error) int {
 	if isCanceled(err) {
 		return ExitInterrupted
@@ -431,10 +431,10 @@ func ExitHalfDone(err error) int {
 	return ExitInDoubt
 }
 
-// AfterStart corrects the exit status of an error that came after the verb had changed something.
-// ExitUnreachable, ExitBusy and ExitRefused would tell a script that nothing was applied.
-// They become ExitInDoubt, with what has happened and the advice try. Errors that
-// state an outcome, and nil, are returned as they are.
+// AfterStart corrects the exit status of an error that occurred after the verb had already changed something.
+// ExitUnreachable, ExitBusy and ExitRefused would lead a script to assume that nothing was applied, so they
+// become ExitInDoubt, with what as the message and try as the advice. Errors with a definite outcome, and
+// nil, are returned unchanged.
 func (c *Run) AfterStart(err error, what, try string) error {
 	misleading := []int{ExitUnreachable, ExitBusy, ExitRefused, ExitInDoubt}
 	if err == nil || !slices.Contains(misleading, failureOf(err, c.Verb).Exit) {
@@ -443,9 +443,9 @@ func (c *Run) AfterStart(err error, what, try string) error {
 	return &Refusal{Code: "UNFINISHED", What: what, Cause: err.Error(), Try: try, Exit: ExitInDoubt}
 }
 
-// failureOfServer describes the error reply to a text command. An unknown outcome matters only for
-// a verb that changes something. Users of remote_command get the server's own words, since they
-// type text commands and not verbs.
+// failureOfServer describes an error reply to a text command. An unknown outcome is reported only for verbs
+// that make changes. For remote_command the server's message is not translated to the shell's command names,
+// because its users type the server's text commands directly.
 func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	if admin.IsUnknownOutcome(e) && Changes(strings.Fields(verb)) {
 		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}

@@ -14,28 +14,30 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// Tables declare no fields, so completion takes their names from a few records.
+// Tables have no schema, so completion takes field names from a sample of the records.
 
 const (
 	sampledRecords = 20
 	sampledDepth   = 4
-	// sampleWait is how long completion waits for them.
+	// sampleWait is the timeout for reading the sample.
 	sampleWait = 500 * time.Millisecond
 )
 
-// fieldFlags take expressions or lists of paths.
+// fieldFlags lists the flags whose values are expressions or lists of field paths.
 var fieldFlags = []string{
 	"--where", "--if", "--set", "--remove", "--append", "--add", "--fields", "--order_by", "--group_by", "--aggregate",
 }
 
 var pathAtEnd = regexp.MustCompile(`[\w$.\[\]*]*$`)
 
-// TakesFields reports whether the word after these may name fields, so that it is completed also within quotes.
+// TakesFields reports whether the word that follows words can contain field names. Such a word is completed
+// even inside quotes.
 func TakesFields(words []string) bool {
 	return parse.BeginsStatement(words) || len(words) > 0 && slices.Contains(fieldFlags, words[len(words)-1])
 }
 
-// completeField completes the path at the end of text, unless that is within a quoted text.
+// completeField completes the field path at the end of text. It returns nil if text ends inside a string
+// literal.
 func (s *Session) completeField(table, text string) []string {
 	if table == "" || strings.Count(text, `"`)%2 == 1 || s.Allow != nil && s.Allow("query") != nil {
 		return nil
@@ -49,15 +51,15 @@ func (s *Session) sampleFields(table string) []string {
 	defer cancel()
 	conn, err := client.Open(ctx, s.Metas, s.options(s.Proof)...)
 	if err != nil {
-		return nil // completion has nobody to tell
+		return nil // completion ignores errors
 	}
 	defer func() { _ = conn.Close() }()
 	page, _ := conn.Table(table).Query(ctx, client.Query{Scan: true, Limit: sampledRecords})
-	// A name in brackets needs quotes, within which nothing is completed.
+	// Omit paths with a bracketed name: they contain quotes, and completion does not work inside quotes.
 	return slices.DeleteFunc(pathsIn(page.Records), func(path string) bool { return strings.Contains(path, `"`) })
 }
 
-// pathsIn returns the paths that some records have, in order.
+// pathsIn returns the sorted field paths that occur in records.
 func pathsIn(records []client.Match) []string {
 	paths := map[string]bool{"$hash_key": true, "$sort_key": true}
 	for i := range records {

@@ -14,11 +14,11 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 )
 
-// StdStream is the name of standard input or output.
+// StdStream is the file name that stands for standard input or output.
 const StdStream = "-"
 
-// OpenOutput opens a file for reading and writing. A regular file is refused while another command writes it, since
-// cutting it back would leave zeros in the place of that command's lines.
+// OpenOutput opens a file for reading and writing. It fails if the file is a regular file that another
+// command is writing, because truncating the file would replace that command's output with zeros.
 func OpenOutput(path string, flag int) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
 	if err != nil {
@@ -34,14 +34,15 @@ func OpenOutput(path string, flag int) (*os.File, error) {
 	return f, nil
 }
 
-// wasReplaced reports whether the last holder of the lock has put another file at path since it was opened.
+// wasReplaced reports whether path no longer refers to the opened file. The previous holder of the lock may
+// have replaced the file.
 func wasReplaced(path string, opened os.FileInfo) bool {
 	current, err := os.Stat(path)
 	return err == nil && !strings.HasPrefix(path, "/dev/") && !os.SameFile(opened, current)
 }
 
-// ReopenAt opens a file to write behind its first size bytes, and discards the rest. It refuses a
-// shorter file, which has lost data that a checkpoint counts as written.
+// ReopenAt opens a file, truncates it to size bytes, and positions it for appending. It fails if the file is
+// shorter than size, because data that a checkpoint recorded as written has then been lost.
 func ReopenAt(path string, flag int, size int64) (*os.File, error) {
 	f, err := OpenOutput(path, flag)
 	if err != nil {
@@ -73,7 +74,7 @@ func ReadCursor(path string, to any) error {
 	}
 	if err == nil {
 		d := json.NewDecoder(bytes.NewReader(text))
-		d.DisallowUnknownFields() // or any JSON file would pass for a new cursor, and be overwritten
+		d.DisallowUnknownFields() // otherwise any JSON file would be accepted as an empty cursor and overwritten
 		err = d.Decode(to)
 	}
 	if err != nil {

@@ -18,25 +18,26 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Tables declare no fields, so the servers cannot tell a mistake in a filter from its meaning. The shell compares the
-// filter with some records instead.
+// Tables have no schema, so the servers cannot detect a mistake such as a misspelt field in a filter. The
+// shell looks for likely mistakes by comparing the filter with a sample of the records.
 
-// checkedRecords is the size of the sample from which a check takes the names of fields.
+// checkedRecords is the number of records that are sampled to collect field names.
 const checkedRecords = 100
 
-// AsWrittenFlag adds the flag that turns Run.CheckChange off, and those that make it strict.
+// AsWrittenFlag adds --as_written, which disables Run.CheckChange, and the flags for strict mode.
 func AsWrittenFlag(f *pflag.FlagSet) {
 	f.Bool("as_written", false, "do not check the fields and times of --where against the records")
 	StrictFlags(f)
 }
 
-// asWrittenVariable stands for --as_written in scripts that also run with shells which lack that flag.
-// Strict mode ignores it, since a forgotten variable would disable its checks.
+// asWrittenVariable is the environment variable equivalent to --as_written, for scripts that must also run
+// with older shells that lack the flag. Strict mode ignores it, so that a leftover variable cannot disable
+// the checks.
 const asWrittenVariable = "ARION_AS_WRITTEN"
 
 func (c *Run) takesFilterAsWritten() (bool, error) {
 	text := os.Getenv(asWrittenVariable)
-	isConsole := c.Session.Allow != nil // which has the server's environment
+	isConsole := c.Session.Allow != nil // the console's environment is the server's, not the user's
 	if text == "" || c.Flags.Changed("as_written") || isConsole || c.IsStrict() {
 		return c.FlagOn("as_written"), nil
 	}
@@ -51,27 +52,28 @@ func (c *Run) takesFilterAsWritten() (bool, error) {
 type doubt struct {
 	cause string
 	fix   string
-	stops bool // a change
+	stops bool // serious enough to block an update or delete
 }
 
-// filterCheck looks for mistakes in the filter of a query on the table in use.
+// filterCheck looks for likely mistakes in the filter of a query on the current table.
 type filterCheck struct {
 	c       *Run
 	query   client.Query
 	changes bool
 	doubts  []doubt
-	err     error // of the first read that has failed
-	// known has the paths of the sample, which is read once. It is empty if the sample has no record.
+	err     error // error of the first failed read
+	// known lists the field paths in the sample, which is read only once. It is empty if the sample contains no
+	// records.
 	known   []string
 	sampled bool
 }
 
 func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
 
-// CheckRead warns if a filter spells a time in another way than the records do, names a key without its $, or has an
-// escape or a variable in single quotes.
+// CheckRead prints warnings about likely mistakes in a read's filter: a time in a different format from the
+// stored times, a key name without its $, or an escape or variable inside single quotes.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
-	if c.continuesListing() { // the first page has had the warning
+	if c.continuesListing() { // the warnings were printed with the first page
 		return
 	}
 	check := filterCheck{c: c, query: q}
@@ -81,9 +83,10 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	c.PrintWarnings(check.warnings())
 }
 
-// CheckChange is CheckRead for a delete, or for an update of some paths. It also warns of negated fields and types that
-// no sampled record has, and of spellings that mean something else in SQL. It returns a refusal if the filter
-// evidently selects other records than were meant, and in strict mode at any warning.
+// CheckChange is like CheckRead, but for a delete, or for an update of the paths in updated. It also warns
+// about negated tests on fields or types that no sampled record has, and about syntax that has a different
+// meaning in SQL. It returns a Refusal if the filter clearly selects unintended records or, in strict mode,
+// if there is any warning.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
 	if asWritten, err := c.takesFilterAsWritten(); asWritten || err != nil {
 		return cmp.Or(err, c.CheckStrict(nil))
@@ -91,7 +94,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	check := filterCheck{c: c, query: q, changes: true}
 	check.negatedFields(ctx, updated)
 	check.missingDollars(ctx, slices.DeleteFunc(check.terms(), func(t expr.Term) bool {
-		return t.IfMissing || sets(updated, t.Path) // negatedFields has judged the former
+		return t.IfMissing || sets(updated, t.Path) // negatedFields has already checked the IfMissing terms
 	}))
 	check.qualifiedTargets(ctx, updated)
 	check.negatedTypes(ctx, updated)
@@ -110,7 +113,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 		}
 	}
 	if check.err != nil && c.IsStrict() && isTransient(check.err) {
-		return check.err // with the status by which a script knows that it may try again
+		return check.err // keep the exit status, so that a script can see that it may retry
 	}
 	warnings := check.warnings()
 	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
@@ -129,7 +132,7 @@ func isTransient(err error) bool {
 }
 
 func (f *filterCheck) terms() []expr.Term {
-	where, _ := expr.ParseFilter(f.query.Where) // only the empty text fails here, and nil has no terms
+	where, _ := expr.ParseFilter(f.query.Where) // fails only for an empty filter, and a nil filter has no terms
 	return where.Terms()
 }
 
@@ -143,7 +146,8 @@ func (f *filterCheck) warnings() []string {
 	return Mapped(f.doubts, func(d doubt) string { return d.cause + "; " + d.fix })
 }
 
-// search returns some records within the query's keys that pass a filter, as far as a short search finds them.
+// search returns up to limit records in the query's key range that match where. The search has a short time
+// limit, so it may miss matching records.
 func (f *filterCheck) search(ctx context.Context, where string, limit int) []client.Match {
 	return f.searchPage(ctx, where, limit).Records
 }
@@ -166,7 +170,7 @@ func (f *filterCheck) searchPage(ctx context.Context, where string, limit int) (
 	return page
 }
 
-// knownPaths returns the paths that a sample of the records has.
+// knownPaths returns the field paths that occur in a sample of the records.
 func (f *filterCheck) knownPaths(ctx context.Context) []string {
 	if !f.sampled {
 		f.sampled = true
@@ -177,9 +181,9 @@ func (f *filterCheck) knownPaths(ctx context.Context) []string {
 	return f.known
 }
 
-// valuesAt returns the decoded values at a path, from some records that pass a filter.
+// valuesAt returns the decoded values at path in a sample of the records that match where.
 func (f *filterCheck) valuesAt(ctx context.Context, path, where string) (values []any) {
-	parsed, _ := expr.ParsePaths(path) // it comes from a filter
+	parsed, _ := expr.ParsePaths(path) // the path comes from a parsed filter, so it is valid
 	var document expr.Document
 	for _, r := range f.search(ctx, where, sampledRecords) {
 		document.Reset(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
@@ -191,7 +195,8 @@ func (f *filterCheck) valuesAt(ctx context.Context, path, where string) (values 
 	return values
 }
 
-// negatedFields looks for tests that hold only because no record has their field.
+// negatedFields looks for conditions that are true only because no record has the field, such as != on a
+// misspelt name.
 func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 	terms := slices.DeleteFunc(f.terms(), func(t expr.Term) bool { return !t.IfMissing })
 	if len(terms) == 0 {
@@ -218,7 +223,8 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 	}
 }
 
-// missingDollars looks for the name of a printed column, such as hash_key, which a filter takes for a field.
+// missingDollars looks for an output column name such as hash_key that is used without its $. A filter treats
+// such a name as a field of the value.
 func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
 	for _, term := range terms {
 		at := slices.IndexFunc(recordColumns, func(column string) bool { return letters(column) == letters(term.Path) })
@@ -235,7 +241,8 @@ func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
 	}
 }
 
-// qualifiedTargets looks for SQL's "set orders.total = 5", which would add an object and leave the field as it is.
+// qualifiedTargets looks for an update target that is qualified with the table name, as in SQL's "set
+// orders.total = 5". That would add an object named orders and leave the field total unchanged.
 func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
 	table := f.c.Session.Table
 	for _, path := range updated {
@@ -249,7 +256,8 @@ func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
 	}
 }
 
-// sets reports whether an update of some paths may introduce a field, also by setting one of its parents.
+// sets reports whether updating the given paths can create field, either directly or by setting one of its
+// parents.
 func sets(updated []string, field string) bool {
 	return slices.ContainsFunc(updated, func(path string) bool {
 		return field == path || strings.HasPrefix(field, path+".") || strings.HasPrefix(field, path+"[")
@@ -261,17 +269,19 @@ var (
 	punctuation   = regexp.MustCompile(`^\$value[.\[]|[^\pL\pN]`)
 )
 
-// letters returns a path in lower case, and without its punctuation.
+// letters returns path in lower case with all punctuation removed.
 func letters(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
 
-// shortestTypo is the length from which two names that differ in one letter are unlikely to be two fields.
+// shortestTypo is the minimum length at which a one-letter difference between two names is treated as a
+// likely typo.
 const shortestTypo = 5
 
-// meantField returns the known path for which an unknown one may be a slip, or "". The slip is evident if both have the
-// same letters. Names that differ in a letter, such as shipped and shipper, may well be two fields.
+// meantField returns the known path that the unknown path is probably a misspelling of, or "". evident is
+// true if both consist of the same letters. Names that differ in a letter, such as shipped and shipper, may
+// well be different fields.
 func meantField(path, table string, known []string) (meant string, evident bool) {
 	path = arrayPosition.ReplaceAllString(path, "[*]")
-	if slices.Contains(known, path) { // the arrays are merely shorter
+	if slices.Contains(known, path) { // the field exists, but the sampled arrays are shorter
 		return "", false
 	}
 	if at := strings.IndexAny(path, ".["); at > 0 && !slices.Contains(known, path[:at]) {

@@ -11,18 +11,18 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Some spellings have one meaning in SQL or in the rest of the shell, and another in an expression. Parsing removes
-// the evidence, such as the kind of quotes, so these checks examine the text as it was written.
+// Some syntax means one thing in SQL or elsewhere in the shell, and another in an expression. Parsing
+// discards details such as the kind of quotes, so the checks in this file examine the original text.
 
-// writtenExpression is the text of a filter or of an update's actions.
+// writtenExpression is the original text of a filter or of an update's actions.
 type writtenExpression struct {
 	text     string
 	isFilter bool
-	isSQL    bool // it is part of a statement, where double quotes can also enclose a field
+	isSQL    bool // part of an SQL-style statement, where double quotes can also enclose a field name
 }
 
 var (
-	// writtenTest matches a path, an operator and a text, in the result of MaskQuoted.
+	// writtenTest matches a path, an operator and a string literal in the output of MaskQuoted.
 	writtenTest = regexp.MustCompile(`(?i)([\pL\w$.*\[\]']+)(\s*[!<>=]{1,2}\s*|\s+between\s+)('+)`)
 	// nullOperand matches null after an operator or in a list, but not in "is null".
 	nullOperand = regexp.MustCompile(`(?i)[=>(\[,]\s*(null)\b`)
@@ -32,8 +32,9 @@ var (
 	variableUse = regexp.MustCompile(`\$\{([^}]*)\}`)
 )
 
-// operandsOf calls visit for each path that an expression compares with a text, or sets to one.
-// isUsual says that it has the form status = "done", whose quotes SQL would not need around a field.
+// operandsOf calls visit for each path that the expression compares with a string or sets to a string.
+// isUsual is true for the common form status = "done": an unquoted path, "=", and a plain lower-case word,
+// which would need no quotes in SQL if it were a field name.
 func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual bool)) {
 	for _, at := range writtenTest.FindAllStringSubmatchIndex(MaskQuoted(e.text), -1) {
 		left, operand := e.text[at[2]:at[3]], e.text[at[6]:at[7]]
@@ -44,7 +45,7 @@ func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual b
 	}
 }
 
-// singleQuotes looks for escapes and variables that are treated differently than their author may expect.
+// singleQuotes looks for escapes and variables in quoted strings that may not behave as the user expects.
 func (f *filterCheck) singleQuotes() {
 	for _, e := range f.c.expressions {
 		for _, quoted := range quotedText.FindAllString(e.text, -1) {
@@ -76,20 +77,24 @@ func (f *filterCheck) keptVariables(quoted string) {
 	}
 }
 
-// fieldsAsTexts looks for SQL's "ship" <> "bill", whose right side is a text although it names a field.
+// fieldsAsTexts looks for comparisons such as SQL's "ship" <> "bill", where the right side names a field but
+// is treated as a string.
 func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 	for _, e := range f.c.expressions {
 		e.operandsOf(func(path, operand string, isUsual bool) {
-			name, isText := decoded([]byte(operand)).(string) // only in double quotes
+			name, isText := decoded([]byte(operand)).(string) // succeeds only for double quotes
 			field := expr.MemberPath("$value", name)
 			if !e.isSQL || !isText || !slices.Contains(f.knownPaths(ctx), field) {
 				return
 			}
-			// A filter of the usual form may have no match left, and a field such as paid = true is not a likely status.
+			// Avoid false alarms for the form status = "paid". A correct filter may simply have no matches left. In
+			// an update, a non-string field such as paid = true is unlikely to be meant as the value of a string
+			// field.
 			if isUsual && (e.isFilter || (f.holdsTexts(ctx, path) && !f.holdsTexts(ctx, field))) {
 				return
 			}
-			if len(f.search(ctx, path+" = "+operand, 1)) > 0 { // the text is a usual value there
+			// some record has this string at the path, so the string is intended
+			if len(f.search(ctx, path+" = "+operand, 1)) > 0 {
 				return
 			}
 			d := doubt{
@@ -108,11 +113,11 @@ func (f *filterCheck) holdsTexts(ctx context.Context, path string) bool {
 	return len(f.search(ctx, path+` >= ""`, 1)) > 0
 }
 
-// nullComparisons looks for email != null, which also selects the records without that field.
+// nullComparisons looks for conditions such as email != null, which also match records that lack the field.
 func (f *filterCheck) nullComparisons(ctx context.Context) {
 	for _, path := range unequalToNull(f.query.Where) {
 		page := f.searchPage(ctx, "("+f.query.Where+") and not exists("+path+")", 1)
-		// An unfinished search does not rule such records out, unless another test asks for the field.
+		// If the search stopped early, such records may still exist, unless another condition requires the field.
 		required := slices.ContainsFunc(f.terms(), func(t expr.Term) bool { return t.Path == path && !t.IfMissing })
 		if len(page.Records) > 0 || (page.Cursor != "" && !required) {
 			f.note(doubt{
@@ -123,14 +128,14 @@ func (f *filterCheck) nullComparisons(ctx context.Context) {
 	}
 }
 
-// unequalToNull returns the paths of a filter's negated comparisons with null. Terms omit null from their operands,
-// so it is replaced by a marker first.
+// unequalToNull returns the paths that the filter compares with null in a negated condition. Filter.Terms
+// omits null operands, so each null is first replaced by a marker string.
 func unequalToNull(where string) (paths []string) {
 	const marker = `"(the operand null)"`
 	for _, at := range slices.Backward(nullOperand.FindAllStringSubmatchIndex(MaskQuoted(where), -1)) {
 		where = where[:at[2]] + marker + where[at[3]:]
 	}
-	marked, _ := expr.ParseFilter(where) // nil has no terms
+	marked, _ := expr.ParseFilter(where) // a nil filter has no terms
 	for _, term := range marked.Terms() {
 		if term.Negated && slices.ContainsFunc(term.Operands, func(o []byte) bool { return string(o) == marker }) {
 			paths = append(paths, term.Path)
@@ -139,12 +144,12 @@ func unequalToNull(where string) (paths []string) {
 	return paths
 }
 
-// misspeltFields looks for paths that no record has, although a field differs from them only in case or punctuation.
-// SQL ignores the case of names.
+// misspeltFields looks for paths that no record has but that differ from an existing field only in case or
+// punctuation. This is an easy mistake for SQL users, because SQL names are case-insensitive.
 func (f *filterCheck) misspeltFields(ctx context.Context, paths []string) {
 	for _, path := range paths {
 		written, meant := respelling(arrayPosition.ReplaceAllString(path, "[*]"), f.knownPaths(ctx))
-		// A command that names both spellings means both, as in a rename.
+		// If the command uses both spellings, as a rename does, both are intended.
 		if meant == "" || slices.Contains(paths, meant) || len(f.search(ctx, "exists("+written+")", 1)) > 0 {
 			continue
 		}
@@ -155,28 +160,31 @@ func (f *filterCheck) misspeltFields(ctx context.Context, paths []string) {
 	}
 }
 
-// respelling returns the path or its nearest parent that has the same letters as a known one, and that known path.
-// Both are empty if there is none, or if the spelling is the same.
+// respelling finds path, or its nearest parent, among the known paths while ignoring case and word
+// separators. It returns the spelling that was written and the known spelling. Both are empty if there is no
+// match or if the match is exact.
 func respelling(path string, known []string) (written, meant string) {
 	for ; path != "" && !slices.Contains(known, path); path = path[:max(strings.LastIndexAny(path, ".["), 0)] {
 		at := slices.IndexFunc(known, func(other string) bool { return sameField(path, other) })
-		if _, err := expr.ParsePaths(path); at >= 0 && err == nil { // a quoted name may have been cut
+		// removing the last component may have cut a quoted name in two
+		if _, err := expr.ParsePaths(path); at >= 0 && err == nil {
 			return path, known[at]
 		}
 	}
 	return "", ""
 }
 
-// sameField reports whether two paths differ only in case and in the separators between words.
-// The pairs id and _id, user_id and user.id, and value and $value do not qualify.
+// sameField reports whether two paths differ only in case and word separators. It is false for id and _id,
+// for user_id and user.id, and for value and $value.
 func sameField(a, b string) bool {
 	a, b = strings.TrimPrefix(a, "$value["), strings.TrimPrefix(b, "$value[")
 	return letters(a) == letters(b) && structure.ReplaceAllString(a, "$1") == structure.ReplaceAllString(b, "$1")
 }
 
-// ExplainNoMatch follows a query that has found nothing. It warns if the filter has misspelt the name of a field.
+// ExplainNoMatch prints a warning if the filter of q appears to misspell a field name. Call it after a query
+// has returned no records.
 func (c *Run) ExplainNoMatch(ctx context.Context, q client.Query) {
-	if c.continuesListing() || !c.Session.Printer.People() { // programs need not pay for the sample
+	if c.continuesListing() || !c.Session.Printer.People() { // skip the cost of sampling if the output is for a program
 		return
 	}
 	check := filterCheck{c: c, query: q}

@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Times are texts, and compare by their bytes. A bound in another spelling than the stored times therefore cuts them
-// at another moment than it names.
+// Times are stored as strings and compared bytewise. If a bound is written in a different format from the
+// stored times, the comparison therefore divides the records at the wrong point in time.
 
 var (
 	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
@@ -20,11 +20,13 @@ var (
 	// anyDate also matches 3/2/24, 20240302, 2 Mar 2024 and March 2, 2024.
 	anyDate = regexp.MustCompile(`^(\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|(19|20)\d{6}|` +
 		`\d\d?[-. ]+\pL{3,9}[-., ]+\d{2,4}|\pL{3,9}\.? \d\d?,? \d{4})([T ]\d\d?:\d\d|$)`)
-	// roughBound matches bounds that are no dates, but suit times: a year or month, or a text such as ~ beyond them all.
+	// roughBound matches bounds that are not full dates but are reasonable for a time field: a year, a month,
+	// or a string such as ~ that sorts before or after all times.
 	roughBound = regexp.MustCompile(`^(\d{4}(-[01]?$|-\d\d|[^-/.\d])|(\d{1,4}|0+|9+|\pL|[zZ]+|[^\pL\pN]*)$)`)
 )
 
-// spelledTime is a time with the way in which it is written. Without a zone, it counts as UTC.
+// spelledTime is a time together with the format in which it was written. A time without a zone is treated as
+// UTC.
 type spelledTime struct {
 	time.Time
 	layout, zone string
@@ -55,25 +57,28 @@ func parseSpelledTime(text string) (t spelledTime, ok bool) {
 	return t, err == nil
 }
 
-// respell returns the comparison that means the same among times that are spelled like t, if there is one.
+// respell rewrites a comparison so that it has the intended meaning for times stored in t's format and zone.
+// ok is false if that is not possible.
 func (t spelledTime) respell(written expr.Comparison) (right expr.Comparison, ok bool) {
 	bound, ok := parseSpelledTime(written.Text)
 	if !ok {
 		return right, false
 	}
-	if bound.zone != "" { // otherwise it is meant in the zone of the records
+	if bound.zone != "" { // a bound without a zone is interpreted in the records' zone
 		bound.Time = bound.In(t.Location())
 	} else {
-		bound.Time, _ = time.ParseInLocation(bound.layout, written.Text, t.Location()) // it has parsed before
+		// the text was already parsed successfully above
+		bound.Time, _ = time.ParseInLocation(bound.layout, written.Text, t.Location())
 	}
 	right = expr.Comparison{Operator: written.Operator, Text: bound.Format(t.layout)}
-	if cut, _ := parseSpelledTime(right.Text); !cut.Equal(bound.Time) { // the records are less precise
+	// the stored times have lower precision than the bound
+	if cut, _ := parseSpelledTime(right.Text); !cut.Equal(bound.Time) {
 		right.Operator = map[string]string{"<": "<=", "<=": "<=", ">": ">", ">=": ">"}[written.Operator]
 	}
 	return right, right.Operator != ""
 }
 
-// times looks for times that the filter spells in another way than the records.
+// times looks for times in the filter whose format differs from the format of the stored times.
 func (f *filterCheck) times(ctx context.Context) {
 	for _, term := range f.terms() {
 		dates := slices.DeleteFunc(term.Comparisons, func(c expr.Comparison) bool { return !anyDate.MatchString(c.Text) })
@@ -88,7 +93,7 @@ func (f *filterCheck) times(ctx context.Context) {
 	}
 }
 
-// timelessBounds looks for bounds such as "now" or "30d" on a field of times.
+// timelessBounds looks for bounds that are not times, such as "now" or "30d", on a field that contains times.
 func (f *filterCheck) timelessBounds(ctx context.Context) {
 	isNoTime := func(text string) bool { return !isoDate.MatchString(text) }
 	for _, term := range f.terms() {
@@ -100,7 +105,8 @@ func (f *filterCheck) timelessBounds(ctx context.Context) {
 			if len(stored) == 0 || slices.ContainsFunc(stored, isNoTime) {
 				continue
 			}
-			// A bound that selects only other texts, such as keys of another kind, is not meant as a time.
+			// Block the change only if the filter matches a stored time. The bound may be meant for other strings
+			// in the same field, such as keys of another kind.
 			selectsTime := fmt.Sprintf(`(%s) and %s and begins_with(%s, %q)`,
 				f.query.Where, testOf(term.Path, bound, term.Negated), term.Path, stored[0][:len("2031-")])
 			f.note(doubt{
@@ -112,7 +118,7 @@ func (f *filterCheck) timelessBounds(ctx context.Context) {
 	}
 }
 
-// textsAt returns a sample of the texts at a path.
+// textsAt returns a sample of the non-empty string values at path.
 func (f *filterCheck) textsAt(ctx context.Context, path string) (texts []string) {
 	for _, value := range f.valuesAt(ctx, path, "exists("+path+") and size("+path+") > 0") {
 		if text, ok := value.(string); ok {
@@ -122,7 +128,8 @@ func (f *filterCheck) textsAt(ctx context.Context, path string) (texts []string)
 	return texts
 }
 
-// storedSpelling returns one of the times at a path, if all sampled ones are spelled alike.
+// storedSpelling returns one of the times stored at path. It returns false unless all sampled times have the
+// same format and zone.
 func (f *filterCheck) storedSpelling(ctx context.Context, path string) (spelledTime, bool) {
 	var times []spelledTime
 	for _, text := range f.textsAt(ctx, path) {
@@ -139,7 +146,7 @@ func (f *filterCheck) storedSpelling(ctx context.Context, path string) (spelledT
 
 func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written expr.Comparison, stored spelledTime) {
 	right, ok := stored.respell(written)
-	// A prefix, such as a date alone, sorts just below the first time that begins with it.
+	// A prefix, such as a date without a time of day, sorts just before the first time that starts with it.
 	cutsBelow := written.Operator == "<" || written.Operator == ">="
 	if right == written || (cutsBelow && strings.HasPrefix(right.Text, written.Text)) {
 		return
@@ -149,19 +156,22 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 			written.Text, stored.Format(stored.layout)),
 		fix: "spell it in the same way",
 	}
-	mayStop := f.changes && (written.Operator != "=" || term.Negated) // an equality only selects too little
+	// a wrong equality test can only match too few records
+	mayStop := f.changes && (written.Operator != "=" || term.Negated)
 	switch {
 	case ok:
 		d.fix = "write " + testOf(term.Path, right, term.Negated)
 		d.stops = mayStop && f.selectsWrongly(ctx, term, written, right)
-	case !isoDate.MatchString(written.Text): // so its place among the stored times is arbitrary
+	// not an ISO date, so it sorts at an arbitrary position among the stored times
+	case !isoDate.MatchString(written.Text):
 		d.stops = mayStop
 	}
 	f.note(d)
 }
 
-// selectsWrongly reports whether a search finds a match of the filter for which a test holds only by its spelling. If
-// just the decimals differ, it must lie exactly at the bound: a script that deletes by age may be off within a second.
+// selectsWrongly reports whether a search finds a record that matches the filter only because the time is
+// written in the wrong format. If the formats differ only after the seconds, the record must be exactly at
+// the bound, because an error of less than a second is acceptable for a script that deletes by age.
 func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
 	tests := []string{
 		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),
