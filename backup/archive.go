@@ -99,7 +99,7 @@ func readSummed(ctx context.Context, at store.Store, name string) ([]byte, error
 	}
 	end := max(0, len(all)-sha256.Size)
 	if !bytes.Equal(all[end:], sumOf(name, all[:end])) {
-		return nil, fmt.Errorf("%w: %s does not end with its own hash", ErrDamaged, name)
+		return nil, fmt.Errorf("%w: the checksum at the end of %s does not match its content", ErrDamaged, name)
 	}
 	return all[:end], nil
 }
@@ -208,7 +208,8 @@ func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err erro
 	for next := s.Slots.From; next < s.Slots.To; {
 		i := slices.IndexFunc(line, func(a archived) bool { return a.Slots.Has(uint16(next)) })
 		if i < 0 || line[0].Shard != s.Number {
-			return nil, 0, fmt.Errorf("%w: changes of shard %d, slot %d, since the backup; the table's setting changes.archive says where they go", ErrNotArchived, s.Number, next)
+			return nil, 0, fmt.Errorf("%w: the changes of shard %d, slot %d, since the backup are not in this location; "+
+				"check the table's changes.archive setting", ErrNotArchived, s.Number, next)
 		}
 		next = line[i].Slots.To
 	}

@@ -74,7 +74,8 @@ func readCatalog(ctx context.Context, at store.Store, name string) (plan.Catalog
 		return plan.Catalog{}, fmt.Errorf("%w: %s: %w", ErrDamaged, name, err)
 	}
 	if c.Format != catalogFormat {
-		return plan.Catalog{}, fmt.Errorf("%s has format %d, this build knows %d: use the newer release", name, c.Format, catalogFormat)
+		return plan.Catalog{}, fmt.Errorf("%s has format %d, but this build only supports format %d; use a newer release",
+			name, c.Format, catalogFormat)
 	}
 	return c, nil
 }

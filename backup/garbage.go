@@ -177,7 +177,7 @@ func sweep(ctx context.Context, s store.Store, list string, needed, listed map[s
 	}
 	var names []string
 	if err := json.Unmarshal(text, &names); err != nil {
-		return fmt.Errorf("%w: %s, which may be deleted: %w", ErrDamaged, list, err)
+		return fmt.Errorf("%w: cannot parse %s (it is safe to delete): %w", ErrDamaged, list, err)
 	}
 	for _, name := range names {
 		listed[name] = true

@@ -220,7 +220,8 @@ func (m *Manifest) Whole(ctx context.Context, s store.Store, key []byte) error {
 			doubtful = append(doubtful, o)
 		}
 		if !found {
-			return fmt.Errorf("%w: %s of table %s, shard %d, is not in the store any more (%s)", ErrDamaged, f.Name, t.Name, shard.Number, ObjectOf(f.SHA256, key))
+			return fmt.Errorf("%w: %s of table %s, shard %d, is missing from the store (%s)", ErrDamaged, f.Name, t.Name,
+				shard.Number, ObjectOf(f.SHA256, key))
 		}
 		return nil
 	})
@@ -285,7 +286,7 @@ func (m *Manifest) eachFile(visit func(*Table, *Shard, *File) error) error {
 func Read(ctx context.Context, s store.Store, id string) (*Manifest, error) {
 	m, err := readManifest(ctx, s, id)
 	if err == nil && m.ID != id {
-		return nil, fmt.Errorf("%w: %s is that of backup %s", ErrDamaged, manifestName(id), m.ID)
+		return nil, fmt.Errorf("%w: %s contains the manifest of backup %s", ErrDamaged, manifestName(id), m.ID)
 	}
 	return m, err
 }
@@ -299,14 +300,15 @@ func readManifest(ctx context.Context, s store.Store, id string) (*Manifest, err
 	body, last, _ := bytes.Cut(bytes.TrimSuffix(text, []byte("\n")), []byte("\n}\n"))
 	body = append(body, "\n}"...)
 	if sum := sha256.Sum256(body); hex.EncodeToString(sum[:]) != string(last) {
-		return nil, fmt.Errorf("%w: %s does not end with its own hash", ErrDamaged, manifestName(id))
+		return nil, fmt.Errorf("%w: the checksum at the end of %s does not match its content", ErrDamaged, manifestName(id))
 	}
 	m := new(Manifest)
 	if err := json.Unmarshal(body, m); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName(id), err)
 	}
 	if m.Format != manifestFormat {
-		return nil, fmt.Errorf("backup %s has format %d, this build knows %d: use the newer release", id, m.Format, manifestFormat)
+		return nil, fmt.Errorf("backup %s has format %d, but this build only supports format %d; use a newer release", id,
+			m.Format, manifestFormat)
 	}
 	if err := m.eachFile(func(_ *Table, _ *Shard, f *File) error { return f.check() }); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName(id), err)
@@ -318,7 +320,7 @@ func readManifest(ctx context.Context, s store.Store, id string) (*Manifest, err
 // entry could otherwise escape the directory being restored.
 func (f *File) check() error {
 	if sum, err := hex.DecodeString(f.SHA256); err != nil || len(sum) != sha256.Size || path.Base(f.Name) != f.Name || f.Name[0] == '.' {
-		return fmt.Errorf("file %q with hash %q", f.Name, f.SHA256)
+		return fmt.Errorf("invalid file name %q or hash %q", f.Name, f.SHA256)
 	}
 	return nil
 }
@@ -360,7 +362,7 @@ func isID(id string) bool {
 func Latest(ctx context.Context, s store.Store) (string, error) {
 	ids, err := IDs(ctx, s)
 	if err == nil && len(ids) == 0 {
-		err = fmt.Errorf("%w: there is no backup in this place", store.ErrNotExist)
+		err = fmt.Errorf("%w: there is no backup in this location", store.ErrNotExist)
 	}
 	if err != nil {
 		return "", err
@@ -381,7 +383,8 @@ func Claim(ctx context.Context, s store.Store, cluster string) error {
 	case err != nil:
 		return err
 	case string(owner) != cluster:
-		return fmt.Errorf("the backups there are those of cluster %q, this is %q: choose another place", owner, cluster)
+		return fmt.Errorf("this location holds the backups of cluster %q, but this cluster is %q; choose another location",
+			owner, cluster)
 	}
 	return nil
 }
@@ -410,7 +413,8 @@ func (c *checked) Read(b []byte) (int, error) {
 	c.hash.Write(b[:n])
 	c.size += int64(n)
 	if errors.Is(err, io.EOF) && (c.size != c.f.Size || hex.EncodeToString(c.hash.Sum(nil)) != c.f.SHA256) {
-		return n, fmt.Errorf("%w: %s has other content than when it was put there (%s)", ErrDamaged, c.f.Name, c.object)
+		return n,
+			fmt.Errorf("%w: the size or checksum of %s does not match the manifest (%s)", ErrDamaged, c.f.Name, c.object)
 	}
 	return n, err
 }

@@ -51,7 +51,8 @@ func (t *Table) Scan(ctx context.Context, at store.Store, o Scan) (plan.Reach, e
 		}
 		r.UntilMS = min(r.UntilMS, int64(untilMS))
 		if s.recoveredAfter(all, untilMS) {
-			r.Gap = fmt.Sprintf("shard %d was recovered since this backup, and changes after that need a newer one", s.Number)
+			r.Gap = fmt.Sprintf(
+				"shard %d was recovered after this backup, so later changes can only be restored from a newer backup", s.Number)
 		}
 		for _, a := range line {
 			if dropped := int64(a.DroppedMS); dropped != 0 {

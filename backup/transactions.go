@@ -142,7 +142,7 @@ func WithoutHashKeys(left txn.Incomplete, keyOfRule func(rule []byte) []byte, vi
 	}
 }
 
-var errStopped = errors.New("no more batches are wanted")
+var errStopped = errors.New("the iteration was stopped")
 
 // batches is read as an iterator. An error is its last item.
 func (s archived) batches(ctx context.Context, at store.Store, w window, after, untilMS uint64) iter.Seq2[[]byte, error] {

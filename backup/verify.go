@@ -49,7 +49,7 @@ func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
 	}
 	_, err := readCatalog(ctx, at, m.Catalog)
 	if errors.Is(err, store.ErrNotExist) {
-		return fmt.Errorf("%w: the object %q is missing, so a restore would not know of renamed or swapped tables",
+		return fmt.Errorf("%w: the object %q is missing, so a restore would not detect renamed or swapped tables",
 			ErrDamaged, m.Catalog)
 	}
 	return err
@@ -119,7 +119,7 @@ func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) 
 	for i := range t.Shards {
 		s := &t.Shards[i]
 		if _, _, err := s.since(all); err != nil {
-			bad = append(bad, fmt.Errorf("%w: shard %d lacks %s, or the head of a shard that was split off it",
+			bad = append(bad, fmt.Errorf("%w: shard %d is missing %s, or the head of a shard that was split from it",
 				ErrNotArchived, s.Number, s.series(t.Number).dir()+headName))
 		}
 	}
