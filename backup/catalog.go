@@ -12,18 +12,19 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// Each cluster that backs up or archives to a place keeps a plan.Catalog there, under its number.
+// Every cluster that writes backups or archives to a location also stores a plan.Catalog there, named after
+// the cluster's number.
 const (
 	catalogsDir   = "catalogs/"
 	catalogFormat = 1
 )
 
-// catalogPattern matches what catalogName returns.
+// catalogPattern matches the object names that catalogName returns.
 var catalogPattern = regexp.MustCompile(`^` + catalogsDir + `[0-9a-f]{1,16}$`)
 
 func catalogName(cluster int64) string { return fmt.Sprintf("%s%x", catalogsDir, uint64(cluster)) }
 
-// WriteCatalog replaces the catalog of the cluster with a number.
+// WriteCatalog stores c as the catalog of the given cluster, replacing any previous catalog.
 func WriteCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Catalog) error {
 	c.Format = catalogFormat
 	text, err := json.Marshal(c)
@@ -33,8 +34,8 @@ func WriteCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Cat
 	return putSummed(ctx, at, catalogName(cluster), text)
 }
 
-// EnsureCatalog writes c unless the cluster with that number has a catalog, and returns the name of the object,
-// also after a failure.
+// EnsureCatalog stores c only if the given cluster has no catalog yet. It always returns the name of the
+// catalog object, even if it also returns an error.
 func EnsureCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Catalog) (name string, err error) {
 	name = catalogName(cluster)
 	_, err = readAll(ctx, at, name)
@@ -44,7 +45,8 @@ func EnsureCatalog(ctx context.Context, at store.Store, cluster int64, c plan.Ca
 	return name, err
 }
 
-// ReadCatalog returns the catalog of the cluster with a number, which is empty if it wrote none.
+// ReadCatalog returns the catalog of the given cluster, or an empty catalog if the cluster has not written
+// one.
 func ReadCatalog(ctx context.Context, at store.Store, cluster int64) (plan.Catalog, error) {
 	c, err := readCatalog(ctx, at, catalogName(cluster))
 	if errors.Is(err, store.ErrNotExist) {
@@ -80,7 +82,7 @@ func readCatalog(ctx context.Context, at store.Store, name string) (plan.Catalog
 	return c, nil
 }
 
-// Owner returns the cluster that has claimed a place, or "" if none has.
+// Owner returns the cluster that has claimed the backup location, or "" if the location is unclaimed.
 func Owner(ctx context.Context, at store.Store) (string, error) {
 	owner, err := readAll(ctx, at, clusterObject)
 	if errors.Is(err, store.ErrNotExist) {
@@ -89,8 +91,9 @@ func Owner(ctx context.Context, at store.Store) (string, error) {
 	return string(owner), err
 }
 
-// OwnerAndCatalogs returns the results of Owner and Catalogs. A place that has backups and catalogs but no owner is
-// damaged: a restore could not tell which catalog applies, and would miss that tables were renamed or swapped.
+// OwnerAndCatalogs returns the results of Owner and Catalogs. It returns ErrDamaged if the location contains
+// backups and catalogs but has no owner. In that case a restore could not determine which catalog to use, and
+// would not detect that tables were renamed or swapped.
 func OwnerAndCatalogs(ctx context.Context, at store.Store) (string, []plan.Catalog, error) {
 	owner, err := Owner(ctx, at)
 	if err != nil {

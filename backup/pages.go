@@ -12,31 +12,35 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// A store lists only forwards, and the name of the page that holds a version begins with some lower
-// version. A listing therefore starts a little early, and if it meets a gap, again from further back.
+// A store can only list names in ascending order, and a page is named after the version at which it starts.
+// The page that contains a given version therefore sorts somewhere before that version. To find the page, a
+// listing starts a little early, and restarts from further back if it finds a gap.
 const (
-	// firstLookBack is in versions. Even if each has its own page, they fit into one reply of S3.
+	// firstLookBack is the number of versions by which the first listing starts early. Even with one page per
+	// version, the names fit in a single S3 response.
 	firstLookBack  = 512
 	lookBackFactor = 16
-	// maxOverlap is how many pages a listing must have passed before it believes in a gap. The last page
-	// of a deposed leader may span several of its successor's.
+	// maxOverlap is the number of pages that a listing must have seen before it treats a gap as real. The last
+	// page written by a deposed leader may span several pages of the next leader, so a page with an earlier
+	// name could still cover the gap.
 	maxOverlap = 64
 )
 
-// page is an object of a series, of which the versions in (after, to] are wanted.
+// A page is an archived object of a series, together with the range of versions (after, to] to read from it.
 type page struct {
 	store.Object
 	after, to uint64
 }
 
-// pages yields the pages with the versions above after, in order. Pages may overlap after a change of
-// leader, but each version is wanted from only one. Missing versions end the sequence with a *gap.
+// pages yields, in order, the pages that contain versions greater than after. Pages may overlap after a
+// leader change, but the yielded version ranges never do. If versions are missing, the sequence ends with a
+// *gap error.
 func (s archived) pages(ctx context.Context, at store.Store, after uint64) iter.Seq2[page, error] {
 	return store.Listing(func(yield func(page) bool) error {
 		last := max(after, s.From)
 		for back := uint64(firstLookBack); ; back *= lookBackFactor {
 			start := ""
-			if back != 0 && back < last-min(last, s.Begin) { // it is 0 after an overflow
+			if back != 0 && back < last-min(last, s.Begin) { // back is 0 after an overflow
 				start = s.dir() + pageName(last-back, 0)
 			}
 			passed, err := s.listFrom(ctx, at, start, &last, yield)
@@ -47,8 +51,9 @@ func (s archived) pages(ctx context.Context, at store.Store, after uint64) iter.
 	})
 }
 
-// listFrom yields the pages with names above start that continue the version last, which it advances.
-// passed also counts the pages that were not needed.
+// listFrom lists the pages whose names sort after start. It yields each page that continues from version
+// *last, and advances *last. The result passed is the number of pages seen, including those that were not
+// yielded.
 func (s archived) listFrom(ctx context.Context, at store.Store, start string, last *uint64, yield func(page) bool) (passed int, _ error) {
 	for o, err := range store.Browse(at).Objects(ctx, s.dir(), start) {
 		if err != nil {
@@ -73,7 +78,7 @@ func (s archived) listFrom(ctx context.Context, at store.Store, start string, la
 	return passed, nil
 }
 
-// gap is the error for versions that a series lacks.
+// gap is the error returned when a range of versions is missing from a series.
 type gap struct {
 	Series
 	from, to uint64
@@ -85,10 +90,12 @@ func (g *gap) Error() string {
 
 func (g *gap) Unwrap() error { return ErrNotArchived }
 
-// IsGap reports whether err says that an archive lacks some changes, so that only a later backup can go on with it.
+// IsGap reports whether err means that changes are missing from an archive. The changes after such a gap can
+// only be restored on top of a later backup.
 func IsGap(err error) bool { return errors.As(err, new(*gap)) }
 
-// pageOf returns the versions in the name of a page. isPage is false for a head and for foreign objects.
+// pageOf parses the version range from the name of a page. isPage is false if the name belongs to a head or
+// to an unrelated object.
 func pageOf(name string) (from, to uint64, isPage bool) {
 	first, second, _ := strings.Cut(path.Base(name), "-")
 	if len(first) != versionDigits || len(second) < versionDigits {
@@ -99,5 +106,5 @@ func pageOf(name string) (from, to uint64, isPage bool) {
 	return from, to, errFrom == nil && errTo == nil
 }
 
-// versionDigits is the width of a version in pageName.
+// versionDigits is the number of hex digits that pageName uses for a version.
 const versionDigits = 16

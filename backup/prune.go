@@ -11,18 +11,19 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// history names the versions that a backup goes on from.
+// history identifies the sequence of versions, within one table, to which the position of a backed-up shard
+// refers.
 type history struct {
 	table  int64
 	number uint64
 }
 
-// removeChanges deletes the archived pages that no remaining backup can be rolled forward with.
-// Pages younger than garbageAge are kept, since a backup in progress may need them.
+// removeChanges deletes the archived pages that are not needed to roll any remaining backup forward. It keeps
+// pages younger than garbageAge, because a backup in progress may need them.
 //
-// The shards that share a history count their versions separately after a split, so the lowest
-// version in any backup decides for all of them. Heads are never deleted, so that a reader notices
-// which pages are missing.
+// After a split, shards share a history but number their versions independently. The lowest version of a
+// history in any backup is therefore the cutoff for all of those shards. Heads are never deleted, so that
+// readers can detect missing pages.
 func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now time.Time) error {
 	oldest := map[history]uint64{}
 	for _, m := range backups {
@@ -39,7 +40,7 @@ func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now
 	for _, dir := range tables {
 		table, err := strconv.ParseUint(path.Base(dir), 16, 64)
 		if err != nil {
-			continue // somebody else has put it there
+			continue // not created by Arion
 		}
 		seriesDirs, err := store.Browse(at).Dirs(ctx, dir)
 		failure = cmp.Or(failure, err)
@@ -61,7 +62,8 @@ func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now
 // removalBatch is how many names removePages collects before it deletes them.
 const removalBatch = 1024
 
-// removePages deletes the pages up to a version that were written by a time. It lists no later ones.
+// removePages deletes the pages that end at or before version and were last modified no later than writtenBy.
+// It stops listing once it is past version.
 func (s Series) removePages(ctx context.Context, at store.Store, version uint64, writtenBy time.Time) error {
 	var names []string
 	for o, err := range store.Browse(at).Objects(ctx, s.dir(), "") {

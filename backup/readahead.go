@@ -12,21 +12,22 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 )
 
-// window bounds the pages that are fetched before their turn. One page is always allowed.
+// A window limits the number and total size of the pages that are prefetched. One page is always allowed,
+// whatever its size.
 type window struct {
 	pages int
 	bytes int64
 }
 
-// replayWindow is for one series that is read by itself.
+// replayWindow is the prefetch limit for reading a single series.
 var replayWindow = window{store.Parallel, 32 << 20}
 
-// mergeWindow is for each of n series that are read together.
+// mergeWindow returns the prefetch limit for each of n series that are read concurrently.
 func mergeWindow(n int) window {
 	return window{min(store.Parallel, 4*store.Parallel/n), 64 << 20 / int64(n)}
 }
 
-// download is a page with its content, which is valid once done is closed.
+// A download is a page that is being fetched. The fields content and err are valid once done is closed.
 type download struct {
 	page
 	content []byte
@@ -34,9 +35,9 @@ type download struct {
 	done    chan struct{}
 }
 
-// downloads yields the pages with their contents. An error comes in its turn, so a reader that stops
-// earlier never sees it. The window opens by one page for each that is consumed, so such a reader
-// wastes no more requests than it has used.
+// downloads prefetches the pages and yields them in order, with their contents. Errors are also delivered in
+// order, so a reader that stops before the failed page never sees the error. The window grows by one page for
+// each page consumed, so a reader that stops early wastes no more requests than it used.
 func (w window) downloads(ctx context.Context, at store.Store, pages iter.Seq2[page, error]) iter.Seq2[*download, error] {
 	return func(yield func(*download, error) bool) {
 		var running sync.WaitGroup
@@ -79,7 +80,8 @@ func (w window) downloads(ctx context.Context, at store.Store, pages iter.Seq2[p
 	}
 }
 
-// read visits the batches of a series with versions above after, up to untilMS. Missing versions give a *gap.
+// read calls visit for each batch of the series whose version is greater than after and whose timestamp is at
+// most untilMS. It returns a *gap if versions are missing.
 func (s archived) read(ctx context.Context, at store.Store, w window, after, untilMS uint64, visit func(uint64, []byte) error) error {
 	for d, err := range w.downloads(ctx, at, s.pages(ctx, at, after)) {
 		if err != nil {
@@ -92,8 +94,8 @@ func (s archived) read(ctx context.Context, at store.Store, w window, after, unt
 	return nil
 }
 
-// visitPage visits the batches of a page with versions above after. It stops at the first batch
-// stamped after untilMS, and then reports over.
+// visitPage calls visit for each batch of a page whose version is greater than after. At the first batch with
+// a timestamp after untilMS, it stops and returns over = true.
 func visitPage(name string, content []byte, after, untilMS uint64, visit func(uint64, []byte) error) (over bool, err error) {
 	for err == nil && len(content) > 0 {
 		var version uint64

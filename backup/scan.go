@@ -9,47 +9,49 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// A scan looks for gaps among the names of the pages that follow a backup. A day of 64 busy shards has a
-// million, so it can be cut short and continued.
+// A scan lists the pages archived since a backup and checks their names for gaps. 64 busy shards write about
+// a million pages a day, so a scan can be stopped early and resumed later.
 
 const (
-	// briefPages and briefTime bound a brief scan, the former for each series. These pages and the ones
-	// within firstLookBack fit into one reply of S3.
+	// A brief scan lists at most briefPages pages per series, and takes at most briefTime in total. briefPages
+	// plus the pages within firstLookBack fit in a single S3 response.
 	briefPages = 480
 	briefTime  = time.Second
 )
 
-// Scan says how far Table.Scan looks. The zero value looks at all pages since the backup.
+// Scan holds the options of Table.Scan. The zero value scans all pages archived since the backup.
 type Scan struct {
-	// UntilMS, if set, is the time after which gaps do not matter.
+	// UntilMS, if set, is the time after which gaps are ignored.
 	UntilMS uint64
-	// Brief keeps the cost independent of the archive's length. The result may then be Unscanned.
+	// Brief limits the scan, so that its cost does not depend on the length of the archive. If the limit is
+	// reached, the result is marked Unscanned.
 	Brief bool
-	// Progress, if set, is where earlier scans from the same backup have ended. This one goes on from
-	// there, and unless it is brief, records how far it gets.
+	// Progress, if set, holds the positions at which earlier scans of the same backup stopped. The scan resumes
+	// from those positions, and updates them unless Brief is set.
 	Progress *ScanProgress
 }
 
-// ScanProgress records up to where each series has no gap. It is safe for concurrent use, and its zero
-// value is ready. Gaps are not recorded, so that a page which is put back counts at once.
+// ScanProgress records, for each series, the position up to which no gap was found. It is safe for concurrent
+// use, and the zero value is ready to use. Gaps are not recorded, so if a missing page is put back, the next
+// scan finds it.
 type ScanProgress struct {
 	mu      sync.Mutex
 	cursors map[Series]cursor
 }
 
-// cursor is the place of a scan in one series.
+// A cursor is the position of a scan within one series.
 type cursor struct {
-	first, last, end uint64 // versions: of the backup, of the last page seen, and of the head
-	pages            int    // that were seen
-	page             string // the last one seen
-	stampMS          uint64 // of some change up to that page, or 0
+	first, last, end uint64 // versions of the backup, the last page seen, and the head
+	pages            int    // number of pages seen
+	page             string // name of the last page seen
+	stampMS          uint64 // timestamp of a change in or before that page, or 0
 }
 
 func (p *ScanProgress) cursorIn(s archived, after uint64) cursor {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.cursors[s.Series]
-	if c.pages < briefPages { // so few are looked at afresh
+	if c.pages < briefPages { // rescanning this few pages is cheap
 		c = cursor{first: max(after, s.From)}
 		c.last = c.first
 	}
@@ -66,7 +68,7 @@ func (p *ScanProgress) record(s Series, c cursor) {
 	p.cursors[s] = c
 }
 
-// Percent returns the share of the archive since the backup that has been scanned, by its versions.
+// Percent returns the percentage of the versions archived since the backup that have been scanned.
 func (p *ScanProgress) Percent() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,11 +80,11 @@ func (p *ScanProgress) Percent() int {
 	return int(100 * done / max(total, 1))
 }
 
-// seriesScan is the scan of one series, and its result.
+// seriesScan holds the state and the result of scanning one series.
 type seriesScan struct {
 	archived
 	cursor   cursor
-	gap      *gap // follows the cursor, whose time is then exact
+	gap      *gap // directly after the cursor; if set, cursor.stampMS is exact
 	finished bool
 }
 
@@ -118,8 +120,9 @@ func (o Scan) record(s *seriesScan) {
 	}
 }
 
-// advance moves the cursor of a series. Names do not tell the time, so a scan with UntilMS reads a page
-// whenever their count has doubled. It lists at most twice as many as a restore replays.
+// advance moves the cursor of a series forward. Page names contain no timestamp, so to find out whether it
+// has passed UntilMS, the scan reads one page each time the number of listed pages doubles. It therefore
+// lists at most twice as many pages as a restore would replay.
 func (o Scan) advance(ctx context.Context, at store.Store, s *seriesScan) error {
 	c := &s.cursor
 	pastTarget := func() bool { return o.UntilMS > 0 && c.stampMS > o.UntilMS }
@@ -140,7 +143,8 @@ func (o Scan) advance(ctx context.Context, at store.Store, s *seriesScan) error 
 		}
 		if seen == probeAt && o.UntilMS > 0 {
 			probeAt *= 2
-			if c.stampMS, err = lastStamp(ctx, at, p.Name); err != nil && !errors.Is(err, ErrDamaged) { // the restore may not need it
+			// the restore may not need the damaged page
+			if c.stampMS, err = lastStamp(ctx, at, p.Name); err != nil && !errors.Is(err, ErrDamaged) {
 				return err
 			}
 		}

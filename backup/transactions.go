@@ -16,55 +16,59 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// This file keeps the transactions of a restored table whole; see
+// This file ensures that a restore applies each transaction either completely or not at all. See
 // docs/design/0049-transactions-on-records.md.
 
-// Cut describes the transactions that were under way when the shards of a table were copied. No
-// transaction committed between the first and the last of those copies.
+// Cut describes the transactions that were in progress while the shards of a table were copied for a backup.
+// No transaction committed between the first copy and the last.
 type Cut struct {
-	// Committed are the transactions whose locks a restore rolls forward. It drops all other locks.
+	// Committed lists the transactions that a restore must roll forward. The restore discards the locks of all
+	// other transactions.
 	Committed []uint64 `json:",omitempty"`
-	// Locks has the stored keys of the records that were locked, by transaction.
+	// Locks maps each transaction ID to the stored keys of the records that the transaction had locked.
 	Locks map[uint64][][]byte `json:",omitempty"`
 }
 
-// The steps of a cut, as the meta server asks replica servers for them.
+// The steps of taking a Cut, which the meta server requests from the replica servers.
 const (
-	StepFlush   = "flush"   // write the memtables out
-	StepHold    = "hold"    // of a leader: delay commits; answers Held with Committed
-	StepPin     = "pin"     // take the checkpoint that is uploaded later
-	StepRelease = "release" // of a leader: confirm and end the hold; answers Held with Locks
+	StepFlush   = "flush"   // flush the memtables
+	StepHold    = "hold"    // on the leader: delay commits, and return Held with Committed set
+	StepPin     = "pin"     // take the checkpoint that will be uploaded later
+	StepRelease = "release" // on the leader: confirm and end the hold, and return Held with Locks set
 )
 
-// Held is a leader's answer about the transactions of its shard.
+// Held is a shard leader's reply to StepHold or StepRelease. It describes the shard's transactions in
+// progress.
 type Held struct {
 	Slots key.Slots
 	Cut
 }
 
-// HasTransactions reports whether the table needs a Cut: its model is bins, or a saved shard has had a transaction.
+// HasTransactions reports whether a backup of the table needs a Cut. This is the case if the table uses the
+// bins model, or if any backed-up shard has ever run a transaction.
 func (t *Table) HasTransactions() bool {
 	return t.Model() == setting.ModelBins || slices.ContainsFunc(t.Shards, func(s Shard) bool { return s.Transacts })
 }
 
 // Model returns the table's model.
 func (t *Table) Model() setting.Model {
-	values, _ := setting.Parse(t.Envs) // it keeps what it can read
+	values, _ := setting.Parse(t.Envs) // on error, the valid settings are still returned
 	return values.Model
 }
 
-// LookAhead is how far beyond the moment of a restore the archive can say anything about the
-// transactions that were under way then.
+// LookAhead is how far past the target time of a restore the archive can still contain entries about
+// transactions that were in progress at that time.
 const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
 
-// Incomplete finds the transactions that a restore has to leave out. It reads the archive
-// of all shards up to from.HorizonMS, and depends on nothing beyond that. The
-// table must have a Cut, unless its transactions began after the backup.
+// Incomplete finds the transactions that a restore must omit. It reads the archives of all shards up to
+// from.HorizonMS, and later changes do not affect the result. The table must have a Cut, unless its first
+// transaction started after the backup.
 func (t *Table) Incomplete(ctx context.Context, at store.Store, from setting.Source) (txn.Incomplete, error) {
 	return t.FindIncomplete(ctx, at, from, func(uint64) error { return nil })
 }
 
-// FindIncomplete is Incomplete with a function that is told the time of each batch. Its error ends the search.
+// FindIncomplete is like Incomplete, but calls progress with the timestamp of each batch. If progress returns
+// an error, the search stops with that error.
 func (t *Table) FindIncomplete(ctx context.Context, at store.Store, from setting.Source, progress func(stampMS uint64) error) (txn.Incomplete, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	if err != nil {
@@ -95,8 +99,9 @@ func (t *Table) FindIncomplete(ctx context.Context, at store.Store, from setting
 	return left, nil
 }
 
-// Without returns a visitor for Shard.Changes that passes the batches on to visit. It leaves out the
-// changes of the transactions in left, and all later ones of the same records, which build on them.
+// Without wraps visit in a filter, for use with Shard.Changes. The filter omits the changes made by the
+// transactions in left. It also omits all later changes to the same records, because they depend on the
+// omitted changes.
 func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
 	stopped := map[string]bool{}
 	return func(version uint64, batch []byte) error {
@@ -116,8 +121,9 @@ func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error
 	}
 }
 
-// WithoutHashKeys is Without for a table of model records, where later changes of the whole hash key are left out.
-// keyOfRule returns a stored key that the rule in a note of the feed concerns.
+// WithoutHashKeys is like Without, but for tables of the records model: it omits all later changes to the
+// whole hash key. keyOfRule takes the rule from a change feed note, and must return a stored key to which the
+// rule applies.
 func WithoutHashKeys(left txn.Incomplete, keyOfRule func(rule []byte) []byte, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
 	stopped := map[string]bool{}
 	return func(version uint64, batch []byte) error {
@@ -144,7 +150,7 @@ func WithoutHashKeys(left txn.Incomplete, keyOfRule func(rule []byte) []byte, vi
 
 var errStopped = errors.New("the iteration was stopped")
 
-// batches is read as an iterator. An error is its last item.
+// batches is the iterator form of read. If read fails, the error is yielded as the last item.
 func (s archived) batches(ctx context.Context, at store.Store, w window, after, untilMS uint64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		err := s.read(ctx, at, w, after, untilMS, func(_ uint64, batch []byte) error {
@@ -159,8 +165,9 @@ func (s archived) batches(ctx context.Context, at store.Store, w window, after, 
 	}
 }
 
-// merge orders the batches of several series by time, and within a millisecond parents before the
-// shards that were split off them. It holds one window of each series.
+// merge is a heap that merges the batches of several series in timestamp order. Within the same millisecond,
+// a parent shard comes before the shards that were split from it. It keeps one prefetch window per series in
+// memory.
 type merge struct{ heads []*mergeHead }
 
 type mergeHead struct {
@@ -191,7 +198,8 @@ func (m *merge) add(shard int32, batches iter.Seq2[[]byte, error]) error {
 	return m.advance(h)
 }
 
-// advance puts a series into the heap with its next batch, or ends it.
+// advance fetches the next batch of a series and pushes the series onto the heap. If the series is exhausted
+// or fails, advance stops its iterator instead.
 func (m *merge) advance(h *mergeHead) error {
 	batch, err, more := h.next()
 	if err != nil || !more {

@@ -15,17 +15,19 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// This file verifies what a restore to a point in time needs besides the files of a backup.
+// This file verifies the objects that a point-in-time restore needs in addition to the backup's files:
+// catalogs and archived changes.
 
 const (
-	// headTimeout is how long Verify waits for missing heads. After a first backup or a split, a shard may not have
-	// written its head yet. This allows for three rounds of package replica/archive.
+	// headTimeout is how long Verify waits for missing heads. Shortly after the first backup or a split, a
+	// shard may not have written its head yet. The timeout covers three archiving rounds of package
+	// replica/archive.
 	headTimeout = 15 * time.Second
-	// headPause is the time between two attempts to read them.
+	// headPause is the delay between attempts to read the heads.
 	headPause = time.Second
 )
 
-// verifyArchives reads the catalogs, and the archives that continue the backup.
+// verifyArchives verifies the catalogs, and the changes that were archived after the backup.
 func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 	owner, catalogs, err := OwnerAndCatalogs(ctx, at)
 	if err == nil {
@@ -42,7 +44,7 @@ func (m *Manifest) verifyArchives(ctx context.Context, at store.Store) error {
 	return errors.Join(bad...)
 }
 
-// verifyCatalog fails if the catalog that belongs to the backup is gone, or has never been written.
+// verifyCatalog returns an error if the catalog that the manifest refers to is missing or unreadable.
 func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
 	if m.Catalog == "" {
 		return nil
@@ -55,8 +57,9 @@ func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
 	return err
 }
 
-// verifyOwner fails if the cluster that made the backup has a catalog, but the owner names no catalog, so that a
-// restore would use none. The object that holds the owner has no checksum of its own.
+// verifyOwner detects a corrupted owner object, which has no checksum. It returns an error if the cluster
+// that made the backup has a catalog but the recorded owner matches no catalog. A restore would then run
+// without a catalog.
 func (m *Manifest) verifyOwner(owner string, catalogs []plan.Catalog) error {
 	if slices.ContainsFunc(catalogs, func(c plan.Catalog) bool { return c.Cluster == owner }) {
 		return nil
@@ -70,9 +73,10 @@ func (m *Manifest) verifyOwner(owner string, catalogs []plan.Catalog) error {
 	return nil
 }
 
-// archivesHere reports whether the table's settings in the backup send its changes to the place with these catalogs.
+// archivesHere reports whether, according to its settings in the backup, the table archives its changes to
+// the location that contains these catalogs.
 func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
-	values, _ := setting.Parse(t.Envs) // as the servers read it
+	values, _ := setting.Parse(t.Envs) // ignore invalid settings, as the servers do
 	url := t.Envs[setting.ArchiveChanges]
 	return values.Changes.Keep > 0 && slices.ContainsFunc(catalogs, func(c plan.Catalog) bool {
 		known := c.Table(t.Number)
@@ -80,8 +84,9 @@ func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
 	})
 }
 
-// verifyChanges reads the heads and pages that continue a backup of the table. Unless required is set, there may be
-// none. It waits for missing heads until the deadline.
+// verifyChanges reads and verifies the heads and pages that were archived after the table's backup. A table
+// without an archive is an error only if required is set. verifyChanges waits until the deadline for missing
+// heads to appear.
 func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool, deadline time.Time) error {
 	all, err := t.verifyHeads(ctx, at, required)
 	for errors.Is(err, ErrNotArchived) && time.Now().Before(deadline) {
@@ -98,15 +103,16 @@ func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool
 		}
 		err := a.read(ctx, at, replayWindow, s.At.Version, math.MaxUint64, func(uint64, []byte) error { return nil })
 		if g, ok := errors.AsType[*gap](err); ok && g.to <= a.Begin && !required {
-			continue // the backup is older than the archive
+			continue // archiving started after the backup was taken
 		}
 		bad = append(bad, err)
 	}
 	return errors.Join(bad...)
 }
 
-// verifyHeads returns the series of the table. If an archive is required, or continues any shard of the backup, it
-// must cover all slots. Otherwise the error wraps ErrNotArchived, and the series are returned too.
+// verifyHeads returns the archived series of the table. The series must cover all slots if required is set,
+// or if the archive continues from any shard of the backup. If slots are missing, verifyHeads returns the
+// series together with an error that wraps ErrNotArchived.
 func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) ([]archived, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	for i := 0; err == nil && !required && i < len(t.Shards); i++ {
@@ -126,10 +132,11 @@ func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) 
 	return all, errors.Join(bad...)
 }
 
-// series returns the shard's own series.
+// series returns the series to which this shard archives its changes.
 func (s *Shard) series(table int64) Series { return Series{table, s.Number, s.At.History} }
 
-// isContinued reports whether the shard's own series goes on from the backup. Without a head, its pages decide.
+// isContinued reports whether the shard's own series continues from the backup. If the series has no head,
+// isContinued checks for pages that are newer than the backup.
 func (s *Shard) isContinued(ctx context.Context, at store.Store, table int64, all []archived) (bool, error) {
 	own := s.series(table)
 	if i := slices.IndexFunc(all, func(a archived) bool { return a.Series == own }); i >= 0 {
