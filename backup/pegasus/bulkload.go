@@ -41,7 +41,8 @@ func OpenLoad(ctx context.Context, s store.Store, dir string) (*Load, error) {
 		return nil, err
 	}
 	if n := l.Partitions; n < 1 || n > key.SlotCount || n&(n-1) != 0 {
-		return nil, fmt.Errorf("%w: %s: partition_count %d is no power of two up to %d", backup.ErrDamaged, name, n, key.SlotCount)
+		return nil, fmt.Errorf("%w: %s: partition_count must be a power of two between 1 and %[4]d (got %[3]d)",
+			backup.ErrDamaged, name, n, key.SlotCount)
 	}
 	return l, nil
 }

@@ -100,12 +100,13 @@ type Table struct {
 // from the store.
 func Open(ctx context.Context, s store.Store, id, table string) (*Table, error) {
 	if !filepath.IsLocal(id) {
-		return nil, fmt.Errorf("%w: %q names no backup", store.ErrNotExist, id)
+		return nil, fmt.Errorf("%w: %q is not a valid backup ID", store.ErrNotExist, id)
 	}
 	if whole, err := s.Has(ctx, path.Join(id, infoName)); err != nil {
 		return nil, err
 	} else if !whole {
-		return nil, fmt.Errorf("%w: backup %s is not whole: %s is written last, and is not there", store.ErrNotExist, id, infoName)
+		return nil,
+			fmt.Errorf("%w: backup %s is incomplete: %s, which is written last, is missing", store.ErrNotExist, id, infoName)
 	}
 	prefix := path.Join(id, table+"_")
 	objects, err := s.List(ctx, prefix)
@@ -122,7 +123,8 @@ func Open(ctx context.Context, s store.Store, id, table string) (*Table, error) 
 			return nil, err
 		}
 		if t.Name != table || dir != prefix+strconv.Itoa(int(t.ID)) || t.Partitions < 1 || t.Replicas < 1 {
-			return nil, fmt.Errorf("%w: %s is that of table %s_%d with %d partitions", backup.ErrDamaged, o.Name, t.Name, t.ID, t.Partitions)
+			return nil, fmt.Errorf("%w: %s has unexpected content: it describes table %s_%d with %d partitions",
+				backup.ErrDamaged, o.Name, t.Name, t.ID, t.Partitions)
 		}
 		return t, nil
 	}
@@ -171,7 +173,7 @@ func readFiles(ctx context.Context, s store.Store, dir, list string) (*Checkpoin
 	}
 	for _, f := range c.Files {
 		if path.Base(f.Name) != f.Name || !filepath.IsLocal(f.Name) {
-			return nil, fmt.Errorf("%w: %s lists %q", backup.ErrDamaged, path.Join(dir, list), f.Name)
+			return nil, fmt.Errorf("%w: %s lists the invalid file name %q", backup.ErrDamaged, path.Join(dir, list), f.Name)
 		}
 	}
 	return c, nil
@@ -190,7 +192,8 @@ func (c *Checkpoint) Fetch(ctx context.Context, f File, to io.Writer) error {
 	sum := md5.New() //nolint:gosec // as above
 	n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(store.Stoppable(ctx, r), f.Size+1))
 	if err == nil && (n != f.Size || hex.EncodeToString(sum.Sum(nil)) != f.MD5) {
-		err = fmt.Errorf("%w: %s has other content than when it was put there", backup.ErrDamaged, path.Join(c.dir, f.Name))
+		err = fmt.Errorf("%w: the size or checksum of %s does not match its metadata", backup.ErrDamaged,
+			path.Join(c.dir, f.Name))
 	}
 	return err
 }

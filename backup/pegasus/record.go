@@ -39,7 +39,7 @@ func FormOf(version []byte) (Form, error) {
 	}
 	n, err := strconv.Atoi(string(version))
 	if err != nil || n < 0 || n > 2 {
-		return 0, fmt.Errorf("values have the unknown form %q", version)
+		return 0, fmt.Errorf("unknown value format version %q", version)
 	}
 	return Form(n), nil
 }
@@ -62,7 +62,7 @@ func (f Form) Read(b []byte) (v Value, err error) {
 		length = len(b) + 1
 	}
 	if len(b) < length {
-		return v, fmt.Errorf("%w: value of %d bytes", backup.ErrDamaged, len(b))
+		return v, fmt.Errorf("%w: invalid header in a value of %d bytes", backup.ErrDamaged, len(b))
 	}
 	v.Expire = binary.BigEndian.Uint32(b)
 	if f > 0 {
