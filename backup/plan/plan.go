@@ -64,7 +64,7 @@ type Result struct {
 // Parse reads the text in the catalog.
 func Parse(text string) (p Plan, err error) {
 	if err := json.Unmarshal([]byte(text), &p); err != nil {
-		return p, fmt.Errorf("plan of backups: %w", err)
+		return p, fmt.Errorf("invalid backup plan: %w", err)
 	}
 	return p, nil
 }
