@@ -5,60 +5,67 @@ import (
 	"slices"
 )
 
-// Catalog is what a cluster has told a place for backups about its tables and plans. A backup has
-// the names and settings of its own moment. The catalog lets a restore find out what has become of
-// them since, also when the cluster is lost.
+// Catalog is the description of a cluster's tables and backup plans that the cluster stores in a backup
+// location. A backup only contains the names and settings from the time it was taken. The catalog lets a
+// restore find out how they have changed since, even if the cluster no longer exists.
 type Catalog struct {
 	Format  int
-	Cluster string  // name and number
-	Tables  []Known // in the order in which they were first seen
-	Plans   []Plan  `json:",omitempty"` // those that repeat, without their state
+	Cluster string  // the cluster's name and number
+	Tables  []Known // in order of first appearance
+	Plans   []Plan  `json:",omitempty"` // recurring plans, without their state
 }
 
-// Known is a table in a Catalog.
+// Known is the entry for one table in a Catalog.
 type Known struct {
 	Number int64
-	Names  []Naming          // the oldest first
-	Envs   map[string]string `json:",omitempty"` // nil once it is dropped
-	// ArchivedHere says that its changes go to the place that has the catalog.
+	Names  []Naming          // oldest first
+	Envs   map[string]string `json:",omitempty"` // nil after the table is dropped
+	// ArchivedHere is true if the table archives its changes to the location that contains this catalog.
 	ArchivedHere bool `json:",omitempty"`
 }
 
-// Naming is the name of a table from a moment on. An empty name stands for a drop.
+// Naming records the name that a table has from a given time onwards. An empty name means that the table was
+// dropped.
 type Naming struct {
 	UnixMS int64
 	Name   string
 }
 
-// These bound a catalog, which is written whole after each change.
+// Limits on the size of a catalog, which is rewritten in full after every change.
 const (
 	maxNames   = 32
 	maxDropped = 1000
 )
 
-// Place is what a place for backups knows of the clusters that use it.
+// Place holds the catalogs of the clusters that use a backup location.
 type Place struct {
-	// Owner is the catalog of the cluster whose backups are there. It is empty if that wrote none.
+	// Owner is the catalog of the cluster whose backups are stored in the location. It is empty if that cluster
+	// has not written a catalog.
 	Owner Catalog
-	// Foreign is set if the owner is not the cluster that answers.
+	// Foreign is true if the owner is not the cluster that served this request.
 	Foreign bool `json:",omitempty"`
-	// Guests are the catalogs of other clusters that have archived there, as restored tables do.
+	// Guests are the catalogs of other clusters that have archived changes to the location, for example because
+	// they restored a table from it.
 	Guests []Catalog `json:",omitempty"`
 }
 
-// Unprotected is a table whose archive cannot be restored, for want of a backup to go on from.
+// Unprotected describes a table whose archived changes cannot be restored, because there is no backup to
+// replay them on.
 type Unprotected struct {
 	Table, Archive string
 	Why            string
-	// Foreign is set if the place belongs to another cluster, so that no backup can be made there.
+	// Foreign is true if the location belongs to another cluster, so that this cluster cannot write backups to
+	// it.
 	Foreign bool `json:",omitempty"`
-	// Unmounted is set if the place is a directory that has held backups and is now without its mark.
+	// Unmounted is true if the location is a directory that used to contain backups but no longer has its
+	// marker object.
 	Unmounted bool `json:",omitempty"`
-	// Unread is set if the check has failed, and Unscanned if it has not ended yet. The archive may be sound.
+	// Unread is true if the check failed, and Unscanned if the check has not finished yet. In both cases the
+	// archive may be intact.
 	Unread, Unscanned bool `json:",omitempty"`
 }
 
-// Name returns the present name of the table, or "" if it is dropped.
+// Name returns the table's current name, or "" if the table has been dropped.
 func (k *Known) Name() string {
 	if len(k.Names) == 0 {
 		return ""
@@ -66,8 +73,8 @@ func (k *Known) Name() string {
 	return k.Names[len(k.Names)-1].Name
 }
 
-// LastName returns the last name that the table was given up to a moment, whether or not it was
-// dropped afterwards. It is empty if the table did not exist yet.
+// LastName returns the most recent name that the table had at or before unixMS, even if the table had been
+// dropped by then. It returns "" if the table did not exist yet.
 func (k *Known) LastName(unixMS int64) (name string) {
 	for _, n := range k.Names {
 		if n.UnixMS <= unixMS && n.Name != "" {
@@ -77,7 +84,7 @@ func (k *Known) LastName(unixMS int64) (name string) {
 	return name
 }
 
-// DroppedBy reports whether the table was dropped, and not recalled, at a moment.
+// DroppedBy reports whether, at time unixMS, the table had been dropped and not recalled.
 func (k *Known) DroppedBy(unixMS int64) (dropped bool) {
 	for _, n := range k.Names {
 		if n.UnixMS <= unixMS {
@@ -87,7 +94,7 @@ func (k *Known) DroppedBy(unixMS int64) (dropped bool) {
 	return dropped
 }
 
-// Table finds a table by its number, or returns nil.
+// Table returns the table with the given number, or nil if there is none.
 func (c *Catalog) Table(number int64) *Known {
 	i := slices.IndexFunc(c.Tables, func(k Known) bool { return k.Number == number })
 	if i < 0 {
@@ -96,8 +103,8 @@ func (c *Catalog) Table(number int64) *Known {
 	return &c.Tables[i]
 }
 
-// Holder returns the table that had a name at a moment, or else the one that had it last before.
-// It is nil if none is known.
+// Holder returns the table that had the given name at time unixMS. If no table did, it returns the table that
+// most recently had the name before that time, or nil if there is none.
 func (c *Catalog) Holder(name string, unixMS int64) (holder *Known) {
 	var heldUntil int64
 	for i := range c.Tables {
@@ -115,9 +122,9 @@ func (c *Catalog) Holder(name string, unixMS int64) (holder *Known) {
 	return holder
 }
 
-// Update brings the catalog up to date with the tables that exist now, each of which has one name:
-// its present one, with the time of its creation. Known tables that are not among them count as
-// dropped. It reports whether anything has changed.
+// Update brings the catalog up to date with present, the list of tables that currently exist. Each entry of
+// present must have exactly one Naming: the current name, with the table's creation time. Tables that are in
+// the catalog but not in present are marked as dropped. Update reports whether the catalog changed.
 func (c *Catalog) Update(present []Known, nowMS int64) (changed bool) {
 	byNumber := make(map[int64]Known, len(present))
 	for _, k := range present {
