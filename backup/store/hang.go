@@ -23,7 +23,7 @@ const (
 	maxAbandoned = 256
 )
 
-var errHangs = errors.New("the file system does not answer; check the mount and its server")
+var errHangs = errors.New("the file system is not responding; check the mount and its server")
 
 // fileCall describes a call to the file system.
 type fileCall struct {

@@ -45,7 +45,7 @@ func ReadKey(path string) ([]byte, error) {
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("key of backups: %w", err)
+		return nil, fmt.Errorf("cannot read the backup encryption key: %w", err)
 	}
 	return ParseKey(text, path)
 }
@@ -54,14 +54,16 @@ func ReadKey(path string) ([]byte, error) {
 func ParseKey(text []byte, source string) ([]byte, error) {
 	key, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != keyLen {
-		return nil, fmt.Errorf("key of backups: %s does not hold %d bytes in hex; `openssl rand -hex %d` makes some", source, keyLen, keyLen)
+		return nil, fmt.Errorf(
+			"invalid backup encryption key: %s must contain %d bytes in hex; generate a key with `openssl rand -hex %d`",
+			source, keyLen, keyLen)
 	}
 	return key, nil
 }
 
 func newSealed(s Store, key []byte) (Store, error) {
 	if len(key) != keyLen {
-		return nil, fmt.Errorf("the key of backups has %d bytes, not %d", len(key), keyLen)
+		return nil, fmt.Errorf("the backup encryption key must be %[2]d bytes long (got %[1]d)", len(key), keyLen)
 	}
 	return &sealed{s, key}, nil
 }

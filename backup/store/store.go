@@ -59,7 +59,7 @@ type Options struct {
 }
 
 // OpenS3 opens s3:// URLs. Importing package s3 sets it.
-var OpenS3 = func(*url.URL) (Store, error) { return nil, errors.New("this program was built without S3") }
+var OpenS3 = func(*url.URL) (Store, error) { return nil, errors.New("this program was built without S3 support") }
 
 // Open opens what a URL names:
 //
@@ -71,7 +71,7 @@ var OpenS3 = func(*url.URL) (Store, error) { return nil, errors.New("this progra
 func (o Options) Open(text string) (Store, error) {
 	u, err := url.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no URL: %w", text, err)
+		return nil, fmt.Errorf("%q is not a valid URL: %w", text, err)
 	}
 	var s Store
 	switch u.Scheme {
@@ -80,7 +80,7 @@ func (o Options) Open(text string) (Store, error) {
 	case "s3":
 		s, err = OpenS3(u)
 	default:
-		err = fmt.Errorf("%q: want file:NAME (below backup.dir), file:///DIR or s3://BUCKET/PREFIX", text)
+		err = fmt.Errorf("unsupported location %q: use file:NAME (under backup.dir), file:///DIR or s3://BUCKET/PREFIX", text)
 	}
 	if err != nil {
 		return nil, err
@@ -141,12 +141,12 @@ func openDir(u *url.URL, allowed string) (Store, error) {
 	root := u.Path
 	switch {
 	case allowed == "":
-		return nil, errors.New("file: targets are forbidden here: the setting backup.dir names the directory below which they may lie; " +
-			"set it on every server and restart them")
+		return nil, errors.New("file: locations are disabled because backup.dir is not set; on every server, set " +
+			"backup.dir to the directory that may contain backups, and restart the server")
 	case u.Host != "":
-		return nil, fmt.Errorf("%s: a path begins with three slashes, file:///%s%s", u, u.Host, u.Path)
+		return nil, fmt.Errorf("%s: an absolute path needs three slashes, as in file:///%s%s", u, u.Host, u.Path)
 	case u.Opaque == "" && u.Path == "":
-		return nil, errors.New("file: names no directory: say file:NAME or file:///DIR")
+		return nil, errors.New("the file: URL has no directory; use file:NAME or file:///DIR")
 	case u.Opaque != "":
 		root = filepath.Join(allowed, u.Opaque)
 	}
@@ -158,7 +158,8 @@ func openDir(u *url.URL, allowed string) (Store, error) {
 		return nil, err
 	}
 	if rel, err := filepath.Rel(base, root); err != nil || rel == ".." || strings.HasPrefix(rel, ".."+string(filepath.Separator)) {
-		return nil, fmt.Errorf("%s does not lie below %s, see the setting backup.dir; file:NAME means a directory there", root, base)
+		return nil,
+			fmt.Errorf("%s is outside %s, the directory set by backup.dir; use file:NAME for a subdirectory of it", root, base)
 	}
 	return dir{root}, nil
 }
@@ -166,7 +167,7 @@ func openDir(u *url.URL, allowed string) (Store, error) {
 // path refuses names that would lead out of the directory.
 func (d dir) path(name string) (string, error) {
 	if !filepath.IsLocal(name) {
-		return "", fmt.Errorf("object name %q", name)
+		return "", fmt.Errorf("invalid object name %q", name)
 	}
 	return filepath.Join(d.root, filepath.FromSlash(name)), nil
 }
@@ -186,7 +187,7 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	}
 	n, err := io.Copy(Steady(f), Stoppable(ctx, r))
 	if err == nil && n != size {
-		err = fmt.Errorf("put %s: %d bytes, not %d", name, n, size)
+		err = fmt.Errorf("put %s: wrote %d bytes, expected %d", name, n, size)
 	}
 	if err == nil {
 		err = f.Sync()
