@@ -12,17 +12,19 @@ import (
 	"strings"
 )
 
-// Browser is a Store that can list a part of a directory at the cost of that part. Implementing it is
-// optional; see Browse. The name of a directory ends with a slash, and all names are complete.
+// Browser is an optional interface for a Store that can list part of a directory without the cost of listing
+// all of it. See Browse. Directory names end with a slash, and all names are full paths within the store.
 type Browser interface {
-	// Dirs returns the directories directly in dir, in any order. Some may be empty.
+	// Dirs returns the immediate subdirectories of dir, in no particular order. The result may include empty
+	// directories.
 	Dirs(ctx context.Context, dir string) ([]string, error)
-	// Objects yields the objects directly in dir whose names are greater than after, sorted bytewise.
-	// If the listing is cut short, its last item is an error.
+	// Objects yields the objects directly in dir whose names sort after the given name, in byte order. If the
+	// listing fails partway, the last item is an error.
 	Objects(ctx context.Context, dir, after string) iter.Seq2[Object, error]
 }
 
-// Browse returns s as a Browser. If it is none, each call lists everything below its directory.
+// Browse returns a Browser for s. If s does not implement Browser, the result falls back to listing
+// everything under the directory on each call.
 func Browse(s Store) Browser {
 	switch s := s.(type) {
 	case Browser:
@@ -60,8 +62,9 @@ func (l fullListing) Objects(ctx context.Context, dir, after string) iter.Seq2[O
 	})
 }
 
-// Listing makes an iterator of list, which must return when yield returns false. Unless that has
-// happened, an error of list is the last item.
+// Listing converts the function list into an iterator. list must return as soon as yield returns false. If
+// list returns an error, the iterator yields the error as its last item, unless the consumer has already
+// stopped.
 func Listing[T any](list func(yield func(T) bool) error) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		more := true
@@ -76,11 +79,11 @@ func Listing[T any](list func(yield func(T) bool) error) iter.Seq2[T, error] {
 	}
 }
 
-// entriesAtOnce is how much of a directory is read between two looks at the context.
+// entriesAtOnce is the number of directory entries that are read between checks for context cancellation.
 const entriesAtOnce = 1024
 
-// names returns the complete names of the wanted entries of a directory, sorted.
-// The names of directories end with a slash.
+// names returns the sorted full names of the entries in dir for which wanted returns true. Directory names
+// end with a slash.
 func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) bool) (names []string, err error) {
 	path, err := d.path(cmp.Or(dir, "."))
 	if err != nil {
@@ -96,7 +99,7 @@ func (d dir) names(ctx context.Context, dir string, wanted func(os.DirEntry) boo
 	defer func() { err = errors.Join(err, f.Close()) }()
 	for ctx.Err() == nil {
 		entries, err := f.ReadDir(entriesAtOnce)
-		if errors.Is(err, io.EOF) || errors.Is(err, os.ErrNotExist) { // or the directory has just been removed
+		if errors.Is(err, io.EOF) || errors.Is(err, os.ErrNotExist) { // ErrNotExist: the directory was removed concurrently
 			slices.Sort(names)
 			return names, nil
 		}
@@ -124,7 +127,7 @@ func isObject(e os.DirEntry) bool {
 	return e.Type().IsRegular() && !strings.HasSuffix(e.Name(), partSuffix)
 }
 
-// object describes a file for a listing, which ends with ctx.
+// object returns the listing entry for a file. It fails once ctx is done, which stops the listing.
 func (d dir) object(ctx context.Context, name string) (Object, error) {
 	info, err := d.stat(ctx, filepath.Join(d.root, name))
 	if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -133,7 +136,7 @@ func (d dir) object(ctx context.Context, name string) (Object, error) {
 	return Object{Name: name, Size: info.Size(), Modified: info.ModTime()}, nil
 }
 
-// Objects has to read all names of the directory, but looks only at the files that it yields.
+// Objects has to read every name in the directory, but calls stat only on the files that it yields.
 func (d dir) Objects(ctx context.Context, dir, after string) iter.Seq2[Object, error] {
 	return Listing(func(yield func(Object) bool) error {
 		names, err := d.names(ctx, dir, func(e os.DirEntry) bool {
@@ -144,7 +147,7 @@ func (d dir) Objects(ctx context.Context, dir, after string) iter.Seq2[Object, e
 		}
 		for _, name := range names {
 			switch o, err := d.object(ctx, name); {
-			case errors.Is(err, os.ErrNotExist): // removed a moment ago
+			case errors.Is(err, os.ErrNotExist): // removed concurrently
 			case err != nil:
 				return err
 			case !yield(o):

@@ -11,15 +11,17 @@ import (
 	"time"
 )
 
-// A call to a network mount whose server is away blocks, and nothing can interrupt it. Each call therefore runs on a
-// goroutine of its own, which the caller can abandon.
+// A system call on a network mount blocks while the mount's server is unreachable, and cannot be interrupted.
+// Each call therefore runs in its own goroutine, which the caller can abandon.
 
 const (
-	// callTimeout bounds one call. The longest is a sync of steadyBytes.
+	// callTimeout is the timeout for one file system call. The slowest call is a sync of steadyBytes of data.
 	callTimeout = time.Minute
-	// callGrace is how long a call may outlast its context, so that cancelled work can clean up on a sound mount.
+	// callGrace is how long a call may keep running after its context is done, so that a cancelled operation
+	// can still clean up on a healthy mount.
 	callGrace = 250 * time.Millisecond
-	// maxAbandoned is the number of abandoned calls at which a store makes no more, since each keeps a thread.
+	// maxAbandoned is the number of abandoned calls at which a store starts to reject new calls, because each
+	// abandoned call blocks an OS thread.
 	maxAbandoned = 256
 )
 
@@ -28,19 +30,19 @@ var errHangs = errors.New("the file system is not responding; check the mount an
 // fileCall describes a call to the file system.
 type fileCall struct {
 	root, path string
-	changes    bool // it replaces or removes the object at path
+	changes    bool // true if the call replaces or removes the object at path
 }
 
-// abandonedCalls has the calls that have not returned, and for which nobody waits.
+// abandonedCalls tracks the file system calls that are still blocked after their callers stopped waiting.
 type abandonedCalls struct {
 	mu    sync.Mutex
 	calls []*fileCall
 }
 
-// abandoned belongs to the process, since stores are opened anew for each use.
+// abandoned is shared by the whole process, because a store is reopened for every use.
 var abandoned abandonedCalls
 
-// add keeps c until done is closed.
+// add tracks c until done is closed.
 func (a *abandonedCalls) add(c *fileCall, done <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,8 +55,9 @@ func (a *abandonedCalls) add(c *fileCall, done <-chan struct{}) {
 	}()
 }
 
-// admits reports whether c may begin. An abandoned change can still take effect, so its object is unusable until then.
-// Otherwise a late removal could delete a file that a new backup has just reused.
+// admits reports whether c may start. An abandoned write or removal can still take effect, so all calls on
+// the same path are rejected until it returns. Otherwise a delayed removal could delete a file that a new
+// backup has just reused.
 func (a *abandonedCalls) admits(c fileCall) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,7 +73,8 @@ func (a *abandonedCalls) admits(c fileCall) bool {
 	return count < maxAbandoned
 }
 
-// run returns the error of call, or errHangs. In that case call may still be running.
+// run runs call and returns its error. If call does not return in time, run returns errHangs, and call may
+// still be running.
 func (c fileCall) run(ctx context.Context, call func() error) error {
 	if !abandoned.admits(c) {
 		return fmt.Errorf("%s: %w", c.path, errHangs)
@@ -99,7 +103,8 @@ func (c fileCall) run(ctx context.Context, call func() error) error {
 	return fmt.Errorf("%s: %w", c.path, errHangs)
 }
 
-// resultOf is run for a call with a result. A file that is opened too late is closed by the garbage collector.
+// resultOf is like run, for a call that returns a value. If an abandoned call later opens a file, the garbage
+// collector closes that file.
 func resultOf[T any](ctx context.Context, c fileCall, call func() (T, error)) (T, error) {
 	var result, none T
 	err := c.run(ctx, func() (err error) {
@@ -120,7 +125,7 @@ func (d dir) stat(ctx context.Context, path string) (fs.FileInfo, error) {
 	return resultOf(ctx, d.access(path), func() (fs.FileInfo, error) { return os.Stat(path) })
 }
 
-// open opens a file by calling how with the path.
+// open opens the file at path with the function how, such as os.Open.
 func (d dir) open(ctx context.Context, path string, how func(string) (*os.File, error)) (*file, error) {
 	f, err := resultOf(ctx, d.access(path), func() (*os.File, error) { return how(path) })
 	if err != nil {
@@ -129,14 +134,15 @@ func (d dir) open(ctx context.Context, path string, how func(string) (*os.File, 
 	return &file{ctx: ctx, call: d.access(f.Name()), raw: f}, nil
 }
 
-// file is an open file whose calls can be abandoned. It is not safe for concurrent use.
+// file is an open file whose system calls can be abandoned if they hang. It is not safe for concurrent use.
 type file struct {
 	ctx  context.Context
 	call fileCall
 	raw  *os.File
-	// buffer stands in for the caller's memory, which an abandoned call must not touch.
+	// buffer is used for I/O instead of the caller's slice, which an abandoned call must not access.
 	buffer []byte
-	// hung is the error of an abandoned read or write, after which the position in the file is unknown.
+	// hung is the error from an abandoned read or write. Once it is set, the file offset is unknown, so further
+	// reads and writes fail.
 	hung error
 }
 
@@ -152,7 +158,7 @@ func (f *file) Write(b []byte) (int, error) {
 	return f.transfer(f.raw.Write)
 }
 
-// transfer reads or writes the buffer.
+// transfer runs call, which is a read or a write, on f.buffer.
 func (f *file) transfer(call func([]byte) (int, error)) (int, error) {
 	if f.hung != nil {
 		return 0, f.hung

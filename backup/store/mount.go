@@ -9,16 +9,17 @@ import (
 	"net/url"
 )
 
-// If a mount is missing, its path leads to the machine's own disk, which would take backups where no
-// restore finds them. The shared directory is recognised by the mark that its first backup has left.
+// If a shared directory is not mounted, its path refers to the local disk, and backups would be written where
+// no restore can find them. To detect this, the code checks for the marker object that the first backup wrote
+// to the shared directory.
 
-// Mark is the object that a cluster writes when it claims a store.
+// Mark is the name of the marker object that a cluster writes when it claims a store.
 const Mark = "cluster"
 
-// ErrNotMounted means that a directory has no Mark.
+// ErrNotMounted means that a directory does not contain the Mark object.
 var ErrNotMounted = errors.New("no backup was made there yet, or backup.dir is not mounted")
 
-// Directory returns the absolute path of a store that is a directory, and "" for any other.
+// Directory returns the absolute path of a directory store, or "" for any other kind of store.
 func Directory(s Store) string {
 	switch s := s.(type) {
 	case dir:
@@ -31,17 +32,18 @@ func Directory(s Store) string {
 	return ""
 }
 
-// DirectoryOf is Directory for a URL. It is also "" if the URL cannot be opened.
+// DirectoryOf is like Directory, but takes a URL. It also returns "" if the URL cannot be opened.
 func (o Options) DirectoryOf(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "file" {
 		return ""
 	}
-	s, _ := openDir(u, o.Dir) // nil after an error
+	s, _ := openDir(u, o.Dir) // s is nil on error
 	return Directory(s)
 }
 
-// CheckMount returns ErrNotMounted if s is a directory without a Mark. Other stores need no mount.
+// CheckMount returns ErrNotMounted if s is a directory that does not contain the Mark object. It returns nil
+// for stores that are not directories.
 func CheckMount(ctx context.Context, s Store) error {
 	if Directory(s) == "" {
 		return nil
@@ -52,8 +54,8 @@ func CheckMount(ctx context.Context, s Store) error {
 	return ErrNotMounted
 }
 
-// Guard returns s as a store that fails with ErrNotMounted while CheckMount does. It then writes
-// nothing, and reports no object as missing.
+// Guard wraps s so that every operation fails with ErrNotMounted whenever CheckMount does. While the
+// directory is not mounted, the store writes nothing and never reports an object as missing.
 func Guard(s Store) Store {
 	if Directory(s) == "" {
 		return s
@@ -61,7 +63,7 @@ func Guard(s Store) Store {
 	return guarded{s}
 }
 
-// OpenGuarded is Open followed by Guard. It is for whoever writes to a store that has been claimed.
+// OpenGuarded calls Open and then Guard. Use it to write to a store that has already been claimed.
 func (o Options) OpenGuarded(text string) (Store, error) {
 	s, err := o.Open(text)
 	if err != nil {
@@ -72,7 +74,7 @@ func (o Options) OpenGuarded(text string) (Store, error) {
 
 type guarded struct{ store Store }
 
-// do checks the mount before f, and again after it, since the mount may have gone in between.
+// do runs f, and checks the mount both before and after, because the directory may be unmounted while f runs.
 func (g guarded) do(ctx context.Context, name string, f func() error) error {
 	err := CheckMount(ctx, g.store)
 	if err == nil {

@@ -8,12 +8,12 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// Parallel is how many small requests one operation keeps in flight. At 100 ms each, that stays far
-// below the rate that Amazon allows for one prefix.
+// Parallel is the number of small requests that one operation keeps in flight. At 100 ms per request, the
+// rate stays well below Amazon S3's limit per prefix.
 const Parallel = 64
 
-// Each calls do for the items, at most limit at once, and returns the error of the first item that has one.
-// After an error, or when ctx has ended, it starts no further call.
+// Each calls do for every item, with at most limit calls running concurrently. It returns the error of the
+// earliest item that failed. No new calls start after an error, or after ctx is done.
 func Each[T any](ctx context.Context, limit int, items []T, do func(i int, item T) error) error {
 	errs := make([]error, len(items))
 	var next atomic.Int64

@@ -9,17 +9,18 @@ import (
 	"time"
 )
 
-// secretTimeout bounds a command that fetches a secret.
+// secretTimeout is the timeout for a command that fetches a secret.
 const secretTimeout = 30 * time.Second
 
-// Configured returns the Options of a server with the settings backup.dir and backup.key_file.
+// Configured returns the Options for the given values of the server settings backup.dir and backup.key_file.
 func Configured(dir, keyFile string) (Options, error) {
 	key, err := backupKey(keyFile)
 	return Options{Dir: dir, Key: key}, err
 }
 
-// backupKey follows a reference in the server's own settings: a path, file:PATH, or cmd:COMMAND, whose
-// output is the key. It must never be given anything that came from the network.
+// backupKey loads the backup encryption key. The reference is a path, file:PATH, or cmd:COMMAND, where the
+// command prints the key. Because it can run a command, the reference must come from the server's own
+// configuration and never from the network.
 func backupKey(reference string) ([]byte, error) {
 	command, runs := strings.CutPrefix(reference, "cmd:")
 	if !runs {
