@@ -68,7 +68,7 @@ func newKeyChain() *keyChain {
 	switch {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
-		c.sources = append(c.sources, keySource{"the role of the web identity", role})
+		c.sources = append(c.sources, keySource{"the web identity role", role})
 	case cmp.Or(os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")) != "":
 		c.sources = append(c.sources, keySource{"the container's role", role})
 	case !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
@@ -106,7 +106,7 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 		case err != nil:
 			failures = append(failures, fmt.Sprintf("%s: %v", s.name, err))
 		case v.AccessKeyID != "" || v.SecretAccessKey != "":
-			failures = append(failures, s.name+": only one of the id and the secret is set")
+			failures = append(failures, s.name+": only one of the access key ID and the secret key is set")
 		}
 	}
 	c.mu.Lock()

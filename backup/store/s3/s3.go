@@ -47,19 +47,20 @@ func open(u *url.URL) (store.Store, error) {
 	q := u.Query()
 	endpoint := cmp.Or(q.Get("endpoint"), amazon)
 	if u.User != nil || strings.Contains(endpoint, "@") {
-		return nil, errors.New("keys do not belong in the URL: give each server AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+		return nil, errors.New(
+			"the URL must not contain credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY on each server instead")
 	}
 	for name := range q {
 		if name != "endpoint" && name != "region" {
-			return nil, fmt.Errorf("%s: unknown option %q, there are endpoint and region", u.Redacted(), name)
+			return nil, fmt.Errorf("%s: unknown option %q; the valid options are endpoint and region", u.Redacted(), name)
 		}
 	}
 	at, err := url.Parse(endpoint)
 	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
-		return nil, fmt.Errorf("endpoint %q: want http://HOST:PORT or https://HOST", endpoint)
+		return nil, fmt.Errorf("invalid endpoint %q: use http://HOST:PORT or https://HOST", endpoint)
 	}
 	if u.Host == "" {
-		return nil, fmt.Errorf("%s names no bucket: s3://BUCKET/PREFIX", u)
+		return nil, fmt.Errorf("%s has no bucket name; use s3://BUCKET/PREFIX", u)
 	}
 	transport, err := sharedTransport(at.Scheme == "https")
 	if err != nil {
@@ -189,7 +190,7 @@ func (b *bucket) failedOrMissing(ctx context.Context, name string, err error) er
 				return err
 			}
 			if o.Name == name {
-				return b.failed(name, errors.New("the answer was 404 Not Found, although the object is listed"))
+				return b.failed(name, errors.New("the server returned 404 Not Found, although the object appears in the listing"))
 			}
 		}
 	}
