@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	// roleTimeout bounds a request for the credentials of a role. The metadata service of a machine
-	// that has none may never answer.
+	// roleTimeout is the timeout for fetching the credentials of an IAM role. On a machine without a role, the
+	// metadata service may never respond.
 	roleTimeout = 5 * time.Second
-	// askAgainAfter is the pause after the sources have given no new credentials.
+	// askAgainAfter is the delay before retrying when no source returned new credentials.
 	askAgainAfter = 10 * time.Second
 )
 
-// keyChain takes credentials from the first source that has some. Without any, requests go unsigned,
-// which some servers allow. The library's chain does the same, but forgets why each source failed,
-// and a wrong role then shows only as "Access Denied".
+// keyChain returns credentials from the first source that provides them. If no source does, requests are sent
+// unsigned, which some servers allow. The MinIO library's own chain does the same, but discards the error
+// from each source, so a misconfigured role would show up only as "Access Denied".
 type keyChain struct {
 	sources []keySource
 
 	mu       sync.Mutex
-	current  credentials.Provider // nil while requests go unsigned
-	name     string               // of current
+	current  credentials.Provider // nil while requests are unsigned
+	name     string               // name of the current source
 	failures []string
-	retryAt  time.Time // set while no source gives new credentials
+	retryAt  time.Time // set while no source returns new credentials
 }
 
 type keySource struct {
@@ -41,17 +41,18 @@ type keySource struct {
 	credentials.Provider
 }
 
-// lastKeys has the latest credentials.Value of each origin. Temporary credentials are renewed well before they expire,
-// and serve on if that fails. All chains share them, because a store is opened anew for each backup of a shard.
+// lastKeys caches the latest credentials.Value for each origin. Temporary credentials are renewed well before
+// they expire, and the cached ones remain in use if the renewal fails. All chains share the cache, because
+// the store is reopened for every shard backup.
 var lastKeys sync.Map
 
-// origin identifies a source together with the environment that configures it.
+// origin returns the source's key in lastKeys: its name plus the AWS environment variables that configure it.
 func (s keySource) origin() string {
 	variables := slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "AWS_") })
 	return s.name + "\n" + strings.Join(variables, "\n")
 }
 
-// unexpired returns the last temporary credentials of the source, if they are still valid.
+// unexpired returns the source's cached temporary credentials, and whether they are still valid.
 func (s keySource) unexpired() (credentials.Value, bool) {
 	stored, _ := lastKeys.Load(s.origin())
 	v, ok := stored.(credentials.Value)
@@ -129,7 +130,8 @@ func (c *keyChain) IsExpired() bool {
 	return c.current.IsExpired()
 }
 
-// describe says where the credentials of the last request came from, and which sources had failed.
+// describe returns a message that names the source of the last request's credentials, and lists the sources
+// that failed.
 func (c *keyChain) describe() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

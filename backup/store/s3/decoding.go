@@ -9,23 +9,27 @@ import (
 	"sync"
 )
 
-// Decoding a listing of a thousand names keeps a processor busy for milliseconds. Dozens at once would delay
-// a server's heartbeats until it counts as silent. So listings travel in parallel, but take turns to be decoded.
+// Decoding a listing of a thousand names takes milliseconds of CPU time. Decoding dozens at once would delay
+// the server's heartbeats so much that it would be considered unresponsive. Listings are therefore downloaded
+// in parallel, but only a limited number are decoded at a time.
 
 const (
-	// shortListing is the size up to which a listing does not wait, so that a scan holds up no command.
+	// shortListing is the size up to which a listing is decoded without waiting, so that a long scan does not
+	// delay commands.
 	shortListing = 64 << 10
-	// maxListing bounds what is buffered. A thousand of the longest names fit.
+	// maxListing is the maximum size of a buffered listing. It is enough for a thousand names of the maximum
+	// length.
 	maxListing = 8 << 20
 )
 
-// inTurns is a transport whose long listings hold one of turns from their arrival until they are closed.
+// inTurns is a transport that limits how many large listings are decoded concurrently. A large listing holds
+// a slot of the semaphore turns from its arrival until its body is closed.
 type inTurns struct {
 	http.RoundTripper
 	turns chan struct{}
 }
 
-// decodeInTurns gives the decoding of listings half of the processors.
+// decodeInTurns wraps t so that decoding listings uses at most half of the CPUs.
 func decodeInTurns(t http.RoundTripper) inTurns {
 	return inTurns{t, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 }
@@ -52,7 +56,7 @@ func (t inTurns) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// turn is a body that is being decoded.
+// turn is a response body that releases its semaphore slot when it is closed.
 type turn struct {
 	io.Reader
 	end func()

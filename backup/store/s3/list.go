@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// list yields the names that begin with prefix and are greater than after. Unless deep is set, a directory
-// stands for all that is in it. Each request is made only when its names are needed.
+// list yields the objects whose names start with prefix and sort after the given name. If deep is false, a
+// subdirectory is yielded as one entry instead of its contents. Pages of the listing are requested lazily.
 func (b *bucket) list(ctx context.Context, prefix, after string, deep bool) iter.Seq2[store.Object, error] {
 	return store.Listing(func(yield func(store.Object) bool) error {
 		options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: deep, FetchOwner: new(false)}
@@ -31,7 +31,7 @@ func (b *bucket) list(ctx context.Context, prefix, after string, deep bool) iter
 					return o.Err
 				}
 			}
-			return ctx.Err() // the library ends a cancelled listing as if it were complete
+			return ctx.Err() // the library reports no error for a cancelled listing
 		}))
 	})
 }
@@ -59,7 +59,7 @@ func (b *bucket) Dirs(ctx context.Context, dir string) (dirs []string, _ error) 
 		if err != nil {
 			return nil, err
 		}
-		if strings.HasSuffix(o.Name, "/") && o.Name != dir { // some tools mark a directory with an empty object
+		if strings.HasSuffix(o.Name, "/") && o.Name != dir { // some tools create an empty object to represent a directory
 			dirs = append(dirs, o.Name)
 		}
 	}

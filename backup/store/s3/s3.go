@@ -1,5 +1,5 @@
-// Package s3 lets package store open s3:// URLs. A program imports it for that effect alone, so that the
-// others need not link the S3 client.
+// Package s3 adds support for s3:// URLs to package store. Import it for its side effect. It is a separate
+// package so that programs that do not need S3 do not link the S3 client.
 package s3
 
 import (
@@ -24,25 +24,27 @@ import (
 
 func init() { store.OpenS3 = open }
 
-// bucket is a store.Store in a bucket, below a prefix.
+// bucket is a store.Store that keeps its objects under a prefix in an S3 bucket.
 type bucket struct {
-	client *minio.Client // for the region of the URL; without one it asks the server
-	// local is for the region of the environment, until the bucket turns out to be elsewhere.
+	client *minio.Client // uses the URL's region, or queries the server if the URL has none
+	// local is a client for the region set in the environment. It is cleared if the bucket turns out to be in
+	// another region.
 	local  atomic.Pointer[minio.Client]
 	keys   *keyChain
 	name   string
 	prefix string // ends with a slash, or is empty
-	// ignoredPath is the path of the endpoint, which the library cannot send.
+	// ignoredPath is the path component of the endpoint URL, which the library does not support. It is kept for
+	// error messages.
 	ignoredPath string
 }
 
 const amazon = "https://s3.amazonaws.com"
 
-// open opens s3://BUCKET/PREFIX, with the optional query parameters endpoint and region. It sends
-// no request, so a wrong bucket shows only at first use.
+// open opens s3://BUCKET/PREFIX, which may have the query parameters endpoint and region. It sends no
+// request, so a wrong bucket name is only detected on first use.
 //
-// Credentials are not part of the URL. Each server looks for its own: in the AWS and then the MinIO
-// environment variables, in the AWS credentials file, and finally in its IAM role.
+// Credentials are not part of the URL. Each server searches for its own, in this order: the AWS environment
+// variables, the MinIO environment variables, the AWS credentials file, and its IAM role.
 func open(u *url.URL) (store.Store, error) {
 	q := u.Query()
 	endpoint := cmp.Or(q.Get("endpoint"), amazon)
@@ -87,8 +89,9 @@ func open(u *url.URL) (store.Store, error) {
 	return b, nil
 }
 
-// newClient makes a client for the bucket of u. The library would replace an endpoint of Amazon by a dual-stack name
-// of its own choice, which the private DNS of a VPC does not cover.
+// newClient creates a client for the bucket in u. By default the library replaces an Amazon endpoint with a
+// dual-stack host name, which a VPC's private DNS does not resolve. newClient makes the library use an
+// explicitly configured endpoint as given.
 func newClient(u, endpoint *url.URL, o *minio.Options) (*minio.Client, error) {
 	c, err := minio.New(endpoint.Host, o)
 	if err != nil || u.Query().Get("endpoint") == "" {
@@ -97,7 +100,8 @@ func newClient(u, endpoint *url.URL, o *minio.Options) (*minio.Client, error) {
 	c.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack."))
 	regional := s3utils.GetRegionFromURL(*endpoint) != ""
 	if regional && !strings.Contains(u.Host, ".") && !s3utils.IsS3ExpressBucket(u.Host) {
-		// Despite its name, this only fixes the host. It also covers the regions that the library does not know.
+		// Despite its name, this call only pins the host name. It also works for regions that are not in the
+		// library's list.
 		c.SetS3TransferAccelerate(endpoint.Host)
 	}
 	return c, nil
@@ -109,8 +113,8 @@ func (b *bucket) Path() string { return b.name + "/" + b.prefix }
 // Location implements store.Located.
 func (b *bucket) Location() any { return [...]string{b.client.EndpointURL().Host, b.name, b.prefix} }
 
-// failed adds the object's URL to err, since S3's messages often lack it. A denial also says which
-// credentials were used. It returns nil for nil.
+// failed wraps err with the object's URL, which S3's error messages often omit. If access was denied, it also
+// adds which credentials were used. It returns nil if err is nil.
 func (b *bucket) failed(name string, err error) error {
 	if err == nil {
 		return nil
@@ -127,7 +131,8 @@ func (b *bucket) failed(name string, err error) error {
 	return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, name, err)
 }
 
-// do makes a request in the region of the environment, or else in that of the bucket.
+// do sends a request to the region set in the environment, if any. If the bucket is in another region, do
+// retries the request there.
 func (b *bucket) do(request func(*minio.Client) error) error {
 	if c := b.local.Load(); c != nil {
 		if err := request(c); !wrongRegion(err) {
@@ -138,27 +143,29 @@ func (b *bucket) do(request func(*minio.Client) error) error {
 	return request(b.client)
 }
 
-// wrongRegion reports whether S3 may have refused a request for its region. The reply to a HEAD
-// request has no body, so only the status can tell.
+// wrongRegion reports whether S3 may have rejected a request because it was sent to the wrong region. It
+// checks only the status code, because the response to a HEAD request has no body.
 func wrongRegion(err error) bool {
 	status := minio.ToErrorResponse(err).StatusCode
 	return status == http.StatusBadRequest || status == http.StatusMovedPermanently
 }
 
-// wholeBytes is the size up to which the library sends an object in one request. It repeats that
-// only if it can rewind the body. The parts of larger objects it buffers by itself.
+// wholeBytes is the largest object that the library uploads in a single request. The library retries such a
+// request only if it can rewind the body, so Put buffers these objects. For larger objects, the library
+// buffers each part itself.
 const wholeBytes = 16 << 20
 
 func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
-	// A bucket with Object Lock takes no object or part without a checksum, and every server knows this one.
+	// A bucket with Object Lock rejects objects and parts that have no checksum. MD5 is the checksum that every
+	// server supports.
 	options := minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true}
 	put := func(c *minio.Client, body io.Reader) error {
 		_, err := c.PutObject(ctx, b.name, b.prefix+name, body, size, options)
 		return err
 	}
 	if size > wholeBytes {
-		if b.local.Load() != nil { // r can be read only once, so the region is settled first
-			_, _ = b.Has(ctx, name) // any other failure shows below
+		if b.local.Load() != nil { // r can only be read once, so determine the region first
+			_, _ = b.Has(ctx, name) // the upload reports any other error
 		}
 		return b.failed(name, put(cmp.Or(b.local.Load(), b.client), r))
 	}
@@ -169,8 +176,8 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	return b.failed(name, b.do(func(c *minio.Client) error { return put(c, bytes.NewReader(content)) }))
 }
 
-// Get makes one unconditional request. The library's usual reader makes two, and fails if the object is
-// replaced in between.
+// Get sends a single unconditional request. The library's default reader sends two, and fails if the object
+// is replaced between them.
 func (b *bucket) Get(ctx context.Context, name string) (body io.ReadCloser, err error) {
 	err = b.do(func(c *minio.Client) (err error) {
 		body, _, _, err = minio.Core{Client: c}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
@@ -179,12 +186,12 @@ func (b *bucket) Get(ctx context.Context, name string) (body io.ReadCloser, err 
 	return body, b.failedOrMissing(ctx, name, err)
 }
 
-// failedOrMissing is like failed, but wraps store.ErrNotExist if err means that there is no such object.
+// failedOrMissing is like failed, but wraps store.ErrNotExist if err means that the object does not exist.
 func (b *bucket) failedOrMissing(ctx context.Context, name string, err error) error {
 	switch reply := minio.ToErrorResponse(err); {
 	case reply.Code != minio.NoSuchKey:
 		return b.failed(name, err)
-	case reply.XMLName.Local == "": // the library gives that code to any 404, also to a proxy's
+	case reply.XMLName.Local == "": // the library reports NoSuchKey for any 404, even one from a proxy
 		for o, err := range b.list(ctx, name, "", true) {
 			if err != nil {
 				return err
@@ -210,11 +217,12 @@ func (b *bucket) Reusable(ctx context.Context, name string) (bool, error) {
 	return exists && !archived, err
 }
 
-// intelligentTiering is a storage class whose objects may be archived, which a listing does not show.
+// intelligentTiering is a storage class in which objects may be archived. A listing does not show whether
+// they are.
 const intelligentTiering = "INTELLIGENT_TIERING"
 
-// isArchiveClass reports whether objects of a storage class must be restored before they are read. Amazon's
-// GLACIER_IR and Google's ARCHIVE are read directly.
+// isArchiveClass reports whether objects in the storage class must be restored before they can be read.
+// Amazon's GLACIER_IR and Google's ARCHIVE can be read directly.
 func isArchiveClass(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
 
 func (b *bucket) stat(ctx context.Context, name string) (info minio.ObjectInfo, exists bool, err error) {
@@ -232,7 +240,7 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 	err := b.failedOrMissing(ctx, name, b.do(func(c *minio.Client) error {
 		return c.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 	}))
-	if errors.Is(err, store.ErrNotExist) { // Google answers so, where Amazon reports success
+	if errors.Is(err, store.ErrNotExist) { // Google returns this error where Amazon reports success
 		return nil
 	}
 	return err

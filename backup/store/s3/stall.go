@@ -9,12 +9,12 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// stallTimeout ends a request on whose connection nothing moves in either direction. The library
-// bounds only the wait for the headers of a reply, so a body that stops would block for ever. It is
-// longer than that wait, and than the life of an idle connection. Only tests change it.
+// stallTimeout aborts a request whose connection transfers no data in either direction for this long. The
+// library only has a timeout for response headers, so a stalled body would block forever. stallTimeout is
+// longer than both that timeout and the idle connection timeout. Only tests change it.
 var stallTimeout = 2 * time.Minute
 
-// newTransport is the library's transport with stallTimeout.
+// newTransport returns the library's default transport, with stallTimeout applied to its connections.
 func newTransport(secure bool) (*http.Transport, error) {
 	t, err := minio.DefaultTransport(secure)
 	if err != nil {
@@ -31,7 +31,7 @@ func newTransport(secure bool) (*http.Transport, error) {
 	return t, nil
 }
 
-// watchedConn moves both of its deadlines with each read and write.
+// watchedConn is a connection that extends its read and write deadlines on every read or write.
 type watchedConn struct {
 	net.Conn
 	limit time.Duration

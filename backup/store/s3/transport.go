@@ -9,27 +9,30 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// idleConnections lets the parallel requests of several operations reuse their connections.
+// idleConnections is the size of the idle connection pool. It is large enough for the parallel requests of
+// several operations to reuse their connections.
 const idleConnections = 4 * store.Parallel
 
-// transportKey is all that a transport is made from.
+// transportKey contains every parameter that affects a transport, and is the key under which the transport is
+// cached.
 type transportKey struct {
 	secure      bool
 	authorities string
 	stall       time.Duration
 }
 
-var transports sync.Map // http.RoundTripper by transportKey
+var transports sync.Map // maps transportKey to http.RoundTripper
 
-// sharedTransport returns one pool of connections for all buckets. A store is opened for each command and
-// replica and never closed, so pools of their own would leave thousands of idle connections.
+// sharedTransport returns a transport whose connection pool is shared by all buckets. A store is opened for
+// every command and every replica, and is never closed, so a pool per store would leave thousands of idle
+// connections.
 func sharedTransport(secure bool) (http.RoundTripper, error) {
 	t, err := newTransport(secure)
 	if err != nil {
 		return nil, err
 	}
 	t.MaxIdleConns, t.MaxIdleConnsPerHost = idleConnections, idleConnections
-	authorities, _ := os.ReadFile(os.Getenv("SSL_CERT_FILE")) // the library does without an unreadable one too
+	authorities, _ := os.ReadFile(os.Getenv("SSL_CERT_FILE")) // the library also ignores an unreadable file
 	shared, _ := transports.LoadOrStore(transportKey{secure, string(authorities), stallTimeout}, decodeInTurns(t))
 	return shared.(http.RoundTripper), nil
 }
