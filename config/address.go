@@ -103,13 +103,13 @@ func splitAddress(addr string) (host string, port int, err error) {
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 1 || port > 65535 {
-		return "", 0, fmt.Errorf("%q has no port between 1 and 65535", addr)
+		return "", 0, fmt.Errorf("%q must have a port between 1 and 65535", addr)
 	}
 	if host == "" {
-		return "", 0, fmt.Errorf("%q has no host; 0.0.0.0 listens everywhere", addr)
+		return "", 0, fmt.Errorf("%q has no host; use 0.0.0.0 to listen on all interfaces", addr)
 	}
 	if strings.Contains(host, " ") {
-		return "", 0, fmt.Errorf("%q has a blank in it", addr)
+		return "", 0, fmt.Errorf("%q contains a space", addr)
 	}
 	return host, port, nil
 }
