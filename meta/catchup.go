@@ -30,7 +30,7 @@ func (s *Server) catchUp(ctx context.Context) {
 			return
 		}
 		if goal >= 0 {
-			s.behind.Store(new(fmt.Errorf("catching up with the leading meta server: it has %d of %d log entries", applied, goal)))
+			s.behind.Store(new(fmt.Errorf("catching up with the meta leader: applied %d of %d log entries", applied, goal)))
 		}
 		select {
 		case <-ctx.Done():

@@ -38,7 +38,7 @@ func (s *Server) compareClock(ctx context.Context) {
 	leader, _ := s.group.Leader()
 	addr := s.metaAddress(leader)
 	if leader == 0 || addr == "" {
-		task.Report(errors.New("no meta server leads"))
+		task.Report(errors.New("no meta server is the leader"))
 		return // the time that was told last goes on
 	}
 	r := arion.NewClockResponse()

@@ -40,7 +40,7 @@ const (
 func hear(ctx context.Context, cfg *config.Config, trust node.Trust, deps Deps) ([]string, error) {
 	l, err := deps.Env.Listen(cfg.RPC.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("listen for replica servers in the place of this meta server: %w", err)
+		return nil, fmt.Errorf("listen for replica servers on this meta server's address: %w", err)
 	}
 	heard := make(chan string, 1)
 	mux := rpc.NewMux()

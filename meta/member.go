@@ -55,11 +55,14 @@ func readMemberFile(dir string) (memberFile, error) {
 	path := filepath.Join(dir, memberFileName)
 	switch err := json.Unmarshal(raw, &p); {
 	case err != nil:
-		return memberFile{}, fmt.Errorf("%s is damaged (%w): restore it, or take this meta server out and add it again", path, err)
+		return memberFile{}, fmt.Errorf(
+			"%s is damaged (%w): restore the file, or remove this meta server from the group and add it again", path, err)
 	case p.Format > memberFormat:
-		return memberFile{}, fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, p.Format, memberFormat)
+		return memberFile{}, fmt.Errorf(
+			"%s has format %d, but this build only supports formats up to %d: start the server with the newer release", path,
+			p.Format, memberFormat)
 	case p.Format < 1 || p.ReplicaID == 0 || p.Raft != filepath.Base(p.Raft) && p.Raft != "":
-		return memberFile{}, fmt.Errorf("%s makes no sense: %s", path, raw)
+		return memberFile{}, fmt.Errorf("%s has invalid contents: %s", path, raw)
 	}
 	return p, nil
 }
@@ -114,9 +117,10 @@ func (s *Server) loadMember(ctx context.Context) (memberFile, error) {
 // Unreachable peers do not prevent the start.
 func (s *Server) checkMember(ctx context.Context, p memberFile) error {
 	if p.Started && !s.raft.HasReplica(metaraft.ShardID, p.ReplicaID) {
-		return fmt.Errorf("meta server %s lost its raft log in %s, it must not vote without it: restore the directory, "+
-			"or take the server out (arion cluster remove_meta), wait until `arion cluster metas` shows it removed, "+
-			"delete %s and add it again (arion cluster add_meta)", s.self.RPCAddress, p.raftDir(s.cfg.Node.Dir), s.cfg.Node.Dir)
+		return fmt.Errorf("meta server %s lost its raft log in %s and must not vote without it: restore the directory, "+
+			"or remove the server (arion cluster remove_meta), wait until `arion cluster metas` shows it as removed, "+
+			"delete %s and add the server again (arion cluster add_meta)", s.self.RPCAddress, p.raftDir(s.cfg.Node.Dir),
+			s.cfg.Node.Dir)
 	}
 	refused := make(chan error, 1)
 	go func() {
@@ -134,8 +138,9 @@ func (s *Server) checkMember(ctx context.Context, p memberFile) error {
 }
 
 func (s *Server) removedError(replicaID uint64, by string) error {
-	return fmt.Errorf("this meta server, replica %d, was taken out of the group, says %s: stop it and delete %s; "+
-		"to have one here again, run `arion cluster add_meta %s` and start it with meta.join = true", replicaID, by, s.cfg.Node.Dir, s.self.RPCAddress)
+	return fmt.Errorf("this meta server (replica %d) was removed from the group, according to %s: stop it and delete "+
+		"%s; to run a meta server here again, run `arion cluster add_meta %s` and start it with meta.join = true",
+		replicaID, by, s.cfg.Node.Dir, s.self.RPCAddress)
 }
 
 // removedSays returns the address of a meta server that knows replicaID to be removed, or "". Raft
@@ -159,5 +164,7 @@ func (s *Server) awaitAddition(ctx context.Context) (memberFile, error) {
 			return memberFile{}, ctx.Err()
 		}
 	}
-	return memberFile{}, fmt.Errorf("none of the meta servers %v has a place for this one: run `arion cluster add_meta %s` first", s.cfg.Meta.Servers, s.self.RPCAddress)
+	return memberFile{}, fmt.Errorf(
+		"none of the meta servers %v lists this server as a member: run `arion cluster add_meta %s` first",
+		s.cfg.Meta.Servers, s.self.RPCAddress)
 }

@@ -67,7 +67,7 @@ func (s *Server) keepMembers(ctx context.Context) {
 func (s *Server) askWhetherRemoved(ctx context.Context, state *catalog.State) {
 	if by := s.removedSays(ctx, s.replicaID, allMetas(s.cfg, state)); by != "" {
 		s.group.NoteRemoved()
-		s.log.WithError(s.removedError(s.replicaID, by)).Error("meta server is not a member any more")
+		s.log.WithError(s.removedError(s.replicaID, by)).Error("this meta server is no longer a member of the group")
 	}
 }
 
@@ -97,7 +97,7 @@ func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 			err = s.group.Know(id, addr)
 		}
 		if err != nil {
-			s.log.WithError(err).WithField("meta", m.Address).Warn("address of a meta server cannot be used")
+			s.log.WithError(err).WithField("meta", m.Address).Warn("cannot use the address of a meta server")
 			continue
 		}
 		known[id] = m.Address
@@ -114,7 +114,7 @@ func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 	members, err := s.group.Membership(ctx)
 	if err != nil {
 		task.Report(err)
-		s.log.WithError(err).Debug("membership of the metas is not known now")
+		s.log.WithError(err).Debug("cannot read the membership of the meta group")
 		return // no quorum or no leader any more
 	}
 	for id, m := range state.LiveMetas() {
@@ -129,7 +129,7 @@ func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 		}
 		task.Report(err)
 		if err != nil {
-			log.WithError(err).WithField("state", m.State.String()).Info("change of the metas waits")
+			log.WithError(err).WithField("state", m.State.String()).Info("membership change of the meta group is still pending")
 		}
 	}
 }
@@ -150,10 +150,10 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 	}
 	r := &catalogReports(ctx, s.pool, m.Address)[0]
 	if !serves(r, id) {
-		return code.Errorf(code.InvalidState, "%s does not answer as replica %d of the metas", m.Address, id)
+		return code.Errorf(code.InvalidState, "%s does not respond as replica %d of the meta group", m.Address, id)
 	}
 	if index := uint64(r.AppliedIndex); index+closeEnough < state.Index {
-		return code.Errorf(code.TryAgain, "it has %d of %d entries", index, state.Index)
+		return code.Errorf(code.TryAgain, "the joining server has applied only %d of %d log entries", index, state.Index)
 	}
 	return s.group.Promote(ctx, id, addr, members.Index)
 }
@@ -163,7 +163,7 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 func (s *Server) record(ctx context.Context, id uint64, to catalog.MetaState) error {
 	r, err := s.group.Propose(ctx, &catalog.SetMeta{ReplicaID: id, State: to})
 	if err = cmp.Or(err, r.Err()); err == nil {
-		s.log.WithFields(logrus.Fields{"replica": id, "state": to.String()}).Info("metas changed")
+		s.log.WithFields(logrus.Fields{"replica": id, "state": to.String()}).Info("membership of the meta group changed")
 	}
 	return err
 }
@@ -202,11 +202,13 @@ func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Member
 	others := slices.DeleteFunc(slices.Collect(maps.Keys(members.Voting)), func(other uint64) bool { return other == id })
 	working := s.working(ctx, others)
 	if 2*len(working) <= len(others) {
-		return code.Errorf(code.NotEnoughMember, "%d of the other %d meta servers answer: too few to go on without it", len(working), len(others))
+		return code.Errorf(code.NotEnoughMember,
+			"only %d of the other %d meta servers respond, too few for a quorum without the leaving server", len(working),
+			len(others))
 	}
 	if leader, _ := s.group.Leader(); leader == id {
 		next := working[0] // in map order, so a transfer that fails is not always tried on the same server
-		s.log.WithField("to", next).Info("leadership of the metas is handed over")
+		s.log.WithField("to", next).Info("transferring leadership of the meta group")
 		return s.group.Transfer(next)
 	}
 	return s.group.Remove(ctx, id, members.Index)

@@ -27,7 +27,8 @@ func (s *Server) stayInReach(ctx context.Context) {
 		members := s.gossip.Members()
 		members = slices.DeleteFunc(members, func(m gossip.Member) bool { return m.Endpoint.Zone == "" || network.Severed(m.Endpoint.Zone) })
 		if to := s.successor(members); to != 0 {
-			s.log.WithField("to", s.metaAddress(to)).Warn("a link of this zone is cut, so leadership of the metas is handed over")
+			s.log.WithField("to",
+				s.metaAddress(to)).Warn("this zone cannot reach another zone; transferring leadership of the meta group")
 			s.group.Resign(ctx, to)
 			wait.Sleep(ctx, memberInterval) // a transfer that fails holds up proposals
 		}

@@ -50,7 +50,8 @@ const (
 func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (Survivor, error) {
 	p, err := readMemberFile(cfg.Node.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Survivor{}, fmt.Errorf("%s holds no %s: no meta server has run here", cfg.Node.Dir, memberFileName)
+		return Survivor{},
+			fmt.Errorf("%s contains no %s: no meta server has run in this directory", cfg.Node.Dir, memberFileName)
 	}
 	if err != nil {
 		return Survivor{}, err
@@ -88,8 +89,8 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, confirm bool) (Survivor, error) {
 	s := Survivor{Metas: without(cfg.Meta.Servers, cfg.RPCAddress())}
 	if _, err := readMemberFile(cfg.Node.Dir); !errors.Is(err, fs.ErrNotExist) {
-		return s, fmt.Errorf("%s is the directory of a meta server: start it, or use `arion meta recover`, if it holds the catalog; "+
-			"if it was made after the loss, move it away first", cfg.Node.Dir)
+		return s, fmt.Errorf("%s already belongs to a meta server: if it contains the catalog, start that server or use "+
+			"`arion meta recover`; if it was created after the catalog was lost, move it away first", cfg.Node.Dir)
 	}
 	trust, err := openTrust(cfg, deps)
 	if err != nil {
@@ -105,10 +106,13 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 	}
 	held := collect(ctx, trust, from)
 	if len(held) == 0 {
-		return s, fmt.Errorf("no replica server was found (asked: %v): start them, or name one with --from", from)
+		return s,
+			fmt.Errorf("no replica server was found (tried %v): start the replica servers, or specify one with --from", from)
 	}
 	if s.merge(cfg, nil, held); len(s.State.Nodes()) == 0 {
-		return s, fmt.Errorf("no replica server of cluster %q was found, but one of %q: correct node.cluster, or --from", cfg.Node.Cluster, held[0].ClusterName)
+		return s, fmt.Errorf(
+			"found no replica server of cluster %q, but found one of cluster %q: correct node.cluster or --from",
+			cfg.Node.Cluster, held[0].ClusterName)
 	}
 	if !confirm {
 		return s, nil
@@ -140,7 +144,8 @@ func offline(cfg *config.Config, deps Deps, p memberFile, members map[uint64]str
 	}
 	defer func() { err = errors.Join(err, host.Close()) }()
 	if members == nil && !host.HasReplica(metaraft.ShardID, p.ReplicaID) {
-		return fmt.Errorf("%s holds no log of the metas: recover from a server that has its own", p.raftDir(cfg.Node.Dir))
+		return fmt.Errorf("%s contains no raft log of the meta group: recover from a meta server that still has its log",
+			p.raftDir(cfg.Node.Dir))
 	}
 	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined})
 	if err != nil {
@@ -161,14 +166,15 @@ func lastCatalog(ctx context.Context, host *raft.Host, group *metaraft.Group) (*
 		case <-time.After(wait / 20): // nothing tells of the end of a replay
 		}
 		if leader, _ := group.Leader(); leader != 0 {
-			return nil, fmt.Errorf("the metas have a leader, replica %d: there is nothing to recover", leader)
+			return nil, fmt.Errorf("the meta group has a leader (replica %d), so there is nothing to recover", leader)
 		}
 		if now := group.State().Index; now != last {
 			last, since = now, time.Now()
 		}
 	}
 	if len(group.State().Metas()) == 0 {
-		return nil, errors.New("this server's catalog is empty: it never was in a group at work, recover from another one")
+		return nil, errors.New(
+			"this server's catalog is empty because it was never a member of a running group: recover from another meta server")
 	}
 	return group.State(), nil
 }
@@ -179,8 +185,9 @@ func lastCatalog(ctx context.Context, host *raft.Host, group *metaraft.Group) (*
 func noneAnswers(ctx context.Context, c peer.Caller, addrs []string) error {
 	for i, r := range catalogReports(ctx, c, addrs...) {
 		if r.State == arion.ReplicaState_SERVING {
-			return fmt.Errorf("meta server %s runs (catalog index %d): start this one instead if they are a majority; "+
-				"if not, stop it, and recover from the one with the highest index", addrs[i], r.AppliedIndex)
+			return fmt.Errorf("meta server %s is running (catalog index %d): if the surviving meta servers form a "+
+				"majority, start this server instead of recovering; otherwise stop the running one and recover from the "+
+				"server with the highest index", addrs[i], r.AppliedIndex)
 		}
 	}
 	return nil
@@ -208,7 +215,7 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, id
 	if err := firstCommand(ctx, cfg, deps, next, &catalog.ReformMetas{
 		Catalog: string(s.State.Snapshot()), ReplicaID: next.ReplicaID, NodeID: int64(id.NodeID), Address: cfg.RPCAddress(),
 	}); err != nil {
-		return fmt.Errorf("form the metas' group anew: %w", err)
+		return fmt.Errorf("re-create the meta group: %w", err)
 	}
 	return next.write(cfg.Node.Dir)
 }

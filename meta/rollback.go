@@ -78,7 +78,8 @@ func openRollbackCheck(dir string) (*rollbackCheck, error) {
 		err = json.Unmarshal(raw, &w.heard)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read (%w): remove it, if no meta server was put back from a backup", path, err)
+		return nil, fmt.Errorf(
+			"cannot read %s (%w): remove the file, provided that no meta server was restored from a backup", path, err)
 	}
 	return w, nil
 }
@@ -122,9 +123,10 @@ func (w *rollbackCheck) hear(q *arion.MetaLifeRequest) (refusal string, err erro
 		if len(lives) == 1 && last.Life != q.Node.Life {
 			was = "new"
 		}
-		return fmt.Sprintf("its directory is %s, %s has heard of a later one", was, w.self.RPCAddress), nil
+		return fmt.Sprintf("its directory is %s, and %s has already seen a more recent state of it", was,
+			w.self.RPCAddress), nil
 	case last.Life != q.Node.Life && last.Address != q.Node.RPCAddress && w.runs(last, q.Node.NodeID):
-		return fmt.Sprintf("its directory is a copy of that of %s, which runs", last.Address), nil
+		return fmt.Sprintf("its directory was copied from %s, which is still running", last.Address), nil
 	}
 	return "", w.note(q.ReplicaID, heardOf{Life: q.Node.Life, Log: uint64(q.Log), Address: q.Node.RPCAddress}, last)
 }
@@ -267,16 +269,17 @@ func (s *Server) otherMetas() []string {
 func (s *Server) stepOut(refusal error) {
 	err := s.olderCopy(refusal)
 	s.refusal.Store(&err)
-	s.log.WithError(err).Error("meta server must not take part in the group any more")
+	s.log.WithError(err).Error("this meta server must no longer take part in the group")
 	s.group.NoteRemoved()
 	if err := s.group.Close(); err != nil {
-		s.log.WithError(err).Warn("the catalog's group closed with an error")
+		s.log.WithError(err).Warn("failed to close the catalog's raft group")
 	}
 }
 
 func (s *Server) olderCopy(refusal error) error {
-	return fmt.Errorf("meta server %s must not vote, %w: put its latest directory back. If that is lost and another meta server leads: "+
-		"`arion cluster remove_meta %[1]s`, wait until `arion cluster metas` shows it removed, "+
-		"delete %[3]s, `arion cluster add_meta %[1]s`, and start it with meta.join = true. If none leads, since most "+
-		"were put back from copies, `arion meta recover` goes on from the one that knows most", s.self.RPCAddress, refusal, s.cfg.Node.Dir)
+	return fmt.Errorf("meta server %s must not vote, %w: restore its most recent directory. If that directory is "+
+		"lost and another meta server is the leader, run `arion cluster remove_meta %[1]s`, wait until `arion cluster "+
+		"metas` shows it as removed, delete %[3]s, run `arion cluster add_meta %[1]s`, and start the server with "+
+		"meta.join = true. If there is no leader because most meta servers were restored from copies, run `arion meta "+
+		"recover` on the one with the most recent catalog", s.self.RPCAddress, refusal, s.cfg.Node.Dir)
 }

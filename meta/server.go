@@ -306,7 +306,7 @@ func (s *Server) startLoop(deps Deps) (context.Context, *reconcile.Loop) {
 		Log:   deps.Log.WithField("component", "reconcile"), Now: time.Now, Wall: s.clock.Now, Tasks: s.tasks,
 	})
 	s.loop.Go(func() { loop.Run(ctx) })
-	s.behind.Store(new(errors.New("the leading meta server has not said yet how far it is")))
+	s.behind.Store(new(errors.New("waiting for the meta leader to report its applied index")))
 	s.loop.Go(func() { s.catchUp(ctx) })
 	s.loop.Go(func() { s.keepMembers(ctx) })
 	s.loop.Go(func() { s.compareClocks(ctx) })
@@ -398,16 +398,17 @@ func (s *Server) Ready() error {
 		return *err
 	}
 	if s.group.Removed() {
-		return errors.New("this meta server was taken out of the group: stop it")
+		return errors.New("this meta server was removed from the group: stop it")
 	}
 	if err := s.group.Failure(); err != nil {
-		return fmt.Errorf("this meta server takes no part in the group any more: %w; restart it with the newest release, "+
-			"or if no meta server leads, see `arion meta recover`", err)
+		return fmt.Errorf("this meta server no longer takes part in the group: %w; restart it with the newest release, "+
+			"or see `arion meta recover` if the meta servers have no leader", err)
 	}
 	if id, _ := s.group.Leader(); id == 0 && s.forms {
-		return errors.New("no meta server leads: a new group is formed once all of meta.servers have answered")
+		return errors.New(
+			"no meta server is the leader: a new group is only formed after every server in meta.servers has responded")
 	} else if id == 0 {
-		return errors.New("no meta server leads")
+		return errors.New("no meta server is the leader")
 	}
 	if err := s.behind.Load(); err != nil {
 		return *err

@@ -32,18 +32,20 @@ func (s *Server) refuseWiped(replicaID uint64) error {
 		time.Sleep(formPoll)
 	}
 	if at := slices.Index(holders, stranger); at >= 0 {
-		return fmt.Errorf("meta server %s is not in the running group of %s: run `arion cluster add_meta %s` and start it with meta.join = true",
+		return fmt.Errorf("meta server %s is not a member of the running group that includes %s: run `arion cluster "+
+			"add_meta %s` and start it with meta.join = true",
 			s.self.RPCAddress, others[at], s.self.RPCAddress)
 	}
 	at := slices.IndexFunc(holders, func(id int64) bool { return id != 0 && id != s.self.NodeID })
 	if at < 0 {
 		return nil
 	}
-	return fmt.Errorf("meta server %s starts without data, but %s knows its place in the group as node %016x: "+
-		"it must not vote without its log. Is the disk of %s mounted? If the directory is lost: `arion cluster remove_meta %[1]s`, "+
-		"wait until `arion cluster metas` shows it removed, then "+
-		"`arion cluster add_meta %[1]s`, and start it with meta.join = true. These need a majority of the metas; without one, first "+
-		"`arion meta recover --config FILE` on a server that has its directory", s.self.RPCAddress, others[at], holders[at], s.cfg.Node.Dir)
+	return fmt.Errorf("meta server %s is starting without data, but %s has it on record as a member with node id "+
+		"%016x: it must not vote without its raft log. Is the disk for %s mounted? If the directory is lost, run `arion "+
+		"cluster remove_meta %[1]s`, wait until `arion cluster metas` shows it as removed, run `arion cluster add_meta "+
+		"%[1]s`, and start the server with meta.join = true. These commands need a majority of the meta servers; "+
+		"without one, first run `arion meta recover --config FILE` on a server that still has its directory",
+		s.self.RPCAddress, others[at], holders[at], s.cfg.Node.Dir)
 }
 
 // formTimeout is how long a group may take to enter its first members.
