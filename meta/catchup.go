@@ -8,12 +8,13 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// catchUpPoll spaces the questions to the leader of a meta server that has just started.
+// catchUpPoll is the interval at which a newly started meta server polls the leader for its applied index.
 const catchUpPoll = 50 * time.Millisecond
 
-// catchUp keeps a server that has just started unready until it has applied what its leader had applied
-// a moment before. A rolling restart would otherwise stop the next server while this one cannot help to
-// commit. Without a leader the server is unready anyway, so a cold start waits for nothing more.
+// catchUp reports a newly started server as not ready until it has reached the applied index that the leader
+// reported after the start. Otherwise a rolling restart would stop the next server while this one is too far
+// behind to help commit entries. A server without a leader is not ready anyway, so this adds no delay to a
+// cold start.
 func (s *Server) catchUp(ctx context.Context) {
 	goal := int64(-1)
 	for ctx.Err() == nil {

@@ -9,11 +9,12 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// reachInterval is how often the leader checks that no link of its zone is cut.
+// reachInterval is how often the leader checks whether its zone has lost the connection to another zone.
 const reachInterval = 250 * time.Millisecond
 
-// stayInReach hands leadership to a zone that reaches all others, whenever this server leads at one end of a
-// cut link. From here it could neither hear the nodes at the other end, nor move their leaders.
+// stayInReach transfers leadership to a zone that can reach all other zones whenever this server is the
+// leader and its zone is cut off from another zone. A leader in such a zone can neither receive reports from
+// the nodes in the unreachable zone nor move their shard leaders.
 func (s *Server) stayInReach(ctx context.Context) {
 	for wait.Sleep(ctx, reachInterval) {
 		if !s.group.IsLeader() {
@@ -30,7 +31,7 @@ func (s *Server) stayInReach(ctx context.Context) {
 			s.log.WithField("to",
 				s.metaAddress(to)).Warn("this zone cannot reach another zone; transferring leadership of the meta group")
 			s.group.Resign(ctx, to)
-			wait.Sleep(ctx, memberInterval) // a transfer that fails holds up proposals
+			wait.Sleep(ctx, memberInterval) // back off, since a failing transfer blocks proposals
 		}
 	}
 }
