@@ -46,6 +46,7 @@ func (s *Service) NodeKnownAs(state *catalog.State, name string) (*catalog.Node,
 	case 1:
 		return found[0].Node, nil
 	}
-	return nil, fault.Errorf(fault.Invalid, "both %s and %s were last at %s; give one of these names",
-		found[0].RPCAddress, found[1].RPCAddress, name)
+	return nil,
+		fault.Errorf(fault.Invalid, "both %s and %s were last seen at %s; specify the node by one of these two names",
+			found[0].RPCAddress, found[1].RPCAddress, name)
 }

@@ -56,11 +56,11 @@ func (s *Service) awaitAvailable(ctx context.Context, id int32) error {
 		t := s.Group.State().Table(id)
 		switch {
 		case t == nil:
-			return fault.Errorf(fault.Timeout, "the table did not come up in time and was taken away")
+			return fault.Errorf(fault.Timeout, "timed out waiting for the table to become available; the table was dropped")
 		case t.Status == catalog.StatusAvailable:
 			return nil
 		case t.Status == catalog.StatusDropped:
-			return fault.Errorf(fault.TableDropped, "the table was dropped meanwhile")
+			return fault.Errorf(fault.TableDropped, "the table was dropped before it became available")
 		}
 		select {
 		case <-ctx.Done():
@@ -77,8 +77,9 @@ func (s *Service) awaitFirstSyncs(ctx context.Context) error {
 		changed := s.Tracker.Changed()
 		for _, r := range s.Tracker.Refusals() {
 			if r.Blocks {
-				return fault.Errorf(fault.Inconsistent, "no table is made while the replica server %s holds %d replicas that this catalog may have lost: %s. "+
-					"Bring the right meta servers back, run `arion meta rebuild --config FILE`, or give up what it holds", r.Node.RPCAddress, r.Replicas, r.Why)
+				return fault.Errorf(fault.Inconsistent, "cannot create tables while the replica server %s holds %d replicas "+
+					"that may be missing from this catalog: %s. Bring the original meta servers back, run `arion meta rebuild "+
+					"--config FILE`, or discard that server's data", r.Node.RPCAddress, r.Replicas, r.Why)
 			}
 		}
 		if !s.Tracker.Awaited(s.Group.State().Nodes()) || !Pause(ctx, changed) {

@@ -31,10 +31,12 @@ const leastEvery = 60
 // backup starts right away, even for a repeating plan.
 func (s *Service) CreateBackup(ctx context.Context, state *catalog.State, p plan.Plan) (id string, err error) {
 	if !plan.ValidName(p.Name) {
-		return "", invalid("%q is no name for a plan: it becomes part of file names, so letters, digits, _ and - will do", p.Name)
+		return "", invalid(
+			"%q is not a valid plan name: the name is used in file names, so it may only contain letters, digits, _ and -",
+			p.Name)
 	}
 	if p.Every != 0 && p.Every < leastEvery {
-		return "", invalid("a backup every %d s is too often: %d s is the least", p.Every, leastEvery)
+		return "", invalid("the backup interval must be at least %[2]d s (got %[1]d s)", p.Every, leastEvery)
 	}
 	p.First = s.Now().Unix()
 	return s.EnterPlan(ctx, state, p.Begin(s.Now()))
@@ -46,7 +48,7 @@ func (s *Service) CreateBackup(ctx context.Context, state *catalog.State, p plan
 func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Plan) (id string, err error) {
 	for _, name := range p.Tables {
 		if _, err := AvailableTable(state, name); err != nil {
-			return "", fault.Errorf(fault.NoTable, "plan refused: there is no table %q", name)
+			return "", fault.Errorf(fault.NoTable, "plan rejected: there is no table %q", name)
 		}
 	}
 	if was := state.Plans()[p.Name]; was != "" {
@@ -55,7 +57,9 @@ func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 			return "", storeError(err)
 		}
 		if old.Run != "" {
-			return "", fault.Errorf(fault.WrongState, "plan refused: %q is making backup %s now: wait, or cancel it; a plan of another name can run beside it", p.Name, old.Run)
+			return "", fault.Errorf(fault.WrongState,
+				"plan rejected: plan %q is still running backup %s; wait for it, cancel it, or use another plan name to run both",
+				p.Name, old.Run)
 		}
 		p.Last = old.Last
 	}

@@ -46,7 +46,7 @@ func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkL
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
 	})
 	if err == nil {
-		s.Log.WithField("table", t.Name).WithField("load", l.String()).Info("bulk load changes its state")
+		s.Log.WithField("table", t.Name).WithField("load", l.String()).Info("bulk load state changed")
 	}
 	return err
 }
@@ -65,11 +65,12 @@ func LoadTable(state *catalog.State, name string) (*catalog.Table, error) {
 func (s *Service) OpenLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) (*pegasus.Load, error) {
 	switch v, _ := setting.Parse(t.Envs); {
 	case LoadOf(t).Running():
-		return nil, fault.Errorf(fault.Busy, "a bulk load of the table is running: wait for it, or cancel it")
+		return nil, fault.Errorf(fault.Busy, "a bulk load is already running on the table: wait for it, or cancel it")
 	case v.Deny.Standby:
-		return nil, fault.Errorf(fault.Disabled, "the table stands by for another cluster: load it there, and it is duplicated")
+		return nil, fault.Errorf(fault.Disabled,
+			"the table is a standby for another cluster: load the data there, and duplication will copy it here")
 	case v.Model != setting.ModelRecords:
-		return nil, invalid("files of Pegasus are loaded into tables of model records only")
+		return nil, invalid("Pegasus files can only be loaded into tables with the model records")
 	}
 	at, err := s.openUnencrypted(l.URL)
 	if err != nil {
@@ -130,15 +131,16 @@ func (s *Service) ControlLoad(ctx context.Context, state *catalog.State, name st
 func controlled(l setting.BulkLoad, order LoadOrder) (setting.BulkLoad, error) {
 	switch {
 	case !l.Running():
-		return l, fault.Errorf(fault.NotRunning, "no bulk load of the table is running")
+		return l, fault.Errorf(fault.NotRunning, "no bulk load is running on the table")
 	case order == LoadPause && l.Paused:
-		return l, fault.Errorf(fault.WrongState, "the load is paused already")
+		return l, fault.Errorf(fault.WrongState, "the load is already paused")
 	case order == LoadResume && !l.Paused:
 		return l, fault.Errorf(fault.WrongState, "the load is not paused")
 	case order == LoadPause || order == LoadResume:
 		l.Paused = order == LoadPause
 	case order == LoadCancel && l.State == setting.LoadIngesting:
-		return l, fault.Errorf(fault.WrongState, "some shards may be loaded and would stay so: only a forced cancel ends it now")
+		return l, fault.Errorf(fault.WrongState,
+			"some shards may already be loaded and would keep that data, so only a forced cancel can stop the load now")
 	case order == LoadCancel || order == LoadForceCancel:
 		l.State, l.Paused = setting.LoadCancelled, false
 	default:
@@ -260,6 +262,7 @@ func (s *Service) DriveLoad(ctx context.Context, state *catalog.State, t *catalo
 	ctx, cancel := context.WithTimeout(ctx, loadCommitTimeout)
 	defer cancel()
 	if err := s.setLoad(ctx, t, l); err != nil {
-		s.Log.WithError(err).WithField("table", t.Name).Debug("bulk load keeps its state until the next round")
+		s.Log.WithError(err).WithField("table",
+			t.Name).Debug("cannot update the state of the bulk load; retrying in the next round")
 	}
 }

@@ -24,7 +24,8 @@ func Compactable(state *catalog.State, name string) (*catalog.Table, error) {
 		return nil, err
 	}
 	if v, _ := setting.Parse(t.Envs); v.Compaction.Disabled {
-		return nil, fault.Errorf(fault.Disabled, "the table's env %s forbids it", setting.CompactDisabled)
+		return nil,
+			fault.Errorf(fault.Disabled, "manual compaction is disabled by the table's setting %s", setting.CompactDisabled)
 	}
 	return t, nil
 }
@@ -39,7 +40,7 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 		return invalid("max_running_count must not be negative")
 	}
 	if trigger <= 0 {
-		return invalid("trigger_time must be unix seconds")
+		return invalid("trigger_time must be a positive Unix time in seconds")
 	}
 	cmd := &catalog.UpdateEnvs{Name: t.Name, Op: catalog.EnvSet}
 	set := func(key, value string) { cmd.Keys, cmd.Values = append(cmd.Keys, key), append(cmd.Values, value) }
@@ -60,7 +61,7 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 func (s *Service) CompactionProgress(t *catalog.Table) (done, all int, err error) {
 	trigger, _ := strconv.ParseInt(t.Envs[setting.CompactOnce], 10, 64)
 	if trigger <= 0 {
-		return 0, 0, fault.Errorf(fault.WrongState, "no manual compaction of the table was started")
+		return 0, 0, fault.Errorf(fault.WrongState, "no manual compaction has been started on the table")
 	}
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Replicas {

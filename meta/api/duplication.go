@@ -43,12 +43,13 @@ func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *c
 	}
 	for _, m := range metas {
 		if _, _, err := net.SplitHostPort(m); err != nil {
-			return d, false, invalid("the remote cluster is named by its meta servers, such as 10.0.1.1:34601,10.0.1.2:34601")
+			return d, false,
+				invalid("specify the remote cluster by the addresses of its meta servers, such as 10.0.1.1:34601,10.0.1.2:34601")
 		}
 	}
 	// Under another spelling of the addresses, only the sending replicas notice this mistake.
 	if table == t.Name && slices.ContainsFunc(s.MetaServers(), func(own string) bool { return slices.Contains(metas, own) }) {
-		return d, false, invalid("that is this very table: name another cluster, or another remote table")
+		return d, false, invalid("a table cannot be duplicated to itself: specify another cluster or another remote table")
 	}
 	if i := slices.IndexFunc(all, func(o setting.Duplication) bool { return o.Table == table && slices.Equal(o.Metas, metas) }); i >= 0 {
 		return all[i], false, nil

@@ -57,7 +57,7 @@ func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs 
 			return report, err
 		}
 	}
-	return nil, fault.Errorf(fault.TryAgain, "the catalog changes all the time: try again")
+	return nil, fault.Errorf(fault.TryAgain, "the catalog kept changing during the merge: try again")
 }
 
 // awaitWarmUp waits until this leader has had time to hear from the nodes.
@@ -103,7 +103,8 @@ func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse,
 func (s *Service) holdings(ctx context.Context, state *catalog.State, addr string) (*arion.HoldingsResponse, error) {
 	h, err := peer.Holdings(ctx, s.Caller, addr)
 	if err == nil && (h.ClusterName != state.Settings.ClusterName || h.Obeyed.ClusterID != 0 && h.Obeyed.ClusterID != state.Settings.ClusterID) {
-		return nil, fault.Errorf(fault.Inconsistent, "it belongs to cluster %q with id %016x, this is %q with id %016x, %d tables. %s",
+		return nil, fault.Errorf(fault.Inconsistent,
+			"the server belongs to cluster %q with id %016x, but this is cluster %q with id %016x and %d tables. %s",
 			h.ClusterName, h.Obeyed.ClusterID, state.Settings.ClusterName, state.Settings.ClusterID, len(state.Tables()), foreignAdvice)
 	}
 	return h, fault.Wrap(fault.TryAgain, err)
@@ -123,7 +124,8 @@ func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []
 				after++
 			}
 		}
-		out = append(out, fmt.Sprintf("server %s holds %d replicas: the catalog knew %d of them, now %d", h.Node.RPCAddress, len(h.Held), before, after))
+		out = append(out, fmt.Sprintf("server %s holds %d replicas: %d were in the catalog before the merge, %d after it",
+			h.Node.RPCAddress, len(h.Held), before, after))
 	}
 	return out
 }
@@ -146,7 +148,8 @@ func tablesBack(old, merged *catalog.State) []string {
 		before := old.Table(t.ID)
 		switch {
 		case before == nil:
-			out = append(out, fmt.Sprintf("table %d %s comes back, %d partitions, %s", t.ID, t.Name, t.PartitionCount, rebuild.Status(t)))
+			out = append(out,
+				fmt.Sprintf("table %d %s is restored, %d partitions, %s", t.ID, t.Name, t.PartitionCount, rebuild.Status(t)))
 		case before.Name != t.Name || before.Live() != t.Live() || before.PartitionCount != t.PartitionCount:
 			out = append(out, fmt.Sprintf("table %d %s becomes %s, %d partitions, %s", t.ID, before.Name, t.Name, t.PartitionCount, rebuild.Status(t)))
 		}

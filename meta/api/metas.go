@@ -113,7 +113,9 @@ func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string
 	}
 	// The new id is above those in the catalog, which may still lack a founding member.
 	if members := s.Group.Members(); len(members) > 0 && state.Meta(slices.Max(members)) == (catalog.Meta{}) {
-		return 0, fault.Errorf(fault.TryAgain, "meta server %s has not been seen by gossip yet: start it, or open its gossip port, and try again", s.Address(slices.Max(members)))
+		return 0, fault.Errorf(fault.TryAgain,
+			"meta server %s has not appeared in gossip yet: start it or open its gossip port, then try again",
+			s.Address(slices.Max(members)))
 	}
 	r, err := s.commit(ctx, &catalog.AddMeta{Address: addr})
 	return uint64(r.Value), err
@@ -134,7 +136,7 @@ func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name str
 		}
 		return id, s.apply(ctx, &catalog.SetMeta{ReplicaID: id, State: catalog.MetaLeaving})
 	}
-	return 0, fault.Errorf(fault.NotFound, "no meta server has the address or replica id %q; meta.list shows them", name)
+	return 0, fault.Errorf(fault.NotFound, "no meta server has the address or replica id %q; see meta.list", name)
 }
 
 // checkMajorityWithout refuses to remove a healthy meta server if the rest would lack a working
@@ -155,7 +157,9 @@ func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State
 		}
 	}
 	if others > 0 && 2*working <= others {
-		return fault.Errorf(fault.NoMajority, "only %d of the other %d meta servers are at work: first bring back or remove those that are not, see meta.list", working, others)
+		return fault.Errorf(fault.NoMajority,
+			"only %d of the other %d meta servers are running: first restart or remove the failed ones (see meta.list)",
+			working, others)
 	}
 	return nil
 }

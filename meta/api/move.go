@@ -32,7 +32,7 @@ func (s *Service) MoveShard(ctx context.Context, state *catalog.State, t *catalo
 	case m.Resign:
 		return s.transfer(ctx, state, t, index, successor(v))
 	}
-	return invalid("the move is empty")
+	return invalid("the move specifies no change")
 }
 
 // changeMembers records the first step of a membership change. A move adds the new replica first,
@@ -45,7 +45,7 @@ func (s *Service) changeMembers(ctx context.Context, state *catalog.State, t *ca
 		replaces := cmp.Or(m.From, &catalog.Replica{}).ID
 		return s.apply(ctx, &catalog.AddReplica{TableID: t.ID, Shard: index, NodeID: m.To.ID, Replaces: replaces, Why: catalog.ForOperator})
 	case !v.Group().CanRemove(m.From.ID):
-		return fault.Errorf(fault.NoMajority, "most of the other replicas are not at work")
+		return fault.Errorf(fault.NoMajority, "most of the other replicas are not running")
 	}
 	return s.apply(ctx, &catalog.RetireReplica{TableID: t.ID, Shard: index, ReplicaID: m.From.ID})
 }

@@ -13,7 +13,7 @@ import (
 // CheckID returns an error unless t, which may be nil, is the table with that id. The id 0 matches anything.
 func CheckID(t *catalog.Table, id int32) error {
 	if id != 0 && (t == nil || !t.KnownAs(id)) {
-		return fault.Errorf(fault.NoTable, "table %d does not have this name any more", id)
+		return fault.Errorf(fault.NoTable, "table %d no longer has this name", id)
 	}
 	return nil
 }
