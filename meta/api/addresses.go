@@ -11,22 +11,23 @@ import (
 	"github.com/arionkv/arion/meta/resolve"
 )
 
-// IPv4 returns the numeric form of a server's address, in which Pegasus's protocol lists it. The result is invalid if
-// there is none.
+// IPv4 resolves a server's address to an IPv4 address and port, the form that Pegasus's protocol requires.
+// The result is invalid if the address cannot be resolved to IPv4.
 func (s *Service) IPv4(address string) netip.AddrPort {
 	s.Resolver.NoteStarts(s.Group.State())
 	return s.Resolver.IPv4(address)
 }
 
-// RefreshNames keeps the addresses of the nodes' host names current until ctx ends.
+// RefreshNames periodically resolves the nodes' host names again, until ctx is done.
 func (s *Service) RefreshNames(ctx context.Context) {
 	for wait.Sleep(ctx, resolve.RefreshInterval) {
 		s.Resolver.RefreshNodes(s.Group.State())
 	}
 }
 
-// NodeKnownAs is FindNode that also takes any other form of a node's address, such as the IP address of a node that
-// advertises a name. A dead node is still listed at its last IP address, so a living node at that address wins.
+// NodeKnownAs is like FindNode, but also accepts other forms of a node's address, such as the IP address of a
+// node that advertises a host name. A dead node is still listed at its last IP address, so a live node at the
+// same address takes precedence.
 func (s *Service) NodeKnownAs(state *catalog.State, name string) (*catalog.Node, error) {
 	n, err := FindNode(state, name)
 	if err == nil {

@@ -1,14 +1,14 @@
-// Package api is what a meta server can do for operators: typed calls on tables, shards, nodes,
-// backups and the meta group. It knows no protocol. Pegasus's admin calls and HTTP pages
-// (front/pegasus/admin) and the text commands (meta/commands) translate to it.
+// Package api implements the administrative operations of a meta server as typed calls on tables, shards,
+// nodes, backups and the meta group. It is independent of any protocol. Pegasus's admin calls and HTTP pages
+// (front/pegasus/admin) and the text commands (meta/commands) are translated into these calls.
 //
-// Calls run on the leader. Most take the catalog state on which they decide, which the caller gets
-// from Service.State, so that a deposed leader cannot answer from an old catalog. They validate a
-// request and commit it; package reconcile does the long-running work.
+// Calls run on the leader. Most take a catalog state as an argument, which the caller gets from
+// Service.State, so that a deposed leader cannot answer from a stale catalog. A call validates the request
+// and commits it; package reconcile does the long-running work.
 //
-// Errors carry a fault.Code, with three exceptions. After ErrNotLeader nothing has changed, and the
-// call may be repeated on the leader. An error that wraps ErrOutcomeUnknown leaves open whether the
-// change was committed. The error of a context is returned as it is.
+// Errors carry a fault.Code, with three exceptions. ErrNotLeader means that nothing has changed, and the call
+// may be retried on the leader. An error that wraps ErrOutcomeUnknown means that the change may or may not
+// have been committed. Context errors are returned unchanged.
 package api
 
 import (
@@ -39,62 +39,65 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Group is the catalog's raft group as the service needs it.
+// Group is the interface through which the service uses the catalog's raft group.
 type Group interface {
 	// State returns this server's copy of the catalog, which may be stale.
 	State() *catalog.State
-	// Changed returns a channel that is closed at the next change. Call it before reading the
-	// state, or a change in between is missed.
+	// Changed returns a channel that is closed at the next change. Call it before reading the state, to avoid
+	// missing a change between the two calls.
 	Changed() <-chan struct{}
 	IsLeader() bool
 	Leader() (replicaID, term uint64)
 	// Barrier returns a state that includes everything committed before the call. On a follower it
 	// returns raft.ErrNotLeader.
 	Barrier(ctx context.Context) (*catalog.State, error)
-	// Propose commits and applies c. A refusal by the catalog is in the Result, not in the error.
-	// After raft.ErrNotLeader nothing has changed; after a timeout c may still commit.
+	// Propose commits and applies c. If the catalog rejects c, that is reported in the Result, not in the
+	// error. If the error is raft.ErrNotLeader, nothing has changed. After a timeout, c may still be committed.
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
-	Members() []uint64 // replica ids in the metas' group, as far as this server has applied its log
-	Removed() bool     // this server has no part in the group any more
+	Members() []uint64 // replica ids of the meta group's members, as of this server's last applied entry
+	Removed() bool     // whether this server was removed from the group
 }
 
-// Options of New. All are needed.
+// Options configures New. All fields are required.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
 	Clocks  *clock.Board
 	Caller  peer.Caller
 	Address func(replicaID uint64) string // RPC address of a meta server, "" if unknown
-	Reserve time.Duration                 // how long a dropped table stays recallable when the client names no time
-	Knobs   reconcile.Knobs               // where the catalog says nothing
+	// how long a dropped table can be recalled, unless the client specifies a duration
+	Reserve time.Duration
+	Knobs   reconcile.Knobs // defaults for settings that are not set in the catalog
 	Policy  rights.Policy
 	Backups *backups.Scheduler
 	Stores  store.Options
 	Log     *logrus.Entry
-	Now     func() time.Time // the time of day
+	Now     func() time.Time // the wall clock
 }
 
-// Service is safe for concurrent use. It keeps nothing durable.
+// Service implements the administrative API. It is safe for concurrent use and has no durable state of its
+// own.
 type Service struct {
 	Options
-	// Placeholders is nil, or is set before the first call.
+	// Placeholders is optional. If used, it must be set before the first call.
 	Placeholders Placeholders
-	// AdvertisedHost is empty, or is set before the first call; see Advertised.
+	// AdvertisedHost is optional; see Advertised. If used, it must be set before the first call.
 	AdvertisedHost string
 	// DistinctTableIDs may be set before the first call; see skippedTableIDs.
 	DistinctTableIDs bool
-	// Guard judges the caller that auth.WithCaller has put into the context of a call. nil allows everything.
+	// Guard checks the rights of the caller that auth.WithCaller stored in the call's context. A nil Guard
+	// allows everything.
 	Guard *auth.Guard
-	// Resolver serves IPv4. Its DNS may be set before the first call.
+	// Resolver resolves host names for the IPv4 method. Its DNS field may be set before the first call.
 	Resolver resolve.Resolver
 
 	demand      demand
-	compacted   sync.Map           // by table id, the trigger of the last compaction that was seen to finish
-	drops       singleflight.Group // by table
+	compacted   sync.Map           // table id -> trigger time of the last compaction seen to finish
+	drops       singleflight.Group // keyed by table
 	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond
 
-	turn      *semaphore.Weighted // see commitInTurn; it guards this block
-	unsettled bool                // the outcome of the last turn is unknown
+	turn      *semaphore.Weighted // serialises commitInTurn, and guards the fields below
+	unsettled bool                // the outcome of the last commitInTurn is unknown
 	switchers map[int32]switcher  // by table id
 }
 
@@ -104,18 +107,19 @@ func New(o Options) *Service {
 }
 
 var (
-	// ErrNotLeader means that this server does not lead, and that nothing was changed.
+	// ErrNotLeader means that this server is not the leader and that nothing was changed.
 	ErrNotLeader = raft.ErrNotLeader
-	// ErrOutcomeUnknown marks a change that may have been committed.
+	// ErrOutcomeUnknown means that a change may or may not have been committed.
 	ErrOutcomeUnknown = errors.New(ops.OutcomeUnknown)
-	// ErrYoung is the error of a call that needs reports which a new leader does not have yet.
+	// ErrYoung is returned by calls that need node reports which a newly elected leader has not received yet.
 	ErrYoung = fault.Errorf(fault.Unavailable, "this meta server has just begun to lead and does not know all nodes yet: try again in some seconds")
 )
 
 // State returns a catalog that includes everything committed before the call, or ErrNotLeader.
 func (s *Service) State(ctx context.Context) (*catalog.State, error) { return s.Group.Barrier(ctx) }
 
-// LeaderAddress returns the rpc address of the leader, "" if none is known, and whether that is this server.
+// LeaderAddress returns the leader's RPC address, or "" if no leader is known, and whether this server is the
+// leader.
 func (s *Service) LeaderAddress() (addr string, self bool) {
 	id, _ := s.Group.Leader()
 	if id == 0 {
@@ -133,16 +137,16 @@ func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result
 	return r, cmp.Or(err, r.Err())
 }
 
-// apply is commit for a command whose result says nothing more.
+// apply is like commit, but discards the result.
 func (s *Service) apply(ctx context.Context, c catalog.Command) error {
 	_, err := s.commit(ctx, c)
 	return err
 }
 
-// RetryPause spaces the attempts of a call that waits for a leader or for reports.
+// RetryPause is the delay between the attempts of a call that is waiting for a leader or for node reports.
 const RetryPause = 50 * time.Millisecond
 
-// Pause waits for changed, for at most RetryPause. It returns false if ctx has ended.
+// Pause waits until changed is closed, for at most RetryPause. It returns false if ctx is done.
 func Pause(ctx context.Context, changed <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():

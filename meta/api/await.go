@@ -9,12 +9,13 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// notifyTimeout bounds how long a change of a table waits for the nodes to take note. They are called at once and sync every
-// second anyway; one that is stuck must not hold up the operator.
+// notifyTimeout limits how long a table change waits for the nodes to acknowledge it. The nodes are notified
+// immediately and also sync every second, so a stuck node should not delay the operator any longer.
 const notifyTimeout = 2 * time.Second
 
-// awaitNodes waits, for a while, until the live nodes of a table know of a change that was just committed, so that its
-// effect is there when the client has its answer. It is a courtesy: the change stands either way.
+// awaitNodes waits up to notifyTimeout for a table's live nodes to receive a change that was just committed,
+// so that the change is in effect when the client gets the reply. The wait is best effort: the change remains
+// committed even if it times out.
 func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	if r.TableID == 0 {
 		return
@@ -35,8 +36,8 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	}
 }
 
-// allKnow reports whether every live node with a replica of t has acted on the table's latest
-// version. Dead nodes are not waited for.
+// allKnow reports whether every live node with a replica of t has applied the table's latest version. Dead
+// nodes are ignored.
 func (s *Service) allKnow(state *catalog.State, t *catalog.Table) bool {
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Replicas {
@@ -48,8 +49,8 @@ func (s *Service) allKnow(state *catalog.State, t *catalog.Table) bool {
 	return true
 }
 
-// awaitAvailable waits until a table serves. The reconciler of whichever meta server leads brings it there; losing the
-// leadership meanwhile does not matter.
+// awaitAvailable waits until the table is available. The reconciler on the current meta leader does the work,
+// so it does not matter if this server loses leadership in the meantime.
 func (s *Service) awaitAvailable(ctx context.Context, id int32) error {
 	for {
 		changed := s.Group.Changed()
@@ -70,8 +71,8 @@ func (s *Service) awaitAvailable(ctx context.Context, id int32) error {
 	}
 }
 
-// awaitFirstSyncs holds a creation back until the nodes have had their say, and refuses it while one of them holds tables that this
-// catalog may have lost.
+// awaitFirstSyncs delays the creation of a table until the nodes have reported to this leader. It returns an
+// error if a node stores tables that may be missing from this catalog.
 func (s *Service) awaitFirstSyncs(ctx context.Context) error {
 	for {
 		changed := s.Tracker.Changed()

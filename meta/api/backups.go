@@ -21,14 +21,16 @@ import (
 // storing a plan in the catalog, which backups.Scheduler executes. A restore creates a table with the
 // setting RestoredFrom, whose replicas then fetch their own files (see restores.go).
 
-// MostEvery is the longest interval of a plan, in seconds: 68 years, and far from where sums of times wrap.
+// MostEvery is the maximum interval of a backup plan, in seconds. It is about 68 years, small enough that
+// adding it to a timestamp cannot overflow.
 const MostEvery = math.MaxInt32
 
-// leastEvery is how often a plan may make a backup: each costs a look at all shards.
+// leastEvery is the minimum interval of a backup plan, in seconds. There is a minimum because each backup has
+// to visit every shard.
 const leastEvery = 60
 
-// CreateBackup enters a plan, and returns the id of its first backup without waiting for it. That
-// backup starts right away, even for a repeating plan.
+// CreateBackup stores a backup plan and returns the id of its first backup without waiting for it to finish.
+// The first backup starts immediately, even for a repeating plan.
 func (s *Service) CreateBackup(ctx context.Context, state *catalog.State, p plan.Plan) (id string, err error) {
 	if !plan.ValidName(p.Name) {
 		return "", invalid(
@@ -73,13 +75,14 @@ func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 	return p.Run, s.ReplacePlan(ctx, state, p)
 }
 
-// ReplacePlan commits p as it is. It fails with fault.TryAgain if the plan of that name has changed
-// since state was read. Clearing Run makes the scheduler stop the running backup.
+// ReplacePlan commits p without validating it. It fails with fault.TryAgain if the plan of that name has
+// changed since state was read. Clearing Run makes the scheduler stop the running backup.
 func (s *Service) ReplacePlan(ctx context.Context, state *catalog.State, p plan.Plan) error {
 	return s.apply(ctx, &catalog.ChangePlan{Name: p.Name, Was: state.Plans()[p.Name], Now: p.Text()})
 }
 
-// storeError gives a code to an error of a backup store, unless it has one or comes from raft.
+// storeError adds the code fault.StoreFailed to an error from a backup store. Errors that already have a
+// code, and raft errors, are returned unchanged.
 func storeError(err error) error {
 	if fault.Of(err) != fault.Unknown || errors.Is(err, ErrNotLeader) || errors.Is(err, ErrOutcomeUnknown) {
 		return err
@@ -100,9 +103,10 @@ func MillisOf(id string) int64 {
 // maxIDLead is how far the time in a backup's id may be ahead of the clock.
 const maxIDLead = time.Minute
 
-// unusedSecond returns the time for the id of a backup that begins now. Ids count whole seconds, and
-// the scheduler and the replica servers know a backup by its id alone. The time is therefore moved
-// past that of the plan's last backup and of the latest cancelled one, whose plan is gone.
+// unusedSecond returns the timestamp for the id of a backup that starts now. Ids have a resolution of one
+// second, and the scheduler and the replica servers identify a backup only by its id. To keep ids unique, the
+// timestamp is moved past the plan's last backup and past the most recently cancelled backup, whose plan has
+// been deleted.
 func (s *Service) unusedSecond(lastID string) time.Time {
 	now := s.Now()
 	next := time.UnixMilli(max(MillisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
@@ -120,13 +124,13 @@ const oldPlan = 7 * 24 * time.Hour
 func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except string) {
 	for name, text := range state.Plans() {
 		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
-			_ = s.apply(ctx, &catalog.ChangePlan{Name: name, Was: text}) // the next one tries again
+			_ = s.apply(ctx, &catalog.ChangePlan{Name: name, Was: text}) // on failure, the next call retries
 		}
 	}
 }
 
-// Plans lists the plans by name. They come from the catalog, but the progress of a running backup
-// from this leader's memory, so it starts over after an election.
+// Plans returns the backup plans, sorted by name. The plans come from the catalog. The progress of a running
+// backup is kept only in the leader's memory, so it restarts from zero after an election.
 func (s *Service) Plans(state *catalog.State) ([]plan.Status, error) {
 	out := []plan.Status{}
 	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
@@ -158,8 +162,8 @@ func (s *Service) CancelPlan(ctx context.Context, state *catalog.State, name str
 	return s.apply(ctx, &catalog.ChangePlan{Name: name, Was: was})
 }
 
-// OpenBackups opens the store at url and lists the ids of Arion's backups there, oldest first. The
-// error is fault.Invalid if url names no store that may be used.
+// OpenBackups opens the store at url and lists the ids of Arion's backups there, oldest first. The error is
+// fault.Invalid if url does not name a permitted store.
 func (s *Service) OpenBackups(ctx context.Context, url string) (store.Store, []string, error) {
 	at, err := s.Stores.Open(url)
 	if err != nil {
@@ -175,14 +179,15 @@ func (s *Service) openUnencrypted(url string) (store.Store, error) {
 	return at, fault.Wrap(fault.Invalid, err)
 }
 
-// DescribePlace returns what the place at url records of its tables. The error is fault.StoreFailed if a
-// request has failed.
+// DescribePlace returns the information about tables that is recorded at the backup location url. The error
+// is fault.StoreFailed if a request to the store fails.
 func (s *Service) DescribePlace(ctx context.Context, url string) (plan.Place, error) {
 	place, err := s.Backups.Place(ctx, url)
 	return place, readError(err)
 }
 
-// readError gives a code to the error of reading a store, by whether something is damaged, missing or unknown.
+// readError adds a fault code to an error from reading a store. The code depends on whether the data is
+// damaged, is missing, or could not be read for another reason.
 func readError(err error) error {
 	switch {
 	case errors.Is(err, backup.ErrDamaged):
@@ -193,11 +198,12 @@ func readError(err error) error {
 	return storeError(err)
 }
 
-// manifestsAtOnce bounds the memory of ListBackups, since a manifest may have megabytes.
+// manifestsAtOnce is the number of manifests that ListBackups reads concurrently. It limits memory use, since
+// a manifest can be several megabytes.
 const manifestsAtOnce = 16
 
-// ListBackups describes the backups at url. An unreadable manifest is listed with its error instead
-// of failing the call. Pegasus backups are looked for only if the store has none of Arion's.
+// ListBackups describes the backups at url. An unreadable manifest is listed with its error instead of
+// failing the call. Pegasus backups are listed only if the store contains no Arion backups.
 func (s *Service) ListBackups(ctx context.Context, url string) (all []plan.Summary, err error) {
 	at, ids, err := s.OpenBackups(ctx, url)
 	if err != nil {
@@ -220,16 +226,16 @@ func (s *Service) ListBackups(ctx context.Context, url string) (all []plan.Summa
 	return all, storeError(err)
 }
 
-// Attempt is one backup of a plan.
+// Attempt describes one run of a backup plan.
 type Attempt struct {
 	BeganMS, EndedMS int64 // Unix milliseconds; EndedMS is 0 while it runs
 	Failed           bool
 	Tables           []int32
 }
 
-// Attempts lists a plan's completed backups, oldest first, followed by the last attempt if it failed
-// and by the running one. A backup counts as running until the plan says otherwise, even if its
-// manifest exists, because until then the plan can neither be disabled nor start another.
+// Attempts lists a plan's completed backups, oldest first, followed by the last attempt if it failed, and
+// then by the running backup. A backup counts as running until the plan records that it has finished, even if
+// its manifest already exists, because until then the plan can neither be disabled nor start another backup.
 func (s *Service) Attempts(ctx context.Context, p plan.Plan) (all []Attempt, err error) {
 	at, ids, err := s.OpenBackups(ctx, p.To)
 	if err != nil {

@@ -18,20 +18,22 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A bulk load is a setting of its table. Replicas do what its state asks for (replica/bulkload);
-// the leading meta server asks them how far they are, moves the state on, and tells leaders when to ingest.
+// A bulk load is stored as a setting of its table. The replicas do the work that the load's current state
+// requires (see replica/bulkload). The meta leader polls their progress, advances the state, and instructs
+// the shard leaders to ingest the files.
 
 const (
-	// loadPoll is how often nodes are asked while a load runs, and loadAskTimeout how long one may take.
+	// loadPoll is the interval at which nodes are polled during a load, and loadAskTimeout is the timeout for
+	// each node's reply.
 	loadPoll       = 100 * time.Millisecond
 	loadAskTimeout = time.Second
-	// loadCommitTimeout bounds one step of a load from state to state.
+	// loadCommitTimeout is the timeout for committing one state transition of a load.
 	loadCommitTimeout = 8 * time.Second
-	// maxLoadError bounds the reason of a failure in characters, so that it fits into the setting.
+	// maxLoadError is the maximum length of a failure reason, in characters, so that it fits into the setting.
 	maxLoadError = 500
 )
 
-// LoadOf is the last load of a table, the zero one if there was none.
+// LoadOf returns the most recent bulk load of t, or the zero value if there has been none.
 func LoadOf(t *catalog.Table) (l setting.BulkLoad) {
 	if text := t.Envs[setting.BulkLoadName]; text != "" {
 		l, _ = setting.ParseBulkLoad(text) // only setLoad writes it
@@ -39,8 +41,8 @@ func LoadOf(t *catalog.Table) (l setting.BulkLoad) {
 	return l
 }
 
-// setLoad stores l as the load of t and waits briefly for the nodes to learn of it. It is a
-// compare-and-swap against the value in t, and fails with fault.SettingChanged if that is outdated.
+// setLoad stores l as the load of t and waits briefly for the nodes to receive it. The update is a
+// compare-and-swap against the value in t, and fails with fault.SettingChanged if t is outdated.
 func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
 	_, err := s.changeTable(ctx, t.Name, t.ID, &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
@@ -51,7 +53,7 @@ func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkL
 	return err
 }
 
-// LoadTable returns the table of that name if it can have a bulk load.
+// LoadTable returns the named table if it is available for a bulk load.
 func LoadTable(state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := AvailableTable(state, name)
 	if err != nil {
@@ -91,14 +93,14 @@ func (s *Service) OpenLoad(ctx context.Context, t *catalog.Table, l setting.Bulk
 func (s *Service) BeginLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
 	v, _ := setting.Parse(t.Envs)
 	l.State, l.StartMS, l.DefaultTTL = setting.LoadStaging, uint64(s.Now().UnixMilli()), v.DefaultTTL
-	l.ID = max(LoadOf(t).ID+1, l.StartMS) // by the clock, so that ids also grow where a catalog was made anew
+	l.ID = max(LoadOf(t).ID+1, l.StartMS) // based on the clock, so that ids keep increasing after the catalog is rebuilt
 	return s.setLoad(ctx, t, l)
 }
 
-// LoadOrder is what an operator tells a running bulk load.
+// LoadOrder is an operator's command for a running bulk load.
 type LoadOrder uint8
 
-// The orders. Only LoadForceCancel ends a load of which a part may be in the table.
+// The commands for a bulk load. Only LoadForceCancel can stop a load that may already be partly ingested.
 const (
 	LoadPause LoadOrder = iota + 1
 	LoadResume
@@ -106,8 +108,8 @@ const (
 	LoadForceCancel
 )
 
-// ControlLoad pauses, resumes or cancels a load. It races with DriveLoad for the same setting; if it
-// loses, it evaluates the order again against the new state.
+// ControlLoad pauses, resumes or cancels a load. DriveLoad may update the same setting concurrently; on a
+// conflict, ControlLoad evaluates the command again against the new state.
 func (s *Service) ControlLoad(ctx context.Context, state *catalog.State, name string, order LoadOrder) error {
 	for {
 		t, err := LoadTable(state, name)
@@ -127,7 +129,7 @@ func (s *Service) ControlLoad(ctx context.Context, state *catalog.State, name st
 	}
 }
 
-// controlled returns l as it is after an order, or an error if the order does not fit its state.
+// controlled returns l after applying order, or an error if the order is not allowed in l's current state.
 func controlled(l setting.BulkLoad, order LoadOrder) (setting.BulkLoad, error) {
 	switch {
 	case !l.Running():
@@ -149,8 +151,8 @@ func controlled(l setting.BulkLoad, order LoadOrder) (setting.BulkLoad, error) {
 	return l, nil
 }
 
-// ClearLoad erases the result of a finished load. The id is kept, because it tells a shard that was
-// offline that the load is over.
+// ClearLoad erases the result of a finished load. The id is kept, so that a shard that was offline can detect
+// that the load has finished.
 func (s *Service) ClearLoad(ctx context.Context, t *catalog.Table) error {
 	switch l := LoadOf(t); {
 	case l.Running():
@@ -161,7 +163,7 @@ func (s *Service) ClearLoad(ctx context.Context, t *catalog.Table) error {
 	return nil
 }
 
-// Loads describes the last bulk load of each table. Each running one costs a call to every live node.
+// Loads describes the most recent bulk load of each table. For each running load it calls every live node.
 func (s *Service) Loads(ctx context.Context, state *catalog.State) []ops.TableLoad {
 	all := []ops.TableLoad{}
 	for _, t := range state.Tables() {
@@ -172,9 +174,9 @@ func (s *Service) Loads(ctx context.Context, state *catalog.State) []ops.TableLo
 	return all
 }
 
-// LoadProgress asks all live nodes about the load of t and sums up their answers. Reports are
-// matched by load id and raft group, so that leftovers of an earlier load do not count. A load that
-// is paused or over is described from the catalog alone.
+// LoadProgress queries all live nodes about the load of t and aggregates their replies. Reports are matched
+// by load id and raft group, so that leftovers of an earlier load are ignored. A paused or finished load is
+// described from the catalog alone.
 func (s *Service) LoadProgress(ctx context.Context, state *catalog.State, t *catalog.Table) ops.TableLoad {
 	l := LoadOf(t)
 	if !l.Running() || l.Paused {
@@ -183,7 +185,7 @@ func (s *Service) LoadProgress(ctx context.Context, state *catalog.State, t *cat
 	reports := map[[2]int64]ops.ReplicaLoad{} // by group and replica
 	for _, answer := range s.tellNodes(ctx, state, "replica.bulk-loads") {
 		var some []ops.ReplicaLoad
-		_ = json.Unmarshal([]byte(answer), &some) // a silent node has none
+		_ = json.Unmarshal([]byte(answer), &some) // a node that did not reply contributes no reports
 		for _, r := range some {
 			if r.ID == l.ID {
 				reports[[2]int64{r.Group, r.Replica}] = r
@@ -203,8 +205,8 @@ func (s *Service) LoadProgress(ctx context.Context, state *catalog.State, t *cat
 	return ops.SumLoad(t.Name, l, shards)
 }
 
-// tellNodes runs a remote command on all live nodes at once. The answer of a node that is dead, fails
-// or exceeds loadAskTimeout is empty.
+// tellNodes runs a remote command on all live nodes in parallel and returns their replies. The reply is empty
+// for a node that is dead, fails or exceeds loadAskTimeout.
 func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command string, args ...string) []string {
 	return peer.Each(ctx, loadAskTimeout, state.Nodes(), func(ctx context.Context, n *catalog.Node) string {
 		if !s.Tracker.Alive(n.ID) {
@@ -214,9 +216,9 @@ func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command s
 	})
 }
 
-// DriveLoads moves loads from state to state while this server leads, until ctx ends.
-// It polls while any load is active and otherwise sleeps until the catalog changes. It
-// keeps no state of its own, so a new leader continues where the old one stopped.
+// DriveLoads advances bulk loads through their states while this server is the leader, until ctx is done. It
+// polls while any load is active and otherwise sleeps until the catalog changes. It keeps no state of its
+// own, so a new leader continues where the old one stopped.
 func (s *Service) DriveLoads(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, loadPoll) {
 		changed, state, idle := s.Group.Changed(), s.Group.State(), true

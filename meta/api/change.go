@@ -13,11 +13,12 @@ import (
 	"github.com/arionkv/arion/meta/rights"
 )
 
-// Every command that creates a table, or changes its name, settings or size, is first tried on a copy of the catalog.
-// The differences decide which rights it needs, whether the nodes have room, and what the audit log says. Such
-// commands take turns, so each is applied to the tables for which it was checked.
+// Every command that creates a table or changes its name, settings or size is first applied to a copy of the
+// catalog. The resulting differences determine which rights the command needs, whether the nodes have enough
+// capacity, and what is written to the audit log. These commands are serialised, so that each is applied to
+// the same tables against which it was checked.
 
-// changeCall is the call of the audit lines that the leader writes.
+// changeCall is the call name in the audit records that the leader writes for table changes.
 const changeCall = "table change"
 
 // commitTableCommand is commitInTurn for a command that does not depend on the state.
@@ -25,10 +26,10 @@ func (s *Service) commitTableCommand(ctx context.Context, c catalog.Command) (ca
 	return s.commitInTurn(ctx, func(*catalog.State) (catalog.Command, error) { return c, nil })
 }
 
-// decision returns the command for a state, or nil if there is nothing to do.
+// A decision returns the command to commit for the given state, or nil if there is nothing to do.
 type decision func(*catalog.State) (catalog.Command, error)
 
-// commitInTurn waits for the turn, and then checks, commits and audits the command that decide returns.
+// commitInTurn checks, commits and audits the command that decide returns. Only one call runs at a time.
 func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.Result, err error) {
 	if err := s.turn.Acquire(ctx, 1); err != nil {
 		return r, err
@@ -59,9 +60,10 @@ func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.
 	return r, err
 }
 
-// settle makes sure that this server's state includes the previous turn. A command with an unknown outcome may still be
-// applied, but not after a later entry of the log. If that entry's outcome is unknown too, the caller is told so, since
-// it may be repeating that very command.
+// settle ensures that this server's state reflects the previous commitInTurn. A command with an unknown
+// outcome may still be applied later, but never after a subsequent log entry, so settle commits a no-op. If
+// the outcome of the no-op is also unknown, that error is returned, since the caller may be retrying the
+// original command.
 func (s *Service) settle(ctx context.Context) error {
 	if !s.Group.IsLeader() {
 		return ErrNotLeader
@@ -69,17 +71,19 @@ func (s *Service) settle(ctx context.Context) error {
 	if !s.unsettled {
 		return nil
 	}
-	err := s.apply(ctx, &catalog.NotePositions{}) // it changes nothing
+	err := s.apply(ctx, &catalog.NotePositions{}) // a no-op
 	s.unsettled = err != nil
 	return err
 }
 
-// check returns what c would change, or why the caller may not make it. A command that the catalog would refuse must
-// not be proposed: the obstacle may be gone by the time that it is applied.
+// check returns the changes that c would make, or an error if the caller is not allowed to make them. A
+// command that the catalog would reject now must not be proposed, because it could succeed unchecked by the
+// time it is applied.
 func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Command) ([]catalog.Difference, error) {
 	next, r := state.Apply(0, c)
 	if update, ok := c.(*catalog.UpdateEnvs); ok && r.Code == fault.SettingChanged {
-		// A missing right is reported before a failed condition, which lets a client ask for it without a change.
+		// Report a missing right before a failed condition. This lets a client test for the right without
+		// changing anything.
 		unconditional := *update
 		unconditional.Were = nil
 		next, _ = state.Apply(0, &unconditional)
@@ -99,7 +103,7 @@ func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Com
 	return differences, s.checkRoom(state, next, differences)
 }
 
-// errorFor is r.Err without the name of a table that the caller may not list.
+// errorFor returns r.Err, but hides the name of a conflicting table that the caller is not allowed to list.
 func (s *Service) errorFor(ctx context.Context, r catalog.Result) error {
 	if r.Rival != "" && s.Guard.May(auth.CallerOf(ctx), acl.List, r.Rival) != nil {
 		r.Hint = strings.ReplaceAll(r.Hint, fmt.Sprintf("the table %q", r.Rival), "another table")

@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// SetLevel changes what the meta servers may do by themselves, and returns the previous level.
+// SetLevel sets the meta level, which limits the actions that the meta servers take automatically. It returns
+// the previous level.
 func (s *Service) SetLevel(ctx context.Context, level catalog.Level) (catalog.Level, error) {
 	r, err := s.commit(ctx, &catalog.SetLevel{Level: level})
 	return catalog.Level(r.Value), err
@@ -27,14 +28,14 @@ func (s *Service) SetClusterSetting(ctx context.Context, name, value string) err
 	return s.apply(ctx, c)
 }
 
-// BalancePlan returns the moves that the balancer would make at level lively. Nothing of the plan is
-// kept; the reconciler makes its own, a few moves at a time.
+// BalancePlan returns the moves that the balancer would make at the meta level lively. The plan is not
+// stored; the reconciler computes its own, a few moves at a time.
 func (s *Service) BalancePlan(state *catalog.State) (replicas, leaders []placement.Move) {
 	return reconcile.Balance(state, s.Tracker)
 }
 
-// Events returns the whole timeline, newest first. The order is that of the log, so times may be out
-// of order across a change of leaders.
+// Events returns all recorded events, newest first. They are in log order, so timestamps may be out of order
+// across a leader change.
 func Events(state *catalog.State) []ops.Event {
 	list := []ops.Event{}
 	for _, e := range slices.Backward(state.Events()) {
@@ -43,8 +44,8 @@ func Events(state *catalog.State) []ops.Event {
 	return list
 }
 
-// ChangeAccess changes users, roles or grants. It returns at the commit; the replica servers receive
-// the new rules with their next SYNC.
+// ChangeAccess changes users, roles or grants. It returns once the change is committed; the replica servers
+// receive the new rules with their next SYNC.
 func (s *Service) ChangeAccess(ctx context.Context, change acl.Change) error {
 	return s.apply(ctx, &catalog.ChangeAccess{Change: change})
 }

@@ -12,12 +12,13 @@ import (
 
 // Compaction describes a manual compaction.
 type Compaction struct {
-	TriggerUnixSec *int64 // nil: now
+	TriggerUnixSec *int64 // nil means now
 	Bottommost     bool   // rewrite the last level too
-	MaxRunning     int32  // replicas at a time on each node; 0 keeps the table's limit
+	MaxRunning     int32  // concurrent compactions per node; 0 keeps the table's limit
 }
 
-// Compactable returns the table of that name if it may be compacted.
+// Compactable returns the named table, or an error if it is unavailable or manual compaction is disabled for
+// it.
 func Compactable(state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := AvailableTable(state, name)
 	if err != nil {
@@ -30,10 +31,10 @@ func Compactable(state *catalog.State, name string) (*catalog.Table, error) {
 	return t, nil
 }
 
-// StartCompaction asks every replica of a table that Compactable has returned for a compaction. It
-// writes the settings that the replica servers act on, so that a node which is away now does its
-// part when it comes back. All but the limit are always written, so that nothing is inherited from
-// an earlier compaction.
+// StartCompaction requests a manual compaction of every replica of t, which must have been returned by
+// Compactable. The request is stored in the table's settings, so a node that is down compacts its replicas
+// when it returns. All settings except the concurrency limit are always written, so that none is inherited
+// from an earlier compaction.
 func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *catalog.Table, c Compaction) error {
 	trigger := *cmp.Or(c.TriggerUnixSec, new(s.Now().Unix()))
 	if c.MaxRunning < 0 {
@@ -55,9 +56,9 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 	return err
 }
 
-// CompactionProgress counts the replicas of t that have been compacted since the latest request. It
-// goes by the reports of the nodes, so a replica on a node that is down is not done. Once this server has
-// seen the compaction finish, it stays finished, whichever replicas fail or are rebuilt later.
+// CompactionProgress counts the replicas of t that have been compacted since the latest request. It relies on
+// the nodes' reports, so a replica on a node that is down counts as not done. Once this server has seen the
+// compaction finish, it keeps reporting it as finished, even if replicas later fail or are rebuilt.
 func (s *Service) CompactionProgress(t *catalog.Table) (done, all int, err error) {
 	trigger, _ := strconv.ParseInt(t.Envs[setting.CompactOnce], 10, 64)
 	if trigger <= 0 {

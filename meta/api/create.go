@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// maxLostTables bounds how far a table id reported by a node may push the next id ahead; see
+// maxLostTables limits how far a table id reported by a node can advance the next table id; see
 // catalog.CreateTable.Above.
 const maxLostTables = 1 << 16
 
@@ -22,21 +22,22 @@ const maxLostTables = 1 << 16
 type TableSpec struct {
 	Name                 string
 	Partitions, Replicas int32
-	Settings             map[string]string // CreateTable takes it over
-	IfNotExists          bool              // an existing table of this shape is a success
+	Settings             map[string]string // CreateTable takes ownership of the map
+	IfNotExists          bool              // succeed if a matching table already exists
 }
 
-// Placeholders reports whether a table that nobody has asked for gives way to a new one of its name.
+// Placeholders reports whether existing is an automatically created table that may be replaced by the wanted
+// table of the same name.
 type Placeholders func(ctx context.Context, existing *catalog.Table, wanted TableSpec) bool
 
 // CreateTable creates a table and returns its id once it is available. A timeout does not cancel the
-// creation. The catalog's checks run before placement, so that a repeated or invalid request neither
-// probes the nodes nor fails for lack of them.
+// creation. The catalog's checks run before placement, so that a repeated or invalid request does not probe
+// the nodes and cannot fail because too few nodes are available.
 func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec TableSpec) (id int32, err error) {
 	if err := checkNewSettings(state, spec.Settings); err != nil {
 		return 0, fault.Wrap(fault.Invalid, err)
 	}
-	delete(spec.Settings, setting.BulkLoadName) // tools make tables with all settings of another
+	delete(spec.Settings, setting.BulkLoadName) // tools copy all settings of an existing table
 	if t := state.TableNamed(spec.Name); t != nil && s.Placeholders != nil && s.Placeholders(ctx, t, spec) {
 		if err := s.DropTable(ctx, t.Name, t.ID, 0, true); err != nil {
 			return 0, err
@@ -61,21 +62,22 @@ func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec Ta
 	return id, nil
 }
 
-// make chooses the nodes for c and commits it, without waiting for the table to serve. The catalog
-// may still reject it, for example if a chosen node has been drained meanwhile.
+// make chooses the nodes for c and commits it, without waiting for the table to become available. The catalog
+// may still reject the command, for example if a chosen node was drained in the meantime.
 func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, err error) {
 	if c.Placement, err = s.place(ctx, c); err != nil {
 		return 0, err
 	}
-	// Bounded: a false report must not use the ids up.
+	// Limit the increase, so that a bogus report cannot exhaust the table ids.
 	c.Above = min(s.Tracker.HighestTable(), s.Group.State().Settings.NextTableID+maxLostTables)
 	c.Above = max(c.Above, s.skippedTableIDs())
 	r, err := s.commitTableCommand(ctx, c)
 	return r.TableID, err
 }
 
-// skippedTableIDs returns the number above which the ids of tables begin. Oneboxes behind forwarded ports all advertise
-// the same addresses, so a client of one may reach another. That one refuses its calls if it has no table of that id.
+// skippedTableIDs returns the offset above which this cluster's table ids start. Oneboxes behind forwarded
+// ports all advertise the same addresses, so a client may reach the wrong onebox. With distinct ids, that
+// onebox has no table with the requested id and rejects the call.
 func (s *Service) skippedTableIDs() int32 {
 	if !s.DistinctTableIDs {
 		return 0
@@ -83,16 +85,17 @@ func (s *Service) skippedTableIDs() int32 {
 	return skippedTableIDsOf(s.Group.State().Settings.ClusterID)
 }
 
-// skippedTableIDsOf stays below a fifth of frame.MaxTableID, since every new table, doubling and swap takes another id.
+// skippedTableIDsOf derives the table id offset from a cluster id. The offset is less than a fifth of
+// frame.MaxTableID, which leaves enough ids for new tables, partition doublings and swaps.
 func skippedTableIDsOf(clusterID int64) int32 {
 	const least, choices = 1_000, 50_000
 	random := uint64(clusterID) / catalog.MaxShards // the low bits are zero; see catalog.DrawNumber
 	return int32(least + random%choices)
 }
 
-// place chooses the nodes for each shard of a new table. It prefers nodes that answer a probe, and
-// falls back to all that count as alive. A newly elected leader that finds too few nodes waits for
-// more to report, because clients do not retry after that error.
+// place chooses the nodes for each shard of a new table. It prefers nodes that respond to a probe, and falls
+// back to all nodes that are considered alive. If a newly elected leader finds too few nodes, it waits for
+// more to report, because clients do not retry that error.
 func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64, error) {
 	for {
 		changed := s.Tracker.Changed()
@@ -102,7 +105,7 @@ func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64,
 		state := s.Group.State()
 		nodes, zones := s.candidates(state), setting.LeaderZonesOf(c.Envs)
 		placed, err := placement.Table(s.present(ctx, state, nodes), s.shardsFor(state, c), int(c.ReplicaCount), zones...)
-		if errors.Is(err, placement.ErrNotEnoughNodes) { // a node that restarts is back soon
+		if errors.Is(err, placement.ErrNotEnoughNodes) { // a restarting node will be back soon
 			placed, err = placement.Table(nodes, s.shardsFor(state, c), int(c.ReplicaCount), zones...)
 		}
 		if !errors.Is(err, placement.ErrNotEnoughNodes) {
@@ -114,11 +117,11 @@ func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64,
 	}
 }
 
-// presentTimeout bounds the question to nodes whether they are there. One that hangs holds a new table up for so long.
+// presentTimeout is the timeout for probing a node. A hung node delays the creation of a table by this long.
 const presentTimeout = 500 * time.Millisecond
 
-// present returns those of nodes that answer a probe. The tracker takes some seconds to notice a
-// crash, and a table with its only replica on a dead node would never become available.
+// present returns the nodes that respond to a probe. The tracker needs several seconds to detect a crash, and
+// a table whose only replica is placed on a dead node would never become available.
 func (s *Service) present(ctx context.Context, state *catalog.State, nodes []placement.Node) (there []placement.Node) {
 	for i, r := range peer.Each(ctx, presentTimeout, nodes, func(ctx context.Context, n placement.Node) *arion.StatusResponse {
 		return peer.StatusOf(ctx, s.Caller, state.Node(n.ID).RPCAddress, n.ID, true)
@@ -152,9 +155,9 @@ func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
 // replica, which is wasted if the table stays small.
 const maxFirstShards = 64
 
-// candidates returns the nodes that may take new replicas, with their load. Leaders are counted by
-// the first replica of each shard, where the leader is wanted, so tables that have not elected
-// theirs yet count too. A node that waits for its old disk is left out.
+// candidates returns the nodes that can take new replicas, with their current load. The first replica of each
+// shard is the preferred leader and is counted as the leader, so that tables without elected leaders count
+// too. A node that is waiting for its old disk is excluded.
 func (s *Service) candidates(state *catalog.State) []placement.Node {
 	held, leads := roomOfDropped(state), map[int64]int{}
 	for _, t := range state.Tables() {

@@ -9,21 +9,22 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// triggerAge is how far in the past the trigger time of a request may lie, in seconds. An older one is taken
-// for a copy of another table's settings, with which nobody asks for records to expire.
+// triggerAge is the maximum age of a compaction request's trigger time, in seconds. An older trigger time is
+// assumed to be copied from another table's settings, and does not cause the default TTL to be applied to
+// existing records.
 const triggerAge = 300
 
-// noteDefaultTTL extends a change of a table's settings. A request for a single manual compaction of a table
-// with a default TTL also orders that TTL for the records without one, as in Pegasus. Any other change of
-// the default ends such an order, so that a default which is set again later does not revive it.
+// noteDefaultTTL adds the setting CompactOnceTTL to cmd where needed. As in Pegasus, requesting a one-off
+// manual compaction of a table with a default TTL also applies that TTL to records that have none. Any other
+// change of the default TTL cancels this request, so that setting a default again later does not revive it.
 //
-// The order is a setting of its own because a trigger time alone may be left from a release that did not do
-// this, whose operator did not ask for old records to expire. Nor does setting the same time again ask for
-// anything.
+// The request is a separate setting because a trigger time may be left over from a release without this
+// behaviour, and its operator did not intend old records to expire. Setting the same trigger time again does
+// not count as a new request.
 func noteDefaultTTL(state *catalog.State, t *catalog.Table, cmd *catalog.UpdateEnvs, nowUnixSec int64) {
 	ordered := t.Envs[setting.CompactOnceTTL] != ""
 	if cmd.Were != nil && len(cmd.Were) != len(cmd.Keys) {
-		return // the catalog refuses it
+		return // the catalog will reject the command
 	}
 	add := func(value string) {
 		cmd.Keys = append(slices.Clip(cmd.Keys), setting.CompactOnceTTL)
@@ -43,7 +44,7 @@ func noteDefaultTTL(state *catalog.State, t *catalog.Table, cmd *catalog.UpdateE
 		for i, name := range cmd.Keys {
 			envs[name] = cmd.Values[i]
 		}
-		// A value that does not parse keeps its default, here as on the replica servers.
+		// An invalid value falls back to its default, as it does on the replica servers.
 		before, _ := setting.Parse(t.Envs)
 		after, _ := setting.Parse(envs)
 		at := after.Compaction.Once.AtUnixSec

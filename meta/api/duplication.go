@@ -20,8 +20,8 @@ func Duplications(t *catalog.Table) ([]setting.Duplication, error) {
 	return setting.ParseDuplications(t.Envs[setting.DuplicateTo])
 }
 
-// SetDuplications replaces the destinations of t. All of them share one setting, so the update is a
-// compare-and-swap against the value in t; a concurrent change gives fault.Busy.
+// SetDuplications replaces the duplication destinations of t. All destinations share one setting, so the
+// update is a compare-and-swap against the value in t. A concurrent change causes fault.Busy.
 func (s *Service) SetDuplications(ctx context.Context, state *catalog.State, t *catalog.Table, all []setting.Duplication) error {
 	c := catalog.UpdateEnvs{Op: catalog.EnvDel, Keys: []string{setting.DuplicateTo}, Were: []string{t.Envs[setting.DuplicateTo]}}
 	if len(all) > 0 {
@@ -34,8 +34,8 @@ func (s *Service) SetDuplications(ctx context.Context, state *catalog.State, t *
 	return err
 }
 
-// AddDuplication starts to send t to a table of the cluster with the given meta servers, which are
-// not contacted here. If that destination is configured already, it is returned and added is false.
+// AddDuplication starts duplicating t to a table in the cluster that has the given meta servers. It does not
+// contact those servers. If the destination is already configured, it is returned and added is false.
 func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *catalog.Table, metas []string, table string) (d setting.Duplication, added bool, err error) {
 	all, err := Duplications(t)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *c
 				invalid("specify the remote cluster by the addresses of its meta servers, such as 10.0.1.1:34601,10.0.1.2:34601")
 		}
 	}
-	// Under another spelling of the addresses, only the sending replicas notice this mistake.
+	// If the addresses are spelt differently, this mistake is only detected by the sending replicas.
 	if table == t.Name && slices.ContainsFunc(s.MetaServers(), func(own string) bool { return slices.Contains(metas, own) }) {
 		return d, false, invalid("a table cannot be duplicated to itself: specify another cluster or another remote table")
 	}
@@ -58,8 +58,9 @@ func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *c
 	return d, true, s.SetDuplications(ctx, state, t, append(all, d))
 }
 
-// checkFiltersKept refuses a list in which a filtered duplication has lost its name. Programs of earlier releases
-// write the list back without names and filters, which would send the records that were withheld.
+// checkFiltersKept rejects a new list of duplications in which a filtered duplication has lost its name.
+// Programs of earlier releases write the list back without names and filters, which would send records that
+// the filter is meant to exclude.
 func checkFiltersKept(t *catalog.Table, text string) error {
 	before, _ := Duplications(t)                // an unreadable list may be replaced
 	after, _ := setting.ParseDuplications(text) // the caller validates it

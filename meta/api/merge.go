@@ -19,19 +19,20 @@ const foreignAdvice = "If these meta servers were started with empty directories
 
 const (
 	youngPoll = 100 * time.Millisecond
-	// mergeTimeout bounds a merge: servers read their raft logs for it.
+	// mergeTimeout is the timeout for a merge. It is long because the replica servers have to read their raft
+	// logs.
 	mergeTimeout = 2 * time.Minute
 	// mergeTries bounds the attempts to commit a merge. An attempt fails if the catalog changes
 	// meanwhile, which in an idle cluster happens at most every few seconds.
 	mergeTries = 5
 )
 
-// MergeCatalog takes what the replica servers at addrs know into the catalog in use, which has lost
-// it: they were not there when it was rebuilt. Without addresses it takes those that are refused for
-// that reason. Unless really is set it is a dry run.
+// MergeCatalog restores lost catalog entries from the replica servers at addrs, which were offline when the
+// catalog was rebuilt. If addrs is empty, it uses the servers that are being refused because the catalog
+// lacks their data. Unless really is set, it is a dry run.
 //
-// It returns a line for each change, and none only if there is no such server. Reading the servers'
-// logs may take up to mergeTimeout, so ctx should not be that of a request.
+// It returns one line per change; the result is empty only if there is no server to merge from. Reading the
+// servers' logs can take up to mergeTimeout, so ctx should not be a request's context.
 func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs []string, really bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, mergeTimeout)
 	defer cancel()
@@ -60,9 +61,9 @@ func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs 
 	return nil, fault.Errorf(fault.TryAgain, "the catalog kept changing during the merge: try again")
 }
 
-// awaitWarmUp waits until this leader has had time to hear from the nodes.
+// awaitWarmUp waits until this leader has been in office long enough to have received the nodes' reports.
 func (s *Service) awaitWarmUp(ctx context.Context) error {
-	for s.Tracker.Young() { // nobody tells of the end of that
+	for s.Tracker.Young() { // poll, since there is no notification
 		if wait.Sleep(ctx, youngPoll); ctx.Err() != nil {
 			return ErrYoung
 		}
@@ -70,8 +71,9 @@ func (s *Service) awaitWarmUp(ctx context.Context) error {
 	return nil
 }
 
-// forgotten returns the addresses of the servers that are refused because they know more than the
-// catalog. Those refused for belonging to another cluster have nothing to merge.
+// forgotten returns the addresses of the servers that are refused because they hold state that is missing
+// from the catalog. Servers that are refused because they belong to another cluster have nothing to merge and
+// are skipped.
 func (s *Service) forgotten() []string {
 	var out []string
 	for _, r := range s.Tracker.Refusals() {
@@ -82,8 +84,8 @@ func (s *Service) forgotten() []string {
 	return out
 }
 
-// mergeOnce merges from into the current catalog and, if really is set, commits the result. The error
-// is fault.CatalogChanged if another command got in between.
+// mergeOnce merges from into the current catalog and, if really is set, commits the result. The error is
+// fault.CatalogChanged if another command was committed in the meantime.
 func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse, really bool) (report []string, err error) {
 	state, err := s.State(ctx)
 	if err != nil {
@@ -98,8 +100,8 @@ func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse,
 	return report, err
 }
 
-// holdings asks the replica server at addr what it has on disk. It fails if the server belongs to
-// another cluster, by name or by id.
+// holdings queries the replica server at addr for the replicas on its disks. It fails if the server's cluster
+// name or cluster id differs from the catalog's.
 func (s *Service) holdings(ctx context.Context, state *catalog.State, addr string) (*arion.HoldingsResponse, error) {
 	h, err := peer.Holdings(ctx, s.Caller, addr)
 	if err == nil && (h.ClusterName != state.Settings.ClusterName || h.Obeyed.ClusterID != 0 && h.Obeyed.ClusterID != state.Settings.ClusterID) {
@@ -110,8 +112,8 @@ func (s *Service) holdings(ctx context.Context, state *catalog.State, addr strin
 	return h, fault.Wrap(fault.TryAgain, err)
 }
 
-// replicasBack returns a line for each server, with how many of its replicas the catalog knows
-// before and after the merge.
+// replicasBack returns one line per server, stating how many of its replicas are in the catalog before and
+// after the merge.
 func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []string {
 	var out []string
 	for _, h := range from {
@@ -130,7 +132,7 @@ func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []
 	return out
 }
 
-// knows reports whether s has r as a member of the same raft group.
+// knows reports whether s lists r as a member of the same raft group.
 func knows(s *catalog.State, r *arion.HeldReplica) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if p == nil || p.Group != r.Group {

@@ -19,8 +19,8 @@ import (
 // The calls that change the meta servers' own group only record the decision in the catalog.
 // The leader then changes raft's membership step by step; see meta/membership.go.
 
-// MetaServers returns the addresses of the members in the order of their replica ids, including
-// founders that raft knows and the catalog has not recorded yet.
+// MetaServers returns the addresses of the meta servers, ordered by replica id. It includes founding members
+// that are in raft's membership but not yet recorded in the catalog.
 func (s *Service) MetaServers() []string {
 	metas := s.Group.State().LiveMetas()
 	for _, id := range s.Group.Members() {
@@ -37,8 +37,8 @@ func (s *Service) MetaServers() []string {
 	return out
 }
 
-// Advertised returns the address at which tools reach the meta server at address. The two differ only in a onebox,
-// whose meta servers keep their identities on loopback.
+// Advertised returns the address that tools should use to reach the meta server at address. The two differ
+// only in a onebox, whose meta servers are always identified by loopback addresses.
 func (s *Service) Advertised(address string) string {
 	_, port, _ := net.SplitHostPort(address) // empty while there is no leader
 	if s.AdvertisedHost == "" || port == "" {
@@ -47,18 +47,19 @@ func (s *Service) Advertised(address string) string {
 	return net.JoinHostPort(s.AdvertisedHost, port)
 }
 
-// MetaServer is a present or former member of the meta group.
+// MetaServer is a current or former member of the meta group.
 type MetaServer struct {
 	ReplicaID uint64
 	NodeID    int64
 	Address   string
-	State     catalog.MetaState // what the catalog says
-	// Role is what a probe has just found: leader, follower, or what keeps it from working. It is
-	// empty for a server that is joining or removed.
+	State     catalog.MetaState // as recorded in the catalog
+	// Role is the result of a fresh probe: leader, follower, or a description of the server's problem. It is
+	// empty for a server that is joining or has been removed.
 	Role string
 }
 
-// MetaGroup lists the meta servers. Removed ones stay in the list, since operators wait for that.
+// MetaGroup lists the meta servers. Removed servers stay in the list, because operators wait for that state
+// to appear.
 func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []MetaServer) {
 	leader, _ := s.Group.Leader()
 	idle := s.idleMetas(ctx, state)
@@ -92,17 +93,17 @@ func (s *Service) idleMetas(ctx context.Context, state *catalog.State) map[uint6
 	return idle
 }
 
-// probeMetas returns the status of each meta server, nil for one that does not answer in time.
+// probeMetas returns the status of each meta server, or nil for a server that does not respond in time.
 func (s *Service) probeMetas(ctx context.Context, timeout time.Duration, ids []uint64) []*arion.StatusResponse {
 	return peer.Each(ctx, timeout, ids, func(ctx context.Context, id uint64) *arion.StatusResponse {
 		return peer.Status(ctx, s.Caller, s.Address(id), false)
 	})
 }
 
-// AddMeta allocates a replica id for a server that need not run yet. Repeating it while that server
-// is joining returns the same id, so it is safe after a lost reply.
+// AddMeta allocates a replica id for a new meta server, which does not have to be running yet. Calling it
+// again while the server is joining returns the same id, so it is safe to retry after a lost reply.
 func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string) (replicaID uint64, err error) {
-	host, port, _ := net.SplitHostPort(addr) // both are empty for what is no address
+	host, port, _ := net.SplitHostPort(addr) // both are empty if addr is malformed
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
 		return 0, invalid("%q is not host:port", addr)
 	}
@@ -111,7 +112,8 @@ func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string
 			return id, nil
 		}
 	}
-	// The new id is above those in the catalog, which may still lack a founding member.
+	// The new id is chosen above the ids in the catalog, so the catalog must first contain the founding
+	// members.
 	if members := s.Group.Members(); len(members) > 0 && state.Meta(slices.Max(members)) == (catalog.Meta{}) {
 		return 0, fault.Errorf(fault.TryAgain,
 			"meta server %s has not appeared in gossip yet: start it or open its gossip port, then try again",
@@ -121,8 +123,8 @@ func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string
 	return uint64(r.Value), err
 }
 
-// RemoveMeta marks the member with this address or replica id as leaving, and returns without
-// waiting. For one that is still joining, this cancels the addition. Repeating it is harmless.
+// RemoveMeta marks the member with the given address or replica id as leaving, and returns without waiting.
+// If the member is still joining, this cancels the addition. RemoveMeta is idempotent.
 func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name string) (replicaID uint64, err error) {
 	for _, id := range slices.Sorted(maps.Keys(state.LiveMetas())) {
 		if s.Address(id) != name && s.Advertised(s.Address(id)) != name && fmt.Sprint(id) != name {
@@ -139,13 +141,13 @@ func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name str
 	return 0, fault.Errorf(fault.NotFound, "no meta server has the address or replica id %q; see meta.list", name)
 }
 
-// checkMajorityWithout refuses to remove a healthy meta server if the rest would lack a working
-// majority. Such a removal would stay pending, and since only one change is allowed at a time, it
+// checkMajorityWithout rejects the removal of a healthy meta server if the remaining servers would have no
+// working majority. Such a removal would stay pending, and since only one change is allowed at a time, it
 // would block the replacement of the dead servers.
 func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State, leaving uint64) error {
 	idle := s.idleMetas(ctx, state)
 	if idle[leaving] != "" {
-		return nil // the majority that has elected the leader stays
+		return nil // the majority that elected the leader is unaffected
 	}
 	others, working := 0, 0
 	for id, m := range state.LiveMetas() {

@@ -11,19 +11,19 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// Move is an operator's change to one shard. A change of members takes precedence: if To or From is
-// set, Lead and Resign are ignored.
+// Move describes a manual change to one shard. A membership change takes precedence: if To or From is set,
+// Lead and Resign are ignored.
 type Move struct {
-	To     *catalog.Node    // gets a new replica
-	From   *catalog.Replica // goes, once the new one votes if there is one
-	Lead   *catalog.Replica // is to lead
-	Resign bool             // the leader is to hand over, to any follower
+	To     *catalog.Node    // the node that gets a new replica
+	From   *catalog.Replica // the replica to remove; if To is set, only after the new replica is a voter
+	Lead   *catalog.Replica // the replica that should become the leader
+	Resign bool             // transfer leadership to any follower
 }
 
-// MoveShard carries m out. What concerns replicas is entered into the catalog and then done step by
-// step, as a repair would be; MoveShard does not wait for it.
+// MoveShard executes m. A membership change is recorded in the catalog and then carried out step by step,
+// like a repair; MoveShard does not wait for it to finish.
 func (s *Service) MoveShard(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, m Move) error {
-	s.Tracker.NoteManualMove() // first, so that the balancer cannot see the move without the note
+	s.Tracker.NoteManualMove() // do this first, so that the balancer sees the move as manual from the start
 	switch v := s.Tracker.Shard(t, index); {
 	case m.To != nil || m.From != nil:
 		return s.changeMembers(ctx, state, t, index, m)
@@ -50,7 +50,8 @@ func (s *Service) changeMembers(ctx context.Context, state *catalog.State, t *ca
 	return s.apply(ctx, &catalog.RetireReplica{TableID: t.ID, Shard: index, ReplicaID: m.From.ID})
 }
 
-// successor returns the first settled replica that has caught up, or the zero Replica.
+// successor returns the first follower that is settled and has caught up, or the zero Replica if there is
+// none.
 func successor(v track.View) catalog.Replica {
 	for _, r := range v.Replicas {
 		if r.Settled() && r.CaughtUp && r.ID != v.Leader.ID {
@@ -60,8 +61,9 @@ func successor(v track.View) catalog.Replica {
 	return catalog.Replica{}
 }
 
-// transfer asks the node of the shard's leader to hand over. The catalog is not involved, so this
-// works at any meta level, and at level lively the balancer may undo it after its pause.
+// transfer asks the node of the shard's leader to transfer leadership to the given replica. The catalog is
+// not involved, so this works at any meta level. At the level lively, the balancer may undo the transfer
+// after its pause.
 func (s *Service) transfer(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, to catalog.Replica) error {
 	leader := s.Tracker.Shard(t, index).Leader
 	from := state.Node(leader.NodeID)

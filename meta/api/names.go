@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// The catalog's commands on tables carry a name and no id. Between the decision and the commit of one, the
-// table could be dropped or renamed and another take its name, so the id is checked again in the command's turn.
+// The catalog's table commands identify a table by name, not by id. Before such a command is committed, the
+// table could be dropped or renamed and another table could take its name. The id is therefore checked again
+// inside commitInTurn.
 
 // CheckID returns an error unless t, which may be nil, is the table with that id. The id 0 matches anything.
 func CheckID(t *catalog.Table, id int32) error {
@@ -18,14 +19,15 @@ func CheckID(t *catalog.Table, id int32) error {
 	return nil
 }
 
-// commitByName commits c, which addresses a table by name, if that is still the table with the id.
+// commitByName commits c, which identifies a table by name, provided that the name still belongs to the table
+// with the given id.
 func (s *Service) commitByName(ctx context.Context, name string, id int32, c catalog.Command) (catalog.Result, error) {
 	return s.commitInTurn(ctx, func(state *catalog.State) (catalog.Command, error) {
 		return c, CheckID(state.TableNamed(name), id)
 	})
 }
 
-// changeTable is commitByName, and then waits briefly until the nodes of the table know of the change.
+// changeTable calls commitByName and then waits briefly for the table's nodes to receive the change.
 func (s *Service) changeTable(ctx context.Context, name string, id int32, c catalog.Command) (catalog.Result, error) {
 	r, err := s.commitByName(ctx, name, id, c)
 	if err == nil {
