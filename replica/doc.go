@@ -1,16 +1,17 @@
-// Package replica has no code. The packages below it are the parts of a replica server, which
+// Package replica contains no code. Its subpackages are the components of a replica server, which
 // cmd/arion/replica assembles:
-//   - gate admits the requests of all protocols, with throttle for rate limits and load and hotkey
-//     for statistics. diskread schedules its reads.
-//   - route, above the gate, takes requests to their leaders, and peer carries them to other servers.
-//   - changefeed serves the change feed, inbound takes writes from other clusters, and inventory
-//     describes the node's replicas to fronts.
-//   - host opens and closes replicas as the meta servers direct.
+//   - gate admits the requests of all protocols. It uses throttle for rate limits, load and hotkey for
+//     statistics, and diskread to schedule reads.
+//   - route sits above the gate and sends each request to its shard's leader. peer is its transport to other
+//     servers.
+//   - changefeed serves the change feed, inbound accepts writes from other clusters, and inventory lists the
+//     node's replicas for the fronts.
+//   - host opens and closes replicas as directed by the meta servers.
 //   - shard runs one replica: raft, leases, snapshots and splits.
-//   - command encodes log entries, apply executes them, and read answers reads.
-//   - engine is the interface to storage, and record the format of stored values.
-//   - storage manages the disks, and restore fetches the first data of a restored table.
-//   - compact, sweep, index, bulkload, duplicate, archive and saver work in the background. upkeep
-//     tells them what to work on, and jobs when and how fast.
-//   - service and console answer meta servers and operators.
+//   - command encodes log entries, apply executes them, and read serves reads.
+//   - engine is the storage interface, and record defines the format of stored values.
+//   - storage manages the disks, and restore fetches the initial data of a restored table.
+//   - compact, sweep, index, bulkload, duplicate, archive and saver do background work. upkeep selects their
+//     work, and jobs schedules and paces it.
+//   - service and console handle calls from meta servers and operators.
 package replica
