@@ -6,19 +6,22 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// Each index entry of an ordered record repeats the record's key, so a delete of a few bytes can change gigabytes. From
-// release.Allowances on, a request ends in front of the record that would exceed the entry's allowance, and its sender
-// continues with another update. The arithmetic here decides what is stored, and must never change.
+// This file limits the bytes that one request to an ordered table may write. Each index entry of an ordered
+// record repeats the record's key, so a delete request of a few bytes can change gigabytes. From
+// release.Allowances on, a request stops before the record that would exceed the log entry's byte limit (its
+// allowance), and the sender continues with another update. These calculations determine what is stored, and
+// must never change.
 
-// sharedAllowance divides the allowance. Once an entry has spent that part of it, no further request begins there.
-// Those that do begin get a whole allowance, so that their neighbours cannot make them non-atomic.
+// sharedAllowance limits how many requests share a log entry: once the entry has used 1/sharedAllowance of
+// its byte allowance, it starts no more requests. Each request that does start gets a full allowance, so that
+// other requests in the entry cannot make it non-atomic.
 const sharedAllowance = 8
 
-// rowBytes is the cost of writing or deleting the rows of the ordered record k.
+// rowBytes returns the cost, in bytes, of writing or deleting all rows of the ordered record with key k.
 func rowBytes(st *kv.Stamps, k []byte) int {
 	rows := 1 + len(st.Indexes)
 	if st.Session != kv.NoSession {
-		rows += 2 // the row of its owner, and the event at the end of the session
+		rows += 2 // the session's ownership row, and the event written when the session ends
 	}
 	total := rows * (overhead + len(k))
 	for _, x := range st.Indexes {
@@ -32,7 +35,8 @@ func (o *op) hasEnoughRequests() bool {
 	return o.has(release.Allowances) && o.spent > o.allowance/sharedAllowance
 }
 
-// reserve counts the rowBytes of one record, or returns false if they do not fit. A request's first record always fits.
+// reserve charges the rowBytes of one record to the request's byte allowance. It returns false if they would
+// exceed the allowance. The first record of a request is always accepted.
 func (u *update) reserve(bytes int) bool {
 	bytes *= u.copies()
 	if u.spent == u.spentByOthers {
@@ -50,6 +54,6 @@ func (u *update) reserve(bytes int) bool {
 	return true
 }
 
-// OnHugeRun sets a function that Apply calls, perhaps repeatedly, when a large run exceeds command.MinAllowance. It may
-// block.
+// OnHugeRun sets a callback that Apply calls when the bytes charged to a large run of log entries exceed
+// command.MinAllowance. The callback may be called repeatedly, and may block.
 func (a *Applier) OnHugeRun(wait func()) { a.onHugeRun = wait }

@@ -11,36 +11,42 @@ import (
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// A change is what becomes of one record. Key and value must stay unchanged until the run ends.
+// A change describes a write or removal of one record. The caller must not modify key or value until the
+// current run of log entries has been applied.
 type change struct {
 	key, value []byte
 	header     record.Header
-	// A removal may leave a tombstone, which is a row with the header; see KeepDeletesMS.
+	// removes marks a removal. If tombstone is also set, a row with only the header is kept; see KeepDeletesMS.
 	removes, tombstone bool
 	cause              cause
-	// existed tells the feed that there was a record. For a local change it is looked up.
+	// existed indicates to the change feed that the record existed before. For a local change, it is looked up
+	// automatically.
 	existed bool
-	// origin, unless it is zero, has the feed name the write, and give it the time of the header.
+	// origin, if non-zero, is recorded in the change feed as the source of the write, along with the header's
+	// write time.
 	origin record.Origin
-	// before is the former value if read is set, which saves the indexes a lookup.
+	// before is the previous value, and is valid only if read is set. It saves a lookup when the indexes are
+	// updated.
 	before []byte
 	read   bool
-	// counted is set if the change is in Applier.counts.
+	// counted is set if the change is already included in Applier.counts.
 	counted bool
 }
 
-// A cause says who has yet to learn of a change.
+// A cause is the reason for a change. It determines whether the change still has to be sent to the change
+// feed and to other clusters.
 type cause uint8
 
 const (
-	local      cause = iota // it is made here and now
-	duplicated              // it has a time of its own, as the writes of another cluster have
-	owed                    // a deferred rule has made it, and only the feed does not know
-	unseen                  // it changes the stored row, and nothing that anybody sees
+	local      cause = iota // a new write in this shard
+	duplicated              // a write with its own timestamp, such as a write from another cluster
+	owed                    // already made by a deferred rule, but not yet reported to the change feed
+	unseen                  // changes the stored row, but is invisible to readers
 )
 
-// change is the only place where a single record changes. It keeps the deferred rules, the indexes, the tombstones of
-// duplication and the feed in step. A failed read is saved for endChanges.
+// change applies c. Every change to a single record goes through this method, which also updates the deferred
+// rules, the indexes, the tombstones for duplication and the change feed. Read errors are saved and returned
+// later by endChanges.
 func (o *op) change(c *change) {
 	if invariant.On {
 		o.assert(c.cause == unseen || o.state.Slots.Owns(c.key), "a record of another shard is changed")
@@ -77,8 +83,9 @@ func (o *op) change(c *change) {
 	o.putRow(c.key, c.value, c.header)
 }
 
-// remember has a local change outrank older writes of other clusters even if it leaves no live record. It returns false
-// for the delete of an absent record, which is not sent to other clusters either.
+// remember makes a local change win over older writes from other clusters, even if the change leaves no live
+// record. For example, it turns a delete into a tombstone. It returns false for a delete of a record that
+// does not exist; such a delete is not sent to other clusters either.
 func (o *op) remember(c *change) bool {
 	if !c.removes {
 		if c.header.Expire > 0 && c.header.Exact.LastMS() == 0 {
@@ -92,8 +99,9 @@ func (o *op) remember(c *change) bool {
 	return c.existed
 }
 
-// tell adds a change to the feed. It must run before the change enters the overlay, where it would be mistaken for the
-// previous record. The removal of an absent record is no change.
+// tell adds a change to the change feed. It must be called before the change is added to the overlay, or the
+// new record would be mistaken for the previous one. The removal of a record that does not exist is not
+// reported.
 func (o *op) tell(c *change) {
 	if c.cause == unseen && !c.removes {
 		return
@@ -119,7 +127,8 @@ func (o *op) tell(c *change) {
 	}
 }
 
-// store writes a record as a kv.Put does. Unless it may inherit an expiry, its key need not be taken apart.
+// store writes a record with the semantics of kv.Put. It decodes the key only if the record may inherit its
+// hash key's expiry.
 func (o *op) store(stored, value []byte, expire uint32) error {
 	now := o.moment()
 	if now.MayInherit(expire) {
@@ -131,24 +140,27 @@ func (o *op) store(stored, value []byte, expire uint32) error {
 	return nil
 }
 
-// put is the local change that writes a record. expire is final: 0 means never.
+// put writes a record as a local change. No default TTL is applied to expire, so 0 means that the record
+// never expires.
 func (o *op) put(key, value []byte, expire uint32) {
 	o.change(&change{key: key, value: value, header: o.header(expire)})
 }
 
-// erase is the local change that removes a record.
+// erase removes a record as a local change.
 func (o *op) erase(key []byte) { o.change(&change{key: key, removes: true}) }
 
-// purge is the unseen change that deletes a hidden record. It leaves the indexes of model bins alone.
+// purge deletes the row of a record that is already invisible to readers. It does not update the indexes of
+// tables of model bins.
 func (o *op) purge(key []byte) { o.change(&change{key: key, removes: true, cause: unseen, read: true}) }
 
-// header returns the header of a record that the current operation writes.
+// header returns the header for a record written by the current operation.
 func (o *op) header(expire uint32) record.Header {
 	return record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS}
 }
 
-// putRow writes a row to the batch and the overlay. Others than change call it only for rows that are no records. The
-// overlay keeps key and value without copying, so both must stay unchanged until the run ends.
+// putRow writes a row to the batch and the overlay. Records must be written through change; other callers use
+// putRow only for internal rows. The overlay does not copy key and value, so neither may be modified until
+// the current run has been applied.
 func (o *op) putRow(key, value []byte, h record.Header) {
 	o.made += len(value)
 	o.putBytes += len(value)
@@ -158,7 +170,7 @@ func (o *op) putRow(key, value []byte, h record.Header) {
 	o.run.add(pending{key: key, found: found{h, value}})
 }
 
-// deleteRow is putRow for a delete.
+// deleteRow deletes a row in the batch and the overlay. The same restrictions apply as for putRow.
 func (o *op) deleteRow(key []byte) {
 	o.made += overhead + len(key)
 	o.chargeRow(key, nil)
@@ -166,7 +178,7 @@ func (o *op) deleteRow(key []byte) {
 	o.run.add(pending{key: key, gone: true})
 }
 
-// assert fails the entry unless an invariant holds. Guard it with invariant.On.
+// assert fails the log entry if holds is false. Call it only if invariant.On is set.
 func (o *op) assert(holds bool, otherwise string) {
 	if !holds {
 		o.changes.err = errors.Join(o.changes.err, fmt.Errorf("invariant violated: %s", otherwise))

@@ -2,11 +2,12 @@ package apply
 
 import "github.com/arionkv/arion/replica/setcount"
 
-// CountChanges returns what the entries applied so far have done to the numbers of records in model bins. The caller
-// passes it to a setcount.Tally after each run, which empties it.
+// CountChanges returns the changes that applied entries have made to the record counts of a table of model
+// bins. After each run of entries, the caller passes the result to a setcount.Tally, which resets it.
 func (a *Applier) CountChanges() *setcount.Changes { return &a.counts }
 
-// changeCounted is change for a record of model bins. old is the visible record that it replaces, if exists is set.
+// changeCounted applies c to a record of model bins and updates the record counts. If exists is set, old is
+// the visible record that c replaces.
 func (o *op) changeCounted(c *change, old *found, exists bool) {
 	if exists && !o.dropped(c.key, old) {
 		o.counts.Remove(old.value, old.Expire)
@@ -18,7 +19,7 @@ func (o *op) changeCounted(c *change, old *found, exists bool) {
 	o.change(c)
 }
 
-// changeUnread is changeCounted for a caller that has not read the record.
+// changeUnread is like changeCounted, but reads the previous record itself.
 func (o *op) changeUnread(c *change) error {
 	old, stored, err := o.unresolved(c.key)
 	if err != nil {

@@ -10,15 +10,16 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// The most rows and bytes that a walk fetches from the engine at once.
+// The maximum number of rows and bytes that a cursor fetches from the engine in one page.
 const (
 	walkRows  = 256
 	walkBytes = 1 << 20
 )
 
-// cursor merges the engine's rows in a range with the writes of the run, which take precedence.
+// A cursor iterates over a key range, merging the engine's rows with the pending writes of the current run.
+// Pending writes take precedence.
 type cursor struct {
-	// The row at hand, which is valid until the next step. gone means that the run has deleted it.
+	// The current row, valid until the next call of next. gone is set if the current run has deleted the row.
 	key  []byte
 	rec  found
 	gone bool
@@ -27,13 +28,13 @@ type cursor struct {
 	run       *overlay
 	below     stored
 	backwards bool
-	rest      kv.Span  // what is still to come
-	bound     []byte   // the memory of the end of rest that moves
-	written   *pending // the nearest write in rest, or nil
-	asOf      int      // the number of writes in the run when written was looked for, or none
+	rest      kv.Span  // the key range not yet visited
+	bound     []byte   // buffer for the bound of rest that advances
+	written   *pending // the next pending write in rest, or nil
+	asOf      int      // len(run.writes) when written was looked up, or none
 }
 
-// openCursor returns a cursor in front of the first row. It must be closed.
+// openCursor returns a cursor positioned before the first row. The caller must close it.
 func (o *op) openCursor(options engine.IterOptions) cursor {
 	span := kv.Span{Lower: options.Lower, Upper: options.Upper}
 	options.Skip = slices.DeleteFunc(slices.Concat(options.Skip, o.run.removed), func(s kv.Span) bool { return s.And(span).Empty() })
@@ -53,10 +54,10 @@ func (c *cursor) close() {
 	}
 }
 
-// bulkPages spares each step of a build the growth of a new page.
+// bulkPages pools pages, so that each step of an index build does not have to grow a new one.
 var bulkPages = sync.Pool{New: func() any { return new(engine.Page) }}
 
-// next steps to the next row. It returns false at the end, and after an error.
+// next advances to the next row. It returns false at the end of the range or after an error.
 func (c *cursor) next() bool {
 	if c.err != nil {
 		return false
@@ -65,7 +66,7 @@ func (c *cursor) next() bool {
 		c.err = fmt.Errorf("iterate: %w", err)
 		return false
 	}
-	if c.asOf != len(c.run.writes) { // the caller may have written since
+	if c.asOf != len(c.run.writes) { // the caller may have written since the last call
 		c.written, c.asOf = c.run.next(c.rest, c.backwards), len(c.run.writes)
 	}
 	if !c.takeNearer() {
@@ -79,8 +80,8 @@ func (c *cursor) next() bool {
 	return true
 }
 
-// takeNearer takes the stored row at hand or a write of the run, whichever the walk meets first. Of the same key, the
-// write replaces the row.
+// takeNearer makes the next stored row or the next pending write the current row, whichever comes first in
+// iteration order. If both have the same key, the pending write replaces the stored row.
 func (c *cursor) takeNearer() bool {
 	below, written := &c.below, c.written
 	if below.row < below.end {
@@ -100,16 +101,16 @@ func (c *cursor) takeNearer() bool {
 	return written != nil
 }
 
-// stored has the engine's rows in a range: first those that have been read ahead, and then those of an iterator.
-// Most walks stop early, so its pages start small and double up to walkRows.
+// stored supplies the engine's rows in a key range: first the prefetched rows, then rows from an iterator.
+// Most iterations stop early, so the page size starts small and doubles up to walkRows.
 type stored struct {
 	page     *engine.Page
 	row, end int
 
 	storage Storage
-	options engine.IterOptions // without an Upper once the iterator has ended
+	options engine.IterOptions // Upper is nil once the iterator is exhausted
 	iter    engine.Iter
-	rows    int // of the next page
+	rows    int // number of rows to fetch for the next page
 }
 
 // fill loads the next page if the current one is used up.

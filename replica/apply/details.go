@@ -10,27 +10,32 @@ import (
 	"github.com/arionkv/arion/replica/eval"
 )
 
-// This file adds old values and expiries to the feed of a table that asks for them. timers.go finds the expiries.
+// This file adds old values and expiry events to the change feed of tables that enable them. timers.go
+// detects when records expire.
 
-// These decide what is stored, and must never change.
+// These limits determine what is stored, and must never change.
 const (
-	// maxOldBytes bounds the old values of one write. Its further changes have none.
+	// maxOldBytes limits the total size of the old values recorded for one write. Changes beyond the limit have
+	// no old value.
 	maxOldBytes = 16 << 20
-	// entryOldBytes are the old values after which the other writes of an entry are turned back.
+	// entryOldBytes limits the old values of one log entry. Once it is exceeded, the remaining writes are
+	// postponed to a later entry.
 	entryOldBytes = 4 << 20
 )
 
-// oldBytes counts the old values of the entry and of the write at hand.
+// oldBytes counts the bytes of old values recorded for the current log entry and for the current write.
 type oldBytes struct{ entry, write int }
 
-// hasEnoughOldValues reports whether a write must go into a later entry. The pages of another cluster must keep their order.
+// hasEnoughOldValues reports whether w must be postponed because the log entry has exceeded entryOldBytes.
+// Pages of writes from another cluster are never postponed, because they must stay in order.
 func (o *op) hasEnoughOldValues(w kv.Write) bool {
 	_, ordered := w.(*kv.Duplicate)
 	return o.old.entry > entryOldBytes && !ordered
 }
 
-// tellInDetail is tell for a table with details. A record that has expired unreported is reported before it is replaced,
-// unless a transaction has renewed it in time and is only now rolled forward.
+// tellInDetail adds a change to the feed of a table that reports old values or expiries. If the record being
+// replaced has expired and its expiry has not been reported yet, the expiry is reported first. The exception
+// is a record that a transaction renewed before it expired, but whose lock is only now being rolled forward.
 func (o *op) tellInDetail(c *change) {
 	if c.cause == unseen && (!c.removes || !o.state.Slots.Owns(c.key)) {
 		o.tell(c)
@@ -58,7 +63,7 @@ func (o *op) tellInDetail(c *change) {
 	o.changes.feed.Replaces(nil)
 	switch {
 	case c.removes || !o.state.Timers.Run():
-	case c.header.ExpiredAt(o.nowSec): // a compaction could drop it before a timer fires
+	case c.header.ExpiredAt(o.nowSec): // already expired, so a compaction could drop it before a timer fires
 		o.cancelTimer(c.key, c.header.Expire)
 		o.tellExpiry(c.key, c.value, c.header.Expire)
 	default:
@@ -66,19 +71,22 @@ func (o *op) tellInDetail(c *change) {
 	}
 }
 
-// foundAlive reports whether a change has met a live record at an earlier time than the shard's. A rule concerns only such
-// records, and the write of another cluster may have moved the clock past the expiry.
+// foundAlive reports whether c is known to have replaced a live record, even if that record has expired by
+// the shard's current time. This happens in two cases: a deferred rule affects only records that were live
+// when it was created, and a write from another cluster may itself have advanced the clock past the expiry.
 func (o *op) foundAlive(c *change) bool {
 	return c.cause == owed || c.cause == duplicated && c.existed && c.origin.Table != o.Number
 }
 
-// foundExpired reports whether a write has found a record past its exact expiry, which precedes its timer's second.
+// foundExpired reports whether a local write found a record whose millisecond expiry has passed. The record's
+// timer may not have fired yet, because timers are rounded up to whole seconds.
 func (o *op) foundExpired(c *change, before *found) bool {
 	return c.cause == local && before.Exact.Over(o.judgedMS) && o.state.Timers.Run() && o.has(release.ExactChanges)
 }
 
-// losesOldValues reports whether joined commands may exceed maxOldBytes, which they would not have to share if they
-// ran one by one. It counts their own values too, which later commands may replace.
+// losesOldValues reports whether pipelined commands that were joined into one step may together exceed
+// maxOldBytes. If they ran separately, each would have the full limit. The values that the commands write are
+// counted too, because later commands may replace them.
 func (o *op) losesOldValues(s *kv.KeyStep, parts []eval.Evaluated) bool {
 	if !s.Pipeline || o.details&command.OldValues == 0 || !o.has(release.ExactChanges) {
 		return false
@@ -88,7 +96,7 @@ func (o *op) losesOldValues(s *kv.KeyStep, parts []eval.Evaluated) bool {
 		for _, e := range parts[i].Effects {
 			stored := key.AppendStored(nil, s.Parts[i].HashKey, e.SortKey)
 			before, ok := o.peek(stored)
-			// An expired record counts only while it has a timer, since compactions may drop it afterwards.
+			// Count an expired record only while it has a timer. After that, compactions may drop it.
 			if ok && o.resolve(stored, &before) && (o.visible(stored, &before) || o.awaitsTimer(stored, &before)) {
 				size += len(before.value)
 			}
@@ -101,13 +109,14 @@ func (o *op) losesOldValues(s *kv.KeyStep, parts []eval.Evaluated) bool {
 	return false
 }
 
-// awaitsTimer reports whether the expiry of a record is yet to be reported.
+// awaitsTimer reports whether the record's expiry has not yet been reported to the change feed.
 func (o *op) awaitsTimer(stored []byte, rec *found) bool {
 	_, set := o.peek(timerName(stored, rec.Expire))
 	return set && !o.state.Drops.Wiped(stored, rec.Index, rec.WriteTimeMS)
 }
 
-// giveOldValue sets the old value of the next change.
+// giveOldValue attaches value to the next change in the feed as its old value, if old values are enabled and
+// within maxOldBytes.
 func (o *op) giveOldValue(value []byte) {
 	if o.details&command.OldValues == 0 || o.old.write+len(value) > maxOldBytes {
 		return
@@ -125,8 +134,9 @@ func (o *op) tellExpiry(key, value []byte, expire uint32) {
 	o.changes.feed.Expired(key, expire)
 }
 
-// peek is unresolved with a buffer of its own, so that the result of an earlier lookup stays valid. It returns the
-// zero row if there is none. A failed read is saved for endChanges.
+// peek looks up a row like unresolved, but uses a separate buffer so that the result of an earlier lookup
+// stays valid. It returns the zero value if the row does not exist. Read errors are saved and returned later
+// by endChanges.
 func (o *op) peek(key []byte) (rec found, ok bool) {
 	if p, hit := o.run.find(key); hit {
 		if p.gone {

@@ -14,14 +14,16 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// maxBuildBytes ends a step of a build early. The leader plans far shorter steps, but a bulk load may fill their span
-// before they are applied. It must never change.
+// maxBuildBytes limits the bytes that one step of an index build reads. The leader plans much smaller steps,
+// but a bulk load may fill a step's key range before the step is applied. This value must never change.
 const maxBuildBytes = 4 << 20
 
-// buildReadAhead is small, since all runs of files together have only about a megabyte for a step.
+// buildReadAhead is the read-ahead size for index builds. It is small because one step reads only about a
+// megabyte from all sorted runs combined.
 const buildReadAhead = 64 << 10
 
-// buildFields indexes the rows of a span that every replica still has. If it ends early, it sets x back to that place.
+// buildFields adds the rows in s to the index x, skipping rows that some replicas may already have compacted
+// away. If it reaches a limit before the end of s, it sets x.Next to the first unindexed row.
 func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	multivalued := expr.Multivalued(x.Fields.Paths) != 0
 	parser := rowParser{index: x.Fields}
@@ -41,7 +43,7 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 			parser.add(stored, rec)
 			return true, nil
 		}
-		// The entries of arrays decide where the step ends, so they are needed at once.
+		// The size of multivalued entries determines where the step ends, so compute them synchronously.
 		entries := fieldEntries(nil, &o.entries.after, x.Fields, stored, rec.value)
 		size += entries.fanOut()
 		o.chargeIndexes(indexCost{bytes: unionBytes(nil, entries)})
@@ -52,16 +54,17 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	})
 }
 
-// rowParser makes the entries of rows that have one at most. Other processors parse chunks of rows while the walk goes
-// on. The result does not depend on who has parsed what.
+// A rowParser computes index entries for an index that has at most one entry per row. Helper goroutines parse
+// chunks of rows while the iteration continues. The result is the same whichever goroutine parses a chunk.
 type rowParser struct {
 	index   *fieldindex.Index
 	chunks  []*rowChunk
-	open    *rowChunk // the last of chunks while it takes rows, and otherwise nil
+	open    *rowChunk // the last element of chunks while it is being filled, otherwise nil
 	helpers panics.WaitGroup
 }
 
-// rowChunk is some rows. For each of them, entries has a key, which is empty if the row is not in the index.
+// A rowChunk is a group of rows that are parsed together. entries contains one index key per row, which is
+// empty if the row is not indexed.
 type rowChunk struct {
 	rows, entries engine.Page
 	expiries      []uint32
@@ -71,7 +74,7 @@ const chunkBytes = 64 << 10
 
 var (
 	rowChunks = sync.Pool{New: func() any { return new(rowChunk) }}
-	// parsingHelpers counts the goroutines of all builds, which take at most half of the processors.
+	// parsingHelpers counts the helper goroutines of all index builds. It is limited to half of GOMAXPROCS.
 	parsingHelpers atomic.Int32
 )
 
@@ -108,7 +111,7 @@ func (c *rowChunk) parse(x *fieldindex.Index) {
 	}
 }
 
-// finish adds all entries to the batch, in the order of their rows.
+// finish waits for the helpers and adds all index entries to the batch, in row order.
 func (p *rowParser) finish(o *op) {
 	if p.open != nil {
 		p.open.parse(p.index)

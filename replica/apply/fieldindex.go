@@ -12,24 +12,26 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The indexes of model records mirror the rows as they are stored, whether or not anybody can see them. An entry has the
-// stored expiry of its row, so compactions drop both together, and whatever holds compactions back keeps both. Wipes and
-// deferred rules therefore need no care here: queries judge by the record, and the passes that follow change each row.
+// This file maintains the indexes of tables of model records. The indexes mirror the stored rows, including
+// rows that are invisible to readers. An index entry has the same stored expiry as its row, so compactions
+// either drop both or keep both. Wipes and deferred rules therefore need no special handling here: queries
+// check the record itself, and the background passes that follow update each row.
 
-// AppendFieldEntry appends the key of an entry, which has no value:
+// AppendFieldEntry appends the key of an index entry to dst. Index entries have no value. The key format is:
 //
 //	engine.FieldIndexPrefix │ index u64 BE │ position, see package fieldindex
 func AppendFieldEntry(dst []byte, id uint64, position []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(append(dst, engine.FieldIndexPrefix...), id), position...)
 }
 
-// entrySet is the keys of one row's entries in one index, in ascending order.
+// An entrySet holds the keys of one row's entries in one index, in ascending order.
 type entrySet [][]byte
 
-// fieldEntries appends the entries of a row to an empty set. It builds their keys in buf.
+// fieldEntries appends a row's entries in the index x to set, which must be empty. The keys are stored in
+// buf.
 func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value []byte) entrySet {
 	*buf = (*buf)[:0]
-	if expr.Multivalued(x.Paths) == 0 { // the usual index, without allocations
+	if expr.Multivalued(x.Paths) == 0 { // common case: a single-valued index needs no allocation
 		entry, ok := x.AppendPosition(AppendFieldEntry(*buf, x.ID(), nil), stored, value)
 		*buf = entry
 		if !ok {
@@ -40,7 +42,8 @@ func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value 
 	return append(set, elementEntries(buf, x, stored, value)...)
 }
 
-// elementEntries is a function of its own, since its loop would move the set of every caller to the heap.
+// elementEntries returns a row's entries in a multivalued index. It is separate from fieldEntries because its
+// loop would make every caller's set escape to the heap.
 func elementEntries(buf *[]byte, x *fieldindex.Index, stored, value []byte) (set entrySet) {
 	for position := range fieldindex.Positions(x, stored, value) {
 		start := len(*buf)
@@ -55,7 +58,8 @@ func (s entrySet) has(entry []byte) bool {
 	return found
 }
 
-// fanOut is the work for all entries but the first, which the size of their row does not reflect.
+// fanOut returns the cost of all index entries except the first. The size of the row does not account for
+// this cost.
 func (s entrySet) fanOut() (work int) {
 	for i := 1; i < len(s); i++ {
 		work += overhead + len(s[i])
@@ -63,16 +67,16 @@ func (s entrySet) fanOut() (work int) {
 	return work
 }
 
-// entryBuffers hold the keys of the entries before and after a change.
+// entryBuffers holds reusable buffers for a row's index keys before and after a change.
 type entryBuffers struct{ before, after []byte }
 
-// rowValue is the value of a row that may be absent.
+// A rowValue is the value of a row that may not exist.
 type rowValue struct {
 	value  []byte
 	exists bool
 }
 
-// entries is fieldEntries for a row that may be absent.
+// entries is like fieldEntries, but adds nothing if the row does not exist.
 func (v rowValue) entries(set entrySet, buf *[]byte, x *fieldindex.Index, stored []byte) entrySet {
 	if !v.exists {
 		return set
@@ -80,7 +84,8 @@ func (v rowValue) entries(set entrySet, buf *[]byte, x *fieldindex.Index, stored
 	return fieldEntries(set, buf, x, stored, v.value)
 }
 
-// indexedValue returns a row and its expiry, if every replica still has its entries. It is valid until the next peek.
+// indexedValue returns a row's value and expiry. It treats the row as missing if some replicas may already
+// have compacted it away along with its index entries. The value is valid until the next call of peek.
 func (o *op) indexedValue(stored []byte) (_ rowValue, expire uint32) {
 	rec, ok := o.peek(stored)
 	if !ok || !o.state.Remembers(rec.Header) {
@@ -89,7 +94,8 @@ func (o *op) indexedValue(stored []byte) (_ rowValue, expire uint32) {
 	return rowValue{rec.value, true}, rec.Expire
 }
 
-// unionBytes returns the indexCost.bytes of a change from one set to another.
+// unionBytes returns the total size of the index entries that are in either set. This is the indexCost.bytes
+// of replacing before with after.
 func unionBytes(before, after entrySet) (size int) {
 	for _, entry := range before {
 		size += overhead + len(entry)
@@ -102,7 +108,7 @@ func unionBytes(before, after entrySet) (size int) {
 	return size
 }
 
-// fieldCost returns what reindexFields would charge for a change.
+// fieldCost returns the index cost that reindexFields would charge for changing a row from old to next.
 func (o *op) fieldCost(stored []byte, old, next rowValue) (c indexCost) {
 	for i := range o.state.Indexes.All {
 		if x := o.state.Indexes.All[i].Fields; x != nil && x.Covers(stored) {
@@ -114,7 +120,7 @@ func (o *op) fieldCost(stored []byte, old, next rowValue) (c indexCost) {
 	return c
 }
 
-// reindexFields brings the entries of a row in line with a change that is about to be stored.
+// reindexFields updates a row's index entries for a change that is about to be stored.
 func (o *op) reindexFields(c *change) {
 	var old rowValue
 	var oldExpire uint32
@@ -124,7 +130,7 @@ func (o *op) reindexFields(c *change) {
 		if x == nil || !x.Covers(c.key) {
 			continue
 		}
-		if !read { // a put outside of all indexes stays blind
+		if !read { // read lazily, so that a put that no index covers needs no read
 			old, oldExpire = o.indexedValue(c.key)
 			read = true
 		}
@@ -152,10 +158,11 @@ func (o *op) putFieldEntry(entry []byte, expire uint32) {
 	o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
 }
 
-// StillReady reports whether an index that is ready in known is also ready in r, which may be ahead of it.
+// StillReady reports whether the index id, which is ready in known, is also ready in r. r may contain newer
+// state than known.
 func StillReady(r Reader, known *kv.Indexes, id uint64) (bool, error) {
 	now, err := loadRow(r, indexesKey, func(b []byte) (*kv.Indexes, error) {
-		if bytes.Equal(b, known.AppendTo(make([]byte, 0, len(b)))) { // far cheaper than decoding
+		if bytes.Equal(b, known.AppendTo(make([]byte, 0, len(b)))) { // comparing is much cheaper than decoding
 			return known, nil
 		}
 		return kv.DecodeIndexes(b)

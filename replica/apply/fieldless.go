@@ -7,11 +7,12 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// To set a string replaces the fields of its hash key, so it has to read first, on every replica. In a
-// slot without any record that has a sort key it need not, and costs no more than a put.
+// Setting a hash key's string value deletes the key's fields, so every replica normally has to read before it
+// writes. If no record in the slot has a sort key, there are no fields to delete: the read is skipped, and
+// the write costs no more than a put. This file tracks such slots.
 
-// fieldSlots remembers which slots hold such records. It only saves reads and never changes an outcome,
-// so replicas may differ in it. It takes memory from the first Edit on.
+// fieldSlots caches which slots contain records with a sort key. The cache only saves reads and never affects
+// a result, so it may differ between replicas. It is allocated on the first Edit.
 type fieldSlots struct {
 	from   uint32 // the slot of states[0]
 	states []slotState
@@ -25,7 +26,7 @@ const (
 	mayHaveFields
 )
 
-// A slot with more than this is not examined to its end, and counts as having fields.
+// examineSlot stops after this many rows or bytes, and then assumes that the slot contains fields.
 const (
 	maxExaminedRows  = 256
 	maxExaminedBytes = 64 << 10
@@ -36,7 +37,7 @@ func hasSortKey(stored []byte) bool {
 	return err == nil && len(sortKey) > 0
 }
 
-// note must see every row that is written.
+// note marks the row's slot if the row has a sort key. It must be called for every row that is written.
 func (f *fieldSlots) note(stored []byte) {
 	if f.states == nil || !hasSortKey(stored) {
 		return
@@ -46,7 +47,7 @@ func (f *fieldSlots) note(stored []byte) {
 	}
 }
 
-// fieldless reports whether o.slot is known to have no record with a sort key.
+// fieldless reports whether the slot o.slot is known to contain no record with a sort key.
 func (o *op) fieldless() bool {
 	f := &o.fields
 	if slots := o.state.Slots; f.states == nil {
@@ -62,7 +63,8 @@ func (o *op) fieldless() bool {
 	return *state == fieldless
 }
 
-// examineSlot reads a slot. An error is left to the read that follows.
+// examineSlot scans a slot for records with a sort key. On an error it returns mayHaveFields, and leaves it
+// to the caller's subsequent read to report the error.
 func examineSlot(storage Storage, slot uint16) slotState {
 	lower, upper := key.Slots{From: uint32(slot), To: uint32(slot) + 1}.Bounds()
 	it, err := storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Label: "apply"})

@@ -5,11 +5,13 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// GroupKey names the row of a consumer group. It counts only in the shard that has slot 0. The row is no record, so
-// a commit reaches no feed, archive or duplicate.
+// GroupKey returns the key of the row that stores a consumer group. The row is only used in the shard that
+// owns slot 0. It is an internal row rather than a record, so offset commits do not appear in the change
+// feed, in archives or in other clusters.
 func GroupKey(name string) []byte { return append(internalKey("group"), name...) }
 
-// storeGroup is a conditional write of a group's row. The leader has decided what the row says.
+// storeGroup writes or deletes a consumer group's row if the row still has the expected version. The leader
+// computed the new contents.
 func (o *op) storeGroup(body []byte) (kv.Outcome, error) {
 	out := kv.Outcome{Version: o.version}
 	g, err := command.DecodeGroup(body)

@@ -10,26 +10,29 @@ import (
 	"github.com/arionkv/arion/replica/eval"
 )
 
-// hashStore has the records of one hash key, and changes them at once. It is an eval.Store and an object.Store.
+// A hashStore gives access to the records of one hash key, and applies changes immediately instead of
+// buffering them. It implements eval.Store and object.Store.
 type hashStore struct {
 	o       *op
 	hashKey []byte
-	nowMS   uint64 // by which the operations on objects judge expiry
+	nowMS   uint64 // the time against which object operations check expiry
 	lazy    bool
-	listed  *listedRanges // of a Txn that is not lazy
+	listed  *listedRanges // set for a Txn that is not lazy
 
-	// unchanging says that the changes go to a buffer. costly then keeps the results of hasCostlyFields.
+	// unchanging is set if changes go to a buffer instead of this store. In that case, costly caches the
+	// results of hasCostlyFields.
 	unchanging bool
 	costly     map[int]bool
 }
 
-// open makes a hash key the present one.
+// open makes hashKey the current hash key and returns its store.
 func (o *op) open(hashKey []byte, slot uint16) *hashStore {
 	o.slot, o.hash = slot, hashStore{o: o, hashKey: hashKey, nowMS: o.stampMS}
 	return &o.hash
 }
 
-// focus is open for a write that may read many records.
+// focus is like open, but also directs read-ahead to the hash key. Use it for writes that may read many
+// records.
 func (o *op) focus(hashKey []byte) *hashStore {
 	o.ahead.focus(hashKey)
 	return o.open(hashKey, key.SlotOf(key.Hash(hashKey, nil)))
@@ -113,7 +116,7 @@ func (s *hashStore) EagerLimit(expiry bool) int {
 	return limit
 }
 
-// recordLimit is EagerLimit without regard to index entries.
+// recordLimit is like EagerLimit, but ignores the cost of index entries.
 func (s *hashStore) recordLimit(expiry bool) int {
 	if !s.lazy {
 		return 0
@@ -128,16 +131,19 @@ func (s *hashStore) ExpireFields(keyMS uint64) error {
 	return s.o.expireAll(fieldsOf(s.hashKey), keyMS)
 }
 
-// inheritedExpiry is the expiry that a write has last found for a hash key. A field that inherits it does not change it,
-// so a write of many fields looks for it once.
+// inheritedExpiry caches the most recently looked-up expiry of a hash key. Writing a field that inherits the
+// expiry does not change it, so a write of many fields needs only one lookup.
 type inheritedExpiry struct {
 	hashKey []byte
-	atMS    uint64 // a Duplicate can move the clock
+	atMS    uint64 // time of the lookup; a Duplicate write can advance the clock
 	keyMS   uint64
-	rows    int // in the batch after the last such field. Any other change may have removed the fields that have the expiry
+	// batch length after the last inheriting field; any other change may have removed the fields that carry the
+	// expiry
+	rows int
 }
 
-// KeyExpiry is followed by the put of one field.
+// KeyExpiry returns the expiry of the hash key. It caches the result on the assumption that the caller writes
+// exactly one field next.
 func (s *hashStore) KeyExpiry() (_ uint64, err error) {
 	o, known := s.o, &s.o.inherited
 	if len(s.hashKey) == 0 {

@@ -12,63 +12,72 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Every write and read of a table of records has to know whether its hash key is locked. The locks and monitors of
-// a shard are few, so they are kept in memory beside their rows. A shard that has never had one never looks for any.
+// Every read and write in a table of model records must check whether its hash key is locked. A shard has few
+// locks and transaction monitors, so they are kept in memory as well as in their rows. A shard that has never
+// had any skips loading them.
 
-// Attempt names an attempt at a transaction, with what its steps need; see kv.KeyStep.
+// An Attempt identifies one attempt to run a transaction, and holds the parameters that its steps need; see
+// kv.KeyStep.
 type Attempt struct {
 	ID       uint64
 	Home     uint16
 	Deadline uint32
 }
 
-// Held is a lock on a hash key, without its effects. The zero Held is none.
+// Held describes a transaction's lock on a hash key, without the pending writes. The zero value means no
+// lock.
 type Held struct {
 	Attempt
 	HoldSec uint8
 	Writes  bool
 }
 
-// Decided is a monitor in a table of records. The zero Decided is none.
+// Decided describes a transaction monitor, the row that records whether an attempt committed or aborted, in a
+// table of model records. The zero value means no monitor.
 type Decided struct {
 	Attempt
 	State    txn.State
 	HashKeys [][]byte
 }
 
-// Transactions are locks by their hash keys, and monitors by their ids.
+// Transactions holds a shard's locks, keyed by hash key, and its transaction monitors, keyed by attempt ID.
 type Transactions struct {
 	Locks    map[string]Held
 	Monitors map[uint64]Decided
 }
 
-// TransactionNews is what has become of the Transactions of a shard. Zero values are those that have ended.
+// TransactionNews lists the changes to a shard's Transactions. A zero value in either map means that the lock
+// or monitor was removed.
 type TransactionNews struct {
 	Transactions
-	// All says that there are no others. Those that are left out need not have ended: they may be another shard's.
+	// All is set if the maps are a complete list rather than a delta. A missing lock or monitor has not
+	// necessarily ended: it may now belong to another shard.
 	All bool
 }
 
-// transactions is the Applier's index of its rows.
+// transactions is the Applier's in-memory index of its lock and monitor rows.
 type transactions struct {
 	Transactions
 	loaded bool
 	news   TransactionNews
 	slots  []uint16 // see TakeChangedSlots
-	// effects has those of some locks, as they are stored, which saves their rolls a read. Replicas may differ in it.
+	// effects caches the encoded pending writes of some locks, which saves a read when the lock is rolled
+	// forward. The cache may differ between replicas.
 	effects map[string][]byte
 }
 
-// These bound transactions.effects to 1 MB. A larger lock takes longer to carry out than to read.
+// These constants limit transactions.effects to 1 MB. Caching a larger lock would gain little, because
+// applying its writes takes longer than reading them.
 const (
 	maxKeptLocks       = 1 << 10
 	maxKeptEffectBytes = 1 << 10
 )
 
-// transactsKey is there if State.Transacts is set.
+// transactsKey is the key of a row that exists if State.Transacts is set.
 var transactsKey = internalKey("transacts")
 
-// LoadTransactions reads the locks and monitors, which Apply otherwise does when it is first called.
+// LoadTransactions loads the locks and transaction monitors from storage. If it is not called, the first call
+// of Apply loads them.
 func (a *Applier) LoadTransactions(storage Storage) error {
 	t := &a.txns
 	*t = transactions{loaded: true, news: TransactionNews{All: true}}
@@ -95,7 +104,8 @@ func (a *Applier) LoadTransactions(storage Storage) error {
 	})
 }
 
-// eachRow visits the rows of a kind in the shard's slots. An error of visit means that the row is damaged.
+// eachRow calls visit for each row of the given kind in the shard's slots. An error from visit is reported as
+// corruption.
 func (o *op) eachRow(kind TxnRow, visit func(name []byte, rec found) error) error {
 	lower, upper := kind.Bounds(o.state.Slots)
 	return o.walkRows(engine.IterOptions{Lower: lower, Upper: upper}, func(k []byte, rec found) (bool, error) {
@@ -106,7 +116,8 @@ func (o *op) eachRow(kind TxnRow, visit func(name []byte, rec found) error) erro
 	})
 }
 
-// TakeTransactionNews returns what has changed since its last call, or nil.
+// TakeTransactionNews returns the changes to locks and monitors since the previous call, or nil if there are
+// none.
 func (a *Applier) TakeTransactionNews() *TransactionNews {
 	t := &a.txns
 	if !t.news.All && len(t.news.Locks)+len(t.news.Monitors) == 0 {
@@ -119,8 +130,8 @@ func (a *Applier) TakeTransactionNews() *TransactionNews {
 	return &news
 }
 
-// TakeChangedSlots returns the slots whose records transactions have changed since its last call. They are valid
-// until the next entry is applied.
+// TakeChangedSlots returns the slots in which transactions have changed records since the previous call. The
+// slice is valid until the next entry is applied.
 func (a *Applier) TakeChangedSlots() []uint16 {
 	slots := a.txns.slots
 	a.txns.slots = slots[:0]
@@ -141,7 +152,8 @@ func (t *transactions) setLock(hashKey []byte, h Held) {
 	}
 }
 
-// keepEffects follows setLock, and takes over the encoded effects.
+// keepEffects caches a lock's encoded pending writes if there is room, and takes ownership of the slice. Call
+// it after setLock, which clears the cached value.
 func (t *transactions) keepEffects(hashKey, effects []byte) {
 	if len(hashKey)+len(effects) <= maxKeptEffectBytes && len(t.effects) < maxKeptLocks {
 		enter(&t.effects, string(hashKey), effects)
@@ -169,7 +181,7 @@ func enter[K comparable, V any](m *map[K]V, k K, v V) {
 	(*m)[k] = v
 }
 
-// confine forgets what a split has given to another shard.
+// confine removes the locks and monitors that a split has moved to another shard.
 func (t *transactions) confine(slots key.Slots) {
 	maps.DeleteFunc(t.Locks, func(hashKey string, _ Held) bool { return !slots.Has(key.SlotOf(key.Hash([]byte(hashKey), nil))) })
 	maps.DeleteFunc(t.Monitors, func(_ uint64, d Decided) bool { return !slots.Has(d.Home) })
@@ -184,7 +196,8 @@ func (o *op) noteTransacts() {
 	}
 }
 
-// mustWait reports whether a hash key of w is locked by another transaction, or a deferred rule holds w up.
+// mustWait reports whether w is blocked, either because another transaction has locked one of its hash keys
+// or by a deferred rule.
 func (o *op) mustWait(w kv.Write) bool {
 	var own uint64
 	if s, ok := w.(*kv.KeyStep); ok {

@@ -9,27 +9,31 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// A record of 4 KB can have 16,000 index entries, so neither the size of a write nor the number of its records bounds
-// what it costs. From release.CountedEntries on, whatever can be divided ends at one of the budgets here, after at
-// least one record. indexlimit.go refuses the writes that are too large and cannot be divided.
+// This file limits the work that a log entry does on indexes. A 4 KB record can have 16,000 index entries, so
+// neither the size of a write nor its record count bounds its cost. From release.CountedEntries on, work that
+// can be split stops at one of the budgets below, after processing at least one record. indexlimit.go rejects
+// writes that are too large and cannot be split.
 
-// These decide what is stored, and must never change.
+// These limits determine what is stored, and must never change.
 const (
-	// entryIndexBytes are the index entries after which the other writes of a log entry are turned back.
+	// entryIndexBytes limits the bytes of index entries per log entry. Once it is exceeded, the remaining
+	// writes are postponed.
 	entryIndexBytes = 4 << 20
-	// buildIndexBytes end a step of a build.
+	// buildIndexBytes limits the index work in one step of an index build.
 	buildIndexBytes = 1 << 20
-	// workPerRecord is the work on indexes that takes about as long as the delete of a small record.
+	// workPerRecord is the amount of index work that takes about as long as deleting a small record.
 	workPerRecord = 128
-	// parsedPerByte is how many bytes of a value are parsed in the time that one byte of an index entry takes.
+	// parsedPerByte is the number of value bytes that can be parsed in the time it takes to write one byte of
+	// an index entry.
 	parsedPerByte = 8
 )
 
-// indexCost is what changes of records cost in their indexes.
+// indexCost is the cost of updating the indexes for a set of record changes.
 type indexCost struct {
-	// bytes has the key and the overhead of each entry that the records have before or after.
+	// bytes is the total key size plus overhead of all index entries that the records have before or after the
+	// change.
 	bytes int
-	// parsed has the bytes of their values, once for each index.
+	// parsed is the total size of the record values, counted once per index.
 	parsed int
 }
 
@@ -38,29 +42,31 @@ func (c *indexCost) add(other indexCost) {
 	c.parsed += other.parsed
 }
 
-// work is proportional to the time that the changes take.
+// work combines both costs into one number that is proportional to the time the changes take.
 func (c indexCost) work() int { return c.bytes + c.parsed/parsedPerByte }
 
-// stepWork bounds the indexCost.work of a lazy write that changes records one by one, and of a step of a pass or sweep.
+// stepWork returns the maximum indexCost.work for a lazy write that changes records individually, and for one
+// step of a background pass or sweep.
 func (l Limits) stepWork() int { return l.Records * workPerRecord }
 
-// countsEntries reports whether the budgets apply.
+// countsEntries reports whether the budgets for index work apply to this shard.
 func (o *op) countsEntries() bool { return o.state.Indexes != nil && o.has(release.CountedEntries) }
 
-// countsFieldEntries is countsEntries for a table of model records.
+// countsFieldEntries reports whether the budgets for index work apply and the table's model is records.
 func (o *op) countsFieldEntries() bool { return o.countsEntries() && o.state.Indexes.OfFields() }
 
-// indexedBeyond reports whether the log entry has used up a budget for its work on indexes.
+// indexedBeyond reports whether the log entry's index work exceeds the given budget.
 func (o *op) indexedBeyond(work int) bool { return o.countsEntries() && o.indexed.work() > work }
 
-// hasEnoughIndexEntries reports whether a write must go into a later log entry; see MayTurnBack. The pages of another
-// cluster are divided instead.
+// hasEnoughIndexEntries reports whether w must be postponed because the log entry has exceeded
+// entryIndexBytes; see MayTurnBack. Pages of writes from another cluster are split instead of postponed.
 func (o *op) hasEnoughIndexEntries(w kv.Write) bool {
 	_, divided := w.(*kv.Duplicate)
 	return o.indexed.bytes > entryIndexBytes && o.countsFieldEntries() && !divided
 }
 
-// MayTurnBack reports whether a log entry may have no room for the index entries of all its writes.
+// MayTurnBack reports whether some of the given writes might be postponed if they were proposed in one log
+// entry, because their index entries could exceed the entry's budget.
 func MayTurnBack(indexes *kv.Indexes, writes int, writeAt func(i int) kv.Write) bool {
 	if !indexes.OfFields() {
 		return false
@@ -75,23 +81,26 @@ func MayTurnBack(indexes *kv.Indexes, writes int, writeAt func(i int) kv.Write) 
 	return false
 }
 
-// largeRunBytes is the sum of chargeIndexes and chargeRow from which a run counts as large. It changes no outcome.
+// largeRunBytes is the total charged by chargeIndexes and chargeRow above which a run of log entries counts
+// as large. It does not affect any result.
 const largeRunBytes = 2 << 20
 
-// OnLargeRun sets a function that Apply calls once in each run that takes much memory. It may block.
+// OnLargeRun sets a callback that Apply calls once for each run of log entries that uses a lot of memory. The
+// callback may block.
 func (a *Applier) OnLargeRun(wait func()) { a.onLargeRun = wait }
 
-// chargeIndexes counts a change that is being made.
+// chargeIndexes adds the index cost of a change to the totals for the current log entry and run.
 func (o *op) chargeIndexes(c indexCost) {
 	o.indexed.add(c)
 	o.growRun(c.bytes)
 }
 
-// usualKeyBytes is the length up to which the key of a row does not count towards largeRunBytes.
+// usualKeyBytes is the maximum length of a row key that is not counted towards largeRunBytes.
 const usualKeyBytes = 128
 
-// chargeRow counts a row that is being changed. A small write can repeat a long hash key in many rows, or rewrite many
-// large values. Values count only once the batch is larger than ordinary writes make it.
+// chargeRow counts a changed row towards largeRunBytes, because a small write can repeat a long hash key in
+// many rows, or rewrite many large values. Values are counted only after the batch has grown beyond the size
+// that ordinary writes produce.
 func (o *op) chargeRow(key, value []byte) {
 	if o.batch.Size() > maxMade {
 		o.growRun(len(key) + len(value))
@@ -100,7 +109,7 @@ func (o *op) chargeRow(key, value []byte) {
 	}
 }
 
-// growRun counts bytes, and calls onLargeRun when they make the run large.
+// growRun adds bytes to the run's total, and calls onLargeRun when the total first exceeds largeRunBytes.
 func (o *op) growRun(bytes int) {
 	wasSmall := o.runCharge <= largeRunBytes
 	o.runCharge += bytes
@@ -109,8 +118,8 @@ func (o *op) growRun(bytes int) {
 	}
 }
 
-// addRemoval adds the cost of deleting a record to c, unless that is beyond a budget already. It reports whether c is
-// beyond the budget afterwards.
+// addRemoval adds the index cost of deleting a record to c, unless c already exceeds budget. It reports
+// whether c exceeds budget afterwards.
 func (o *op) addRemoval(c *indexCost, budget int, stored, value []byte) (beyond bool) {
 	if o.countsFieldEntries() && c.work() <= budget {
 		c.add(o.fieldCost(stored, rowValue{value, true}, rowValue{}))
@@ -118,9 +127,10 @@ func (o *op) addRemoval(c *indexCost, budget int, stored, value []byte) (beyond 
 	return c.work() > budget
 }
 
-// hasCostlyFields reports whether the fields of the hash key are too costly in their indexes to be changed one by one.
-// limit is the number of records from which they are too many anyway. It is 0 if a rule is to be avoided, and the
-// budget is larger then. A failed read is saved for endChanges.
+// hasCostlyFields reports whether changing the hash key's fields individually would need too much index work.
+// limit is the field count above which the key is handled lazily anyway. A limit of 0 means that a deferred
+// rule should be avoided, and selects a larger budget. Read errors are saved and returned later by
+// endChanges.
 func (s *hashStore) hasCostlyFields(limit int) bool {
 	o := s.o
 	if !o.countsFieldEntries() || len(s.hashKey) == 0 {

@@ -16,41 +16,45 @@ import (
 	"github.com/arionkv/arion/replica/eval"
 )
 
-// An atomic write is one batch in memory, and nothing can be taken out of a batch again. So its index entries are
-// counted before its first change. Most writes have too few records to reach the limit, and need no count.
+// This file rejects writes that would change too many index entries. An atomic write goes into one in-memory
+// batch, and rows cannot be removed from a batch, so the index entries are counted before the write changes
+// anything. Most writes have too few records to reach the limit, and skip the count.
 
-// maxWriteIndexBytes bounds the indexCost.bytes of one write. It decides outcomes, and must never change.
+// maxWriteIndexBytes is the maximum indexCost.bytes of one write. It affects the results of writes, and must
+// never change.
 const maxWriteIndexBytes = 40 << 20
 
-// tooManyEntries is the Outcome.Results of a refused write. Unlike an error, it is stored under the write's id.
+// tooManyEntries is the value of Outcome.Results for a write that exceeds maxWriteIndexBytes. Results is used
+// because, unlike an error, it is stored under the write's ID for retries.
 const tooManyEntries = "index entries"
 
 var errTooManyEntries = fmt.Errorf("%w: the records of the write have more than %d MB of index entries; "+
 	"change fewer at once", kv.ErrTooLarge, maxWriteIndexBytes>>20)
 
-// refuseForEntries gives the write at hand its outcome.
+// refuseForEntries rejects the current write because it would change too many index entries.
 func (o *op) refuseForEntries() {
 	o.out.Status, o.out.Results = kv.Invalid, []byte(tooManyEntries)
 }
 
-// explainRefusal adds the error to an outcome of refuseForEntries.
+// explainRefusal sets out.Refusal if out was produced by refuseForEntries.
 func explainRefusal(out *kv.Outcome) {
 	if out.Status == kv.Invalid && string(out.Results) == tooManyEntries {
 		out.Refusal = errTooManyEntries
 	}
 }
 
-// entryBound gives the highest indexCost.bytes that changes can have, whatever the values of their records.
+// An entryBound computes an upper bound on the indexCost.bytes of changes, without looking at the record
+// values.
 type entryBound struct{ fixed, perKeyByte int }
 
-// unbounded is beyond every limit.
+// unbounded is a cost that exceeds every limit.
 const unbounded = maxWriteIndexBytes + 1
 
 func boundOf(indexes *kv.Indexes) (b entryBound) {
 	const (
 		versions     = 2 // the old value and the new one
 		longestField = 2*expr.KeyCut + 3
-		framing      = 8 + key.SlotLen + 2 + 2 // the index's id, the slot, and the lengths of hash key and fields
+		framing      = 8 + key.SlotLen + 2 + 2 // index ID, slot, and the lengths of the hash key and the fields
 	)
 	perEntry := overhead + len(engine.FieldIndexPrefix) + framing
 	for i := range indexes.All {
@@ -96,14 +100,15 @@ func (b entryBound) ofWrite(w kv.Write) int {
 	return unbounded
 }
 
-// entryCount adds up the index entries of changes that have not been made.
+// An entryCount sums the index entries of changes before the changes are applied.
 type entryCount struct {
 	o      *op
-	left   int                 // of the limit
-	values map[string]rowValue // that the changes so far leave
+	left   int                 // bytes remaining before the limit
+	values map[string]rowValue // row values after the changes counted so far
 }
 
-// add counts a mutation or an effect on one record. Ranges, which have their own budget, count for nothing.
+// add counts a mutation or effect on one record. Range removals are ignored, because they have a separate
+// budget.
 func (c *entryCount) add(kind kv.Kind, stored, value []byte) {
 	if c.left < 0 || (kind != kv.KindPut && kind != kv.KindRemove && kind != kv.KindExpire) {
 		return
@@ -119,7 +124,8 @@ func (c *entryCount) add(kind kv.Kind, stored, value []byte) {
 	c.left -= c.o.fieldCost(stored, before, after).bytes
 }
 
-// fits reports whether the changes are within the limit. If not, counting them has used up the log entry's budget.
+// fits reports whether the counted changes are within the limit. If they are not, it marks the log entry's
+// index budget as exhausted, to account for the cost of counting.
 func (c *entryCount) fits() bool {
 	if c.left < 0 {
 		c.o.indexed.bytes += unbounded
@@ -127,8 +133,8 @@ func (c *entryCount) fits() bool {
 	return c.left >= 0
 }
 
-// mutationsFit reports whether mutations that cannot fail have at most limit bytes of index entries. listed, unless it
-// is nil, has the records of their ranges.
+// mutationsFit reports whether the mutations, which must be unable to fail, change at most limit bytes of
+// index entries. If listed is not nil, it contains the records that their range removals delete.
 func (o *op) mutationsFit(hashKey []byte, list []kv.Mutation, listed *listedRanges, limit int) bool {
 	if !o.countsFieldEntries() || boundOf(o.state.Indexes).ofMutations(hashKey, list) <= limit {
 		return true
@@ -145,7 +151,7 @@ func (o *op) mutationsFit(hashKey []byte, list []kv.Mutation, listed *listedRang
 	return count.fits()
 }
 
-// effectsFit reports whether evaluated parts are within maxWriteIndexBytes.
+// effectsFit reports whether the index entries changed by the evaluated parts are within maxWriteIndexBytes.
 func (o *op) effectsFit(parts []kv.Part, done []eval.Evaluated) bool {
 	if !o.countsFieldEntries() {
 		return true
@@ -171,8 +177,8 @@ func (o *op) effectsFit(parts []kv.Part, done []eval.Evaluated) bool {
 	return count.fits()
 }
 
-// editFits reports whether operations on the hash key are within maxWriteIndexBytes. Only running them tells what they
-// change, so it does that on a draft.
+// editFits reports whether the index entries changed by ops on the hash key are within maxWriteIndexBytes.
+// The changes are only known after running the operations, so it does a dry run against a buffer.
 func (s *hashStore) editFits(ops []byte, env object.Env) (bool, error) {
 	if !s.o.countsFieldEntries() {
 		return true, nil
@@ -181,7 +187,8 @@ func (s *hashStore) editFits(ops []byte, env object.Env) (bool, error) {
 	base.unchanging = true
 	draft := eval.NewBuffer(&base, env.NowMS)
 	_, work, err := object.Run(nil, draft, ops, env)
-	// Costly fields stay below the draft after their delete. It may thus run out of work before the real operations do.
+	// After a lazy delete, costly fields remain in the store under the buffer, so the dry run may hit the work
+	// limit earlier than the real run would.
 	endedEarly := work > object.MaxWork && slices.Contains(slices.Collect(maps.Values(base.costly)), true)
 	if err != nil || endedEarly {
 		return false, err
@@ -189,11 +196,12 @@ func (s *hashStore) editFits(ops []byte, env object.Env) (bool, error) {
 	return s.o.effectsFit([]kv.Part{{HashKey: s.hashKey}}, []eval.Evaluated{{Effects: draft.Effects()}}), nil
 }
 
-// uncountedBinBytes is the size of a record's bins, times the number of indexes, up to which binsFit does not count.
-// An element takes at least one byte, and its entry fewer than 128.
+// uncountedBinBytes is the threshold up to which binsFit skips counting. It is compared with the size of a
+// record's bins times the number of indexes. This is safe because an element takes at least one byte and its
+// index entry takes fewer than 128.
 const uncountedBinBytes = maxWriteIndexBytes / 128
 
-// binsFit reports whether a record of model bins is within maxWriteIndexBytes.
+// binsFit reports whether the index entries of a record of model bins are within maxWriteIndexBytes.
 func (o *op) binsFit(stored []byte, r *row.Row) bool {
 	if !o.countsEntries() || len(r.Bins)*len(o.state.Indexes.All) <= uncountedBinBytes {
 		return true

@@ -11,20 +11,21 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// jobEndRow takes the place of the lane in the key of the row that says how a job has ended.
+// jobEndRow is the lane value in the key of the row that stores a job's final status.
 const jobEndRow = 0xff
 
-// jobKey returns the key of a row with the progress of a background job:
+// jobKey returns the key of a row that stores the progress of a background job:
 //
 //	engine.TxnPrefix │ 'j' │ job u64 │ lane u8
 //
-// The key is too short to end with a stored key. Compactions therefore remove the row when it has
-// expired, but not after a split, and both halves of a shard go on from the same progress.
+// The key is too short to end with a stored record key. Compactions therefore remove the row when it expires,
+// but not after a split, and both new shards continue from the same progress.
 func jobKey(id uint64, lane byte) []byte {
 	return append(binary.BigEndian.AppendUint64(slices.Concat(engine.TxnPrefix, []byte{'j'}), id), lane)
 }
 
-// jobStep applies a write of a background job, unless the job has ended or has passed the record.
+// jobStep applies a write from a background job, unless the job has ended or has already processed the
+// record.
 func (o *op) jobStep(w *kv.Operate, out *kv.Outcome) error {
 	switch end, err := o.jobEnd(w.Job); {
 	case err != nil:
@@ -51,10 +52,10 @@ func (o *op) jobStep(w *kv.Operate, out *kv.Outcome) error {
 	return nil
 }
 
-// jobEnd returns how a job has ended in this shard, or 0 if it has not. If s is the first step to end
-// it, that is recorded here.
+// jobEnd returns the job's final status in this shard, or 0 if the job is still running. If s is the first
+// step that ends the job, jobEnd stores the status.
 func (o *op) jobEnd(s *kv.JobStep) (uint8, error) {
-	if o.nowSec >= s.Until { // its rows have expired, so a write might be applied again
+	if o.nowSec >= s.Until { // the job's progress rows have expired, so a write could be applied twice
 		return kv.JobFailed, nil
 	}
 	k := jobKey(s.ID, jobEndRow)

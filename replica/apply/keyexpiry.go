@@ -13,17 +13,18 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// A lazy step of a transaction changes the expiry of a large hash key by one effect, which becomes a deferred rule when
-// it is carried out. The effect goes before all others of its key, so it concerns only the stored fields.
+// A lazy transaction step changes the expiry of a large hash key with a single effect, which becomes a
+// deferred rule when it is applied. This effect precedes all other effects on the key, so it affects only the
+// fields that are already stored.
 //
-// The former expiry may pass between a lock and its roll. A lock that extends the expiry therefore reserves the
-// fields, and a late roll revives them.
+// The old expiry may pass between taking the lock and rolling it forward. A lock that extends the expiry
+// therefore reserves the fields, and a late roll forward makes them visible again.
 
-// keysExpireKey holds State.KeysExpireMS.
+// keysExpireKey is the key of the row that stores State.KeysExpireMS.
 var keysExpireKey = internalKey("keys expire")
 
-// NoteKeyExpiry raises KeysExpireMS to at least ms, also in b. It adds an hour, so that a steady flow of
-// expiries seldom rewrites the row.
+// NoteKeyExpiry raises KeysExpireMS to at least ms, and writes the new value to b. It adds an hour of slack,
+// so that a steady stream of new expiries rarely rewrites the row.
 func (s *State) NoteKeyExpiry(b *engine.Batch, ms uint64) {
 	const hourMS = 60 * 60 * 1000
 	if ms > s.KeysExpireMS {
@@ -39,11 +40,13 @@ func decodeTime(b []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
-// fieldsOf returns the span of all records of a hash key but its string.
+// fieldsOf returns the span of a hash key's fields: all its records except the string value, which has an
+// empty sort key.
 func fieldsOf(hashKey []byte) kv.Span { return kv.ObjectSpan(hashKey, []byte{0}) }
 
-// reserveFields keeps the fields stored whose expiry the effects of a lock would extend. Where the roll gives them
-// a new write time, any change of their expiry reserves them against wipes by age.
+// reserveFields prevents the hash key's fields from being dropped if the lock's effects would extend their
+// expiry. At release levels where the roll forward gives the fields a new write time, any change of expiry
+// reserves them, to protect them from wipes by age.
 func (o *op) reserveFields(hashKey []byte, effects []txn.Effect) {
 	if len(effects) > 0 && effects[0].Kind == kv.KindExpire && (effects[0].ExtendsMS() != 0 || o.has(release.StampedRules)) {
 		o.state.Deferred = o.state.Deferred.Reserve(fieldsOf(hashKey), effects[0].ExtendsMS())
@@ -57,8 +60,9 @@ func (o *op) releaseFields(hashKey []byte) {
 	}
 }
 
-// ExpiryRule returns the rule, without a version, that carries out an effect of kind kv.KindExpire at a time. If
-// the fields have expired since their lock, it dates from their last moment.
+// ExpiryRule returns the deferred rule that applies an effect of kind kv.KindExpire at nowMS. The rule's
+// version is not set. If the fields have expired since the lock was taken, the rule is backdated to the last
+// moment at which they were live.
 func ExpiryRule(e *txn.Effect, hashKey []byte, nowMS uint64) deferred.Rule {
 	sinceMS := nowMS
 	if next := (object.Expiry{KeyMS: e.Exact.KeyMS}); !next.Over(nowMS) {
@@ -67,8 +71,8 @@ func ExpiryRule(e *txn.Effect, hashKey []byte, nowMS uint64) deferred.Rule {
 	return deferred.Rule{Span: fieldsOf(hashKey), KeyMS: e.Exact.KeyMS, SinceMS: sinceMS, HoldMS: sinceMS}
 }
 
-// carryOutExpiry carries out an effect of kind kv.KindExpire. A rule that revives the fields is followed by a rule
-// of the present time, by which other clusters rank the changes.
+// carryOutExpiry applies an effect of kind kv.KindExpire. If it needs a backdated rule to revive expired
+// fields, it adds a second rule with the current time, which other clusters use to order the changes.
 func (o *op) carryOutExpiry(e *txn.Effect, hashKey []byte) error {
 	r := ExpiryRule(e, hashKey, o.stampMS)
 	o.inherited = inheritedExpiry{}

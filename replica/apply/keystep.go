@@ -15,10 +15,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file applies the steps of transactions in tables of model records. They use the rows and marks of txnstep.go,
-// but a monitor is written only when its attempt is decided. No monitor expires, so no clock can undo a decision.
+// This file applies transaction steps in tables of model records. The steps use the same rows and feed marks
+// as txnstep.go, but a transaction monitor is written only when its attempt commits or aborts. Monitors never
+// expire, so a clock error cannot undo a decision.
 
-// keyStep applies a step, none of whose hash keys another transaction has locked unless it is a roll.
+// keyStep applies a transaction step. Unless the step is a roll forward or roll back, the caller has checked
+// that no other transaction has locked its hash keys.
 func (o *op) keyStep(s *kv.KeyStep, out *kv.Outcome) (err error) {
 	switch s.Do {
 	case kv.KeyLock:
@@ -29,7 +31,7 @@ func (o *op) keyStep(s *kv.KeyStep, out *kv.Outcome) (err error) {
 		return o.settleID(s, out)
 	case kv.KeyRollForward, kv.KeyRollBack:
 		for i := 0; i < len(s.Parts) && err == nil; i++ {
-			if i > 0 && o.indexedBeyond(entryIndexBytes) { // the repetition passes over the hash keys that are done
+			if i > 0 && o.indexedBeyond(entryIndexBytes) { // the retry skips the hash keys that are already done
 				out.Postponed = true
 				break
 			}
@@ -91,7 +93,8 @@ func (o *op) markKey(hashKey []byte, t feed.Txn) {
 	}
 }
 
-// commit is the decision. If it fails, it leaves no monitor: the coordinator sends it only once.
+// commit applies the step that decides a transaction. If the step fails, no monitor is written, which is safe
+// because the coordinator sends the step only once.
 func (o *op) commit(s *kv.KeyStep, out *kv.Outcome) error {
 	if known, err := o.readReceipt(s, out); known || err != nil {
 		return err
@@ -121,13 +124,16 @@ func (o *op) commit(s *kv.KeyStep, out *kv.Outcome) error {
 		}
 		o.putMonitor(s.Home, &txn.Monitor{ID: s.ID, Deadline: s.Deadline, State: txn.StateCommitted, Key: &txn.KeyMonitor{Verdict: v.AppendTo(nil), HashKeys: s.Locked}})
 	}
-	if len(s.Parts) > 1 { // a backup without a cut could have the halves of a split from before and after it
+	// without a consistent cut, a backup could copy one half of a later split before this commit and the other
+	// half after it
+	if len(s.Parts) > 1 {
 		o.noteTransacts()
 	}
 	return o.carryOutAll(s, parts)
 }
 
-// carryOutAll writes the parts of a commit, as if they had been locked and rolled forward.
+// carryOutAll writes the parts of a commit step, with the same result as locking them and rolling them
+// forward.
 func (o *op) carryOutAll(s *kv.KeyStep, parts []eval.Evaluated) error {
 	mark := feed.Txn{ID: s.ID, Step: feed.Committed, Deadline: max(s.Deadline, o.nowSec), Records: uint32(len(s.Locked))}
 	for i := 0; i < len(s.Parts) && o.follow; i++ {
@@ -161,7 +167,8 @@ func (o *op) carryOutAll(s *kv.KeyStep, parts []eval.Evaluated) error {
 	return nil
 }
 
-// carryOut makes the effects of a hash key its records. Their bytes must stay unchanged until the run ends.
+// carryOut applies a transaction's effects to the records of a hash key. The effects' byte slices must not be
+// modified until the current run has been applied.
 func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error {
 	o.focus(hashKey)
 	o.run.writes = slices.Grow(o.run.writes, len(effects))
@@ -172,14 +179,14 @@ func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error
 		if err := o.carryOutEffect(&effects[i]); err != nil {
 			return err
 		}
-		if o.version != before { // a rule has begun another batch of the feed
+		if o.version != before { // a deferred rule started a new batch in the change feed
 			o.markKey(hashKey, mark)
 		}
 	}
 	return nil
 }
 
-// carryOutEffect changes the hash key that is open.
+// carryOutEffect applies one effect to the current hash key.
 func (o *op) carryOutEffect(e *txn.Effect) error {
 	switch e.Kind {
 	case kv.KindRemoveRange:
@@ -190,8 +197,9 @@ func (o *op) carryOutEffect(e *txn.Effect) error {
 	return o.hash.Change(*e)
 }
 
-// removeSpan is removeLazily for a step, which may have hundreds of ranges. Once the entry has done its share of
-// work, each further range takes a fixed cost.
+// removeSpan deletes a key range for a transaction step, which may contain hundreds of ranges. It uses
+// removeLazily until the log entry exceeds its work budget, and then deletes each remaining range at a fixed
+// cost.
 func (o *op) removeSpan(s kv.Span) error {
 	switch {
 	case s.Empty():
@@ -202,7 +210,8 @@ func (o *op) removeSpan(s kv.Span) error {
 	return o.removeLazily(s)
 }
 
-// rollKey releases the attempt's lock on a hash key, if it has one, and so may be repeated.
+// rollKey rolls the attempt's lock on a hash key forward or back, and releases it. It does nothing if the
+// attempt holds no such lock, so it is idempotent.
 func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
 	h, locked := o.txns.Locks[string(hashKey)]
 	if !locked || h.ID != s.ID {
@@ -219,7 +228,7 @@ func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
 	if err != nil {
 		return err
 	}
-	o.judgedMS = o.lockedMS(hashKey) // a lock does not say how its effects were made
+	o.judgedMS = o.lockedMS(hashKey) // a lock does not record which kind of operation produced its effects
 	o.rolledSec = record.SecondsAt(o.judgedMS)
 	o.unlock(hashKey)
 	mark.Step = feed.RolledForward
@@ -228,7 +237,7 @@ func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
 	return err
 }
 
-// effectsOf is readLock for the effects alone.
+// effectsOf returns the pending effects of the lock on hashKey, from the cache if possible.
 func (o *op) effectsOf(hashKey []byte) ([]txn.Effect, error) {
 	if encoded, kept := o.txns.effects[string(hashKey)]; kept {
 		return txn.DecodeEffects(encoded)
@@ -237,7 +246,7 @@ func (o *op) effectsOf(hashKey []byte) ([]txn.Effect, error) {
 	return effects, err
 }
 
-// readLock returns a lock that is known to exist. It lives until the run ends.
+// readLock reads a lock that is known to exist. The results are valid until the end of the current run.
 func (o *op) readLock(hashKey []byte) (l txn.Lock, effects []txn.Effect, h record.Header, err error) {
 	name := txn.LockName(hashKey)
 	rec, _, err := o.unresolved(LockRow.Key(name))
@@ -253,7 +262,8 @@ func (o *op) readLock(hashKey []byte) (l txn.Lock, effects []txn.Effect, h recor
 	return l, effects, rec.Header, err
 }
 
-// wipeProvisional is dropProvisional for a wipe: a transaction that has its lock counts as earlier.
+// wipeProvisional applies a wipe rule to the pending writes of all locks, like dropProvisional. A transaction
+// that already holds its lock is ordered before the wipe.
 func (o *op) wipeProvisional(rule *kv.WipeRule) error {
 	for _, hashKey := range slices.Sorted(maps.Keys(o.txns.Locks)) {
 		l, effects, h, err := o.readLock([]byte(hashKey))
@@ -290,7 +300,7 @@ func (o *op) fence(s *kv.KeyStep, out *kv.Outcome) error {
 	return nil
 }
 
-// readMonitor returns a monitor that is known to exist. It is valid until the next lookup.
+// readMonitor reads a transaction monitor that is known to exist. The result is valid until the next lookup.
 func (o *op) readMonitor(name []byte) (txn.Monitor, error) {
 	rec, _, err := o.unresolved(MonitorRow.Key(name))
 	if err != nil {
@@ -309,7 +319,8 @@ func (o *op) putMonitor(home uint16, m *txn.Monitor) {
 	o.txns.setMonitor(home, m)
 }
 
-// endMonitor retires or deletes a monitor. It passes over one that a split has taken away.
+// endMonitor retires a transaction monitor, or deletes it if remove is set. It ignores a monitor that a split
+// has moved to another shard.
 func (o *op) endMonitor(name []byte, remove bool) error {
 	d, exists := o.txns.Monitors[binary.BigEndian.Uint64(name[key.SlotLen:])]
 	switch name = kv.MonitorName(d.Home, d.ID); {

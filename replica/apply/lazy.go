@@ -14,29 +14,33 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file has what a lazy write does to a large span of records without visiting them. A delete becomes
-// one range tombstone in the engine, unless somebody must be told of each record. That delete, and every
-// change of a hash key's expiry, becomes a rule of package deferred; rewrite.go finishes the rules.
+// This file implements lazy writes, which change a large span of records without visiting each one. A delete
+// becomes a single range tombstone in the engine, unless the change feed, duplication or an index needs to
+// process each record. In that case the delete becomes a rule of package deferred, as does every change to a
+// hash key's expiry. rewrite.go later applies the rules to the stored rows.
 
-// Limits are the numbers of records that a lazy write, or a step of a pass, changes one by one. That takes
-// a few milliseconds. Range tombstones slow every read of their memtable, and a rule that is owed holds up
-// its hash key, so both are kept rare.
+// Limits holds the maximum number of records that a lazy write, or one step of a background pass, changes
+// individually, which takes a few milliseconds. The limits are high enough to keep the alternatives rare: a
+// range tombstone slows down every read of its memtable, and a deferred rule whose changes are still
+// unreported blocks writes to its hash key.
 type Limits struct {
 	Records  int
-	Expiries int // if nobody is told
+	Expiries int // limit for expiry changes that do not have to be reported
 }
 
-// EagerLimits decide what is stored, and must never change. Only tests assign to them, before any replica
-// opens, so that a hash key of a few records counts as large.
+// EagerLimits are the limits in use. They determine what is stored, and must never change. Only tests modify
+// them, before any replica is opened, so that a hash key with a few records counts as large.
 var EagerLimits = Limits{Records: 2048, Expiries: 256}
 
-// owes reports whether the feed or another cluster needs each record that is changed.
+// owes reports whether each changed record must be reported to the change feed or to another cluster.
 func (o *op) owes() bool { return o.follow || o.state.DeletesFrom > 0 }
 
-// visitsDeletes reports whether each deleted record must pass op.change, now or in a pass.
+// visitsDeletes reports whether each deleted record must go through op.change, either now or in a later
+// background pass.
 func (o *op) visitsDeletes() bool { return o.owes() || o.state.Indexes.OfFields() }
 
-// eagerLimit returns the number of records of a hash key that a lazy write changes one by one, or 0 for all.
+// eagerLimit returns the maximum number of a hash key's records that a lazy write changes individually. 0
+// means no limit.
 func (o *op) eagerLimit(prefix []byte, expiry bool) int {
 	switch {
 	case (expiry || o.visitsDeletes()) && o.state.Deferred.Full(prefix):
@@ -47,7 +51,8 @@ func (o *op) eagerLimit(prefix []byte, expiry bool) int {
 	return o.limits.Records
 }
 
-// removeLazily deletes the records of a span within one hash key, however many they are.
+// removeLazily deletes all records in a span within one hash key. It deletes a few records individually, and
+// uses removeAll if there are many.
 func (o *op) removeLazily(s kv.Span) error {
 	var keys [][]byte
 	var cost indexCost
@@ -76,7 +81,7 @@ func (o *op) removeLazily(s kv.Span) error {
 
 // removeAll deletes the records of a span within one hash key at a fixed cost.
 func (o *op) removeAll(s kv.Span) error {
-	o.inherited = inheritedExpiry{} // a rule need not add to the batch
+	o.inherited = inheritedExpiry{} // adding a rule may leave the batch length unchanged, so reset the cache explicitly
 	s = kv.Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}
 	needsPass := o.visitsDeletes()
 	if needsPass && !o.owes() && o.made <= maxMade && o.has(release.UnindexedDeletes) {
@@ -97,8 +102,8 @@ func (o *op) removeAll(s kv.Span) error {
 	return o.addRule(deferred.Rule{Span: s, Removes: true})
 }
 
-// indexedRows returns the keys of the rows of a span within one hash key that lie under the prefix of some index. If
-// they are too many to be deleted one by one, it returns none, and all is false.
+// indexedRows returns the keys of the rows in s, a span within one hash key, that match the sort key prefix
+// of some index. If there are too many to delete individually, it returns no keys and sets all to false.
 func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
 	hashKey := (&deferred.Rule{Span: s}).HashKey()
 	var cost indexCost
@@ -129,7 +134,8 @@ func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
 	return keys, true, nil
 }
 
-// deleteRange deletes all rows of a span from the engine, with the rules that have no others. Nobody is told.
+// deleteRange deletes all rows in s from the engine, and removes the deferred rules that lie entirely within
+// s. The deletes are not reported to the change feed or to other clusters.
 func (o *op) deleteRange(s kv.Span) {
 	o.settle()
 	o.batch.DeleteRange(s.Lower, s.Upper)
@@ -142,24 +148,26 @@ func (o *op) deleteRange(s kv.Span) {
 	}
 }
 
-// expireAll gives the live records of a span, the fields of a hash key, that key's expiry at a fixed cost.
+// expireAll sets the hash key's expiry to keyMS on all live records in s, the span of the key's fields. The
+// cost is independent of the number of records.
 func (o *op) expireAll(s kv.Span, keyMS uint64) error {
 	r := deferred.Rule{Span: s, KeyMS: keyMS}
-	if o.stampMS < o.state.KeysExpireMS { // or none of them has another yet
+	if o.stampMS < o.state.KeysExpireMS { // otherwise no live field can have a key expiry yet
 		r.HoldMS = o.stampMS
 	}
 	o.state.NoteKeyExpiry(o.batch, keyMS)
 	return o.addRule(r)
 }
 
-// addRule puts a rule in force for all that has been written so far. What follows in the entry has a higher
-// version, so that it is not concerned. The rule dates from now, unless it has a time.
+// addRule adds a deferred rule that applies to everything written so far. Later writes in the same log entry
+// get a higher version, so the rule does not affect them. If r.SinceMS is zero, it is set to the current
+// time.
 func (o *op) addRule(r deferred.Rule) error {
 	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.owes() || r.Removes && o.visitsDeletes()
 	if o.has(release.StampedRules) {
 		r.StampMS = o.stampMS
 	}
-	if o.state.DeletesFrom > 0 { // other clusters rank the rule by its time, and all that follows above it
+	if o.state.DeletesFrom > 0 { // other clusters order writes by time, so later writes need a later time than the rule
 		o.advance(r.SinceMS + 1)
 	}
 	if err := o.nextVersion(); err != nil {
@@ -173,7 +181,8 @@ func (o *op) addRule(r deferred.Rule) error {
 	return nil
 }
 
-// withRule adds a rule to those near it. Repeated changes of an expiry share one rule.
+// withRule adds r to list, the rules for nearby keys. Repeated changes of the same expiry are merged into one
+// rule.
 func (o *op) withRule(list []deferred.Rule, r deferred.Rule) []deferred.Rule {
 	last := len(list) - 1
 	for last >= 0 && list[last].And(r.Span).Empty() {
@@ -186,15 +195,17 @@ func (o *op) withRule(list []deferred.Rule, r deferred.Rule) []deferred.Rule {
 		}
 	}
 	for i := range list {
-		if old := &list[i]; !old.Removes && !old.And(r.Span).Empty() { // its expiry does not tell the end of the records any more
+		// the old rule's expiry no longer determines when all its records expire
+		if old := &list[i]; !old.Removes && !old.And(r.Span).Empty() {
 			old.Mixed = true
 		}
 	}
 	return append(list, r)
 }
 
-// beforePut keeps Rule.Mixed true to a record that is about to be stored. The first record after a large hash
-// key has expired deletes the old ones instead, which every later walk would have to step over.
+// beforePut sets Rule.Mixed on the deferred rules that cover a record about to be stored with a different
+// expiry. If the record is the first write after a large hash key has expired, beforePut deletes the expired
+// records instead, so that later iterations do not have to skip them.
 func (o *op) beforePut(key []byte, h *record.Header) {
 	if h.ExpiredAt(o.nowSec) {
 		return
@@ -217,7 +228,8 @@ func (o *op) beforePut(key []byte, h *record.Header) {
 	})
 }
 
-// dropIfEmpty ends a rule by deleting its whole span, if nothing there is alive and nobody needs the rows.
+// dropIfEmpty deletes the rule and its whole span if the span contains no live record and its rows are no
+// longer needed. It reports whether it did so.
 func (o *op) dropIfEmpty(r *deferred.Rule) bool {
 	needs := func(other deferred.Rule) bool { return (other.Owed || other.Reserves()) && !other.And(r.Span).Empty() }
 	if !r.EmptyAt(o.stampMS) || o.state.DeletesFrom > 0 || o.state.Timers.Run() || o.state.Indexes.OfFields() ||
@@ -228,8 +240,9 @@ func (o *op) dropIfEmpty(r *deferred.Rule) bool {
 	return true
 }
 
-// catchUp precedes every write of a record. If a rule has changed the record and the feed has not been told
-// yet, it is told now, so that the changes of a record keep their order. A failed read is saved for endChanges.
+// catchUp must be called before every write of a record. If a deferred rule has changed the record and that
+// change is not in the change feed yet, catchUp adds it, so that the feed lists the record's changes in
+// order. Read errors are saved and returned later by endChanges.
 func (o *op) catchUp(key []byte) {
 	if !slices.ContainsFunc(o.state.Deferred.Near(key), func(r deferred.Rule) bool { return r.Owed && r.Has(key) }) {
 		return

@@ -8,22 +8,25 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// meter checks, in builds for tests, that the separate budgets keep every log entry below one ceiling. It reads the
-// batch itself, so neither index entries nor the feed can bypass it. It must never decide an outcome: after a split or
-// a compaction, replicas stage different rows. See docs/design/0090-apply-ceiling.md.
+// meter verifies, in test builds, that the separate budgets together keep every log entry below one memory
+// ceiling. It measures the batch directly, so index entries and change feed rows are included. It must never
+// affect a result, because replicas stage different rows after a split or a compaction. See
+// docs/design/0090-apply-ceiling.md.
 type meter struct {
-	before int // stagedBytes when the entry began
-	// indivisible is the largest piece of the entry's work that has to proceed whatever it costs.
+	before int // stagedBytes at the start of the log entry
+	// indivisible is the size of the largest unit of work in the entry that must be done regardless of its
+	// cost.
 	indivisible int
 }
 
-// stagedBytes is about the memory that one copy of a batch's rows takes.
+// stagedBytes estimates the memory used by one copy of the batch's rows.
 func stagedBytes(b *engine.Batch) int { return b.Size() + overhead*b.Len() }
 
-// exempt notes a piece of work that can be neither divided nor refused.
+// exempt records the size of a unit of work that can be neither split nor rejected.
 func (m *meter) exempt(bytes int) { m.indivisible = max(m.indivisible, bytes) }
 
-// copies is how often the batch gets each changed key. The feed repeats it.
+// copies returns how many times each changed key appears in the batch: twice if the change feed is enabled,
+// otherwise once.
 func (o *op) copies() int {
 	if o.follow {
 		return 2
@@ -31,8 +34,9 @@ func (o *op) copies() int {
 	return 1
 }
 
-// checkCeiling fails if the entry has staged too much. The half that is added to the allowance is for the writes in
-// front of the last one, and for the bytes of the entry itself.
+// checkCeiling returns an error if the log entry has added too many bytes to the batch. The ceiling is 1.5
+// times the allowance; the extra half covers the writes before the last one, and the bytes of the entry
+// itself.
 func (o *op) checkCeiling(kind command.Kind) error {
 	if !o.has(release.Allowances) || kind == command.KindRestamp {
 		return nil

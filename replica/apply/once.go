@@ -9,14 +9,17 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// A write with an id counts once. This file decides whether an attempt runs; outcomes.go and receipt.go store the
-// outcomes. A write that is known to be a first attempt needs no lookup. See docs/design/0060-write-ids.md.
+// A write with an ID takes effect at most once. This file decides whether an attempt is executed or answered
+// with a stored outcome; outcomes.go and receipt.go store the outcomes. A write that is known to be a first
+// attempt needs no lookup. See docs/design/0060-write-ids.md.
 
-// IDMarks are two times, in Unix milliseconds, by which a shard judges kv.WriteID.SentMS.
+// IDMarks holds two timestamps, in Unix milliseconds, against which a shard compares kv.WriteID.SentMS.
 type IDMarks struct {
-	// RetriedMS is the latest among the retries so far. A first attempt that was sent later has not been overtaken.
+	// RetriedMS is the highest SentMS of all retries so far. A first attempt with a higher SentMS cannot have
+	// been overtaken by its own retry.
 	RetriedMS uint64
-	// ForgottenMS is the time to which the clock was last set back. Earlier outcomes may have expired too soon.
+	// ForgottenMS is the time to which the clock was last set back. The outcomes of earlier writes may have
+	// expired prematurely.
 	ForgottenMS uint64
 }
 
@@ -34,14 +37,15 @@ func (o *op) setIDMarks(m IDMarks) {
 	o.batch.PutHeader(idMarksKey, o.header(0), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, m.RetriedMS), m.ForgottenMS))
 }
 
-// timely reports whether the shard is sure to have the outcome of an id, if there is one. A first attempt must also
-// leave its retries enough time.
+// timely reports whether id is recent enough that its outcome, if any, is guaranteed to still be stored. A
+// first attempt must also arrive early enough to leave time for its retries.
 func (o *op) timely(id kv.WriteID) bool {
 	return id.SentMS > o.state.IDs.ForgottenMS && id.SentMS <= o.stampMS+kv.MaxIDAheadMS && o.stampMS < id.UntilMS() &&
 		(id.Retry || o.stampMS <= id.SentMS+kv.MaxIDBehindMS)
 }
 
-// recall returns the answer to an attempt that must not run now.
+// recall checks whether an attempt can be answered without executing it, for example because it already has a
+// stored outcome. If so, it returns the answer and sets answered.
 func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, err error) {
 	switch marks := o.state.IDs; {
 	case id.Named():
@@ -53,7 +57,8 @@ func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, e
 	default:
 		return out, false, nil
 	}
-	if o.made > maxMade && (id.Retry || amplifies(w)) { // first attempts keep their order
+	// ordinary first attempts are not postponed, so they stay in order
+	if o.made > maxMade && (id.Retry || amplifies(w)) {
 		return kv.Outcome{Postponed: true}, true, nil
 	}
 	if id.Named() {
@@ -62,7 +67,8 @@ func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, e
 	return o.findOutcome(id)
 }
 
-// allFree reports whether no rider's sender has given it up.
+// allFree reports whether the IDs of all riders are still valid and unused. An ID already has an outcome if
+// its sender has abandoned the write.
 func (o *op) allFree(riders kv.Riders) (free bool, _ error) {
 	if len(riders) == 0 {
 		return true, nil
@@ -80,7 +86,7 @@ func (o *op) allFree(riders kv.Riders) (free bool, _ error) {
 	return true, nil
 }
 
-// keep stores the outcome of an attempt that has run.
+// keep stores the outcome of an executed attempt under its write ID, for later retries.
 func (o *op) keep(id kv.WriteID, riders kv.Riders, w kv.Write, out *kv.Outcome) {
 	if len(riders) > 0 && kv.TookEffect(w, out) {
 		for rider, reply := range riders.All() {
@@ -94,7 +100,7 @@ func (o *op) keep(id kv.WriteID, riders kv.Riders, w kv.Write, out *kv.Outcome) 
 		out.Sum = int64(*end)
 	}
 	switch t, isTxn := w.(*kv.Txn); {
-	case isTxn && !t.Changes(): // a read can run again
+	case isTxn && !t.Changes(): // a read-only transaction can safely run again
 	case id.Named():
 		v := kv.Verdict{Status: out.Status}
 		if encoded := appendOutcome(nil, out); len(encoded) <= kv.MaxReceiptResults {
@@ -106,7 +112,8 @@ func (o *op) keep(id kv.WriteID, riders kv.Riders, w kv.Write, out *kv.Outcome) 
 	}
 }
 
-// receiptNameOf places the receipt of a named id in the slot of its write.
+// receiptNameOf returns the name of the receipt for a named write ID. The receipt is stored in the same slot
+// as the write.
 func receiptNameOf(id kv.WriteID, w kv.Write) []byte {
 	slot, _ := w.Place().Slot()
 	var digest [kv.DigestLen]byte
@@ -116,7 +123,7 @@ func receiptNameOf(id kv.WriteID, w kv.Write) []byte {
 }
 
 func (o *op) recallNamed(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, _ error) {
-	if !w.Within(o.state.Slots) { // some replicas may have purged its receipt
+	if !w.Within(o.state.Slots) { // after a split, some replicas may have purged the receipt
 		return out, false, nil
 	}
 	name := receiptNameOf(id, w)
@@ -127,7 +134,8 @@ func (o *op) recallNamed(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bo
 	switch {
 	case r.fingerprint != id.Fingerprint:
 		out.Refusal = kv.ErrIDTaken
-	case len(r.Results) != 1 || decodeOutcome(&out, r.Results[0].Results) != nil: // no damage here: it may come from another cluster
+	// not reported as corruption, because the receipt may come from another cluster
+	case len(r.Results) != 1 || decodeOutcome(&out, r.Results[0].Results) != nil:
 		out = kv.Outcome{Refusal: kv.ErrResultsLost}
 	}
 	return out, true, nil
@@ -137,7 +145,7 @@ func appendOutcome(dst []byte, out *kv.Outcome) []byte {
 	return kv.AppendOutcome(append(dst, byte(out.Status)), out)
 }
 
-// decodeOutcome does not alias b.
+// decodeOutcome decodes b into out. The result does not alias b.
 func decodeOutcome(out *kv.Outcome, b []byte) error {
 	if len(b) == 0 {
 		return kv.ErrMalformed

@@ -2,17 +2,19 @@ package apply
 
 import "encoding/binary"
 
-// Every write whose id comes from an HTTP client looks for an earlier outcome, and nearly none finds one. That search
-// would read up to a thousand rows, so the first search in a block leaves a summary for the following ones.
-// A summary gives the same answer as the rows, and counts the same cost. Replicas therefore agree, whatever they cache.
+// Every write whose ID was supplied by an HTTP client searches for an earlier outcome, and almost never finds
+// one. The search can read up to a thousand rows, so the first search in a block of IDs caches a summary for
+// later searches. A summary returns the same result as the rows and charges the same cost, so replicas stay
+// identical regardless of what they cache.
 
-// maxSummaries bounds the summaries of a shard to about 48 KB. With more senders, each has few rows to search.
+// maxSummaries limits a shard's cached summaries to about 48 KB. If there are more senders than this, each
+// has only a few rows to search.
 const maxSummaries = 256
 
-// blockSummary describes the rows that list the outcomes of an idBlock.
+// A blockSummary summarises the rows that list the outcomes of one idBlock.
 type blockSummary struct {
-	places [1 << placeBits / 8]byte // a bit for each place that has an outcome
-	cost   int                      // of a search through all rows
+	places [1 << placeBits / 8]byte // one bit per position in the block, set if that ID has an outcome
+	cost   int                      // the cost charged for searching all rows
 }
 
 func (s *blockSummary) has(place uint16) bool { return s.places[place/8]&(1<<(place%8)) != 0 }
@@ -25,7 +27,8 @@ func (s *blockSummary) addRow(items []byte) {
 	}
 }
 
-// blockSummaries has only summaries that cover all rows of their blocks. The zero value is empty.
+// blockSummaries caches summaries by block. Each cached summary covers all rows of its block. The zero value
+// is an empty cache.
 type blockSummaries map[idBlock]*blockSummary
 
 func (all *blockSummaries) keep(b idBlock, s *blockSummary) {
