@@ -81,7 +81,7 @@ func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
 }
 
 func binsExportFlags(f *pflag.FlagSet) {
-	f.Bool("overwrite", false, "replace a file that exists")
+	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
 
 // runBinsExport writes all sets as JSON lines.
@@ -98,16 +98,17 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 		},
 	}
 	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
-		e.warnings = append(e.warnings, "the file holds JSON Lines in spite of its ending: no other format keeps the types of bins")
+		e.warnings = append(e.warnings,
+			"the file holds JSON Lines despite its extension, because no other format preserves the types of bins")
 	}
 	e.warnings = append(e.warnings, plainJSONWarnings(c)...)
 	return exportScan(c, e)
 }
 
 func orderedExportFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx or parquet; default: by the ending of the file")
+	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx or parquet; default: inferred from the file extension")
 	noEscapesFlag(f)
-	f.Bool("overwrite", false, "replace a file that exists")
+	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
 
 // runOrderedExport leaves out ephemeral records, which an import would make permanent.
@@ -117,7 +118,7 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if format == transfer.Binary {
-		return cli.Usagef("the binary form is for tables of the model records; use jsonl, csv, xlsx or parquet")
+		return cli.Usagef("the binary format is only for tables with the records model; use jsonl, csv, xlsx or parquet")
 	}
 	o, err := records.OrderedTable(ctx, c)
 	if err != nil {

@@ -122,7 +122,7 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 	if cause := h.checkTable(ctx); errors.Is(cause, client.ErrTableReplaced) {
 		return 0, cause
 	}
-	return 0, fmt.Errorf("the expiry of the hash %.60q cannot be set: %w", args[0], err)
+	return 0, fmt.Errorf("cannot set the expiry of the hash %.60q: %w", args[0], err)
 }
 
 // around returns a target that writes through write, and then sets the expiries of the hashes.

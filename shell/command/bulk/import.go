@@ -160,7 +160,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	s := m.state
 	text := fmt.Sprintf("%s imported into %s", plural.Count(s.Written, "record"), cli.Quoted(c.Session.Table))
 	if s.Expired > 0 {
-		text += fmt.Sprintf(", %d had expired", s.Expired)
+		text += fmt.Sprintf(", %d already expired", s.Expired)
 	}
 	if s.Rejected > 0 {
 		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, m.rejectsPath)
@@ -198,7 +198,8 @@ func (m *importer) run(ctx context.Context) error {
 			return err
 		}
 		if most > 0 && m.state.Rejected >= most {
-			return fmt.Errorf("%s rejected, see %s; --max_errors allows more", plural.Count(m.state.Rejected, "record"), m.rejectsPath)
+			return fmt.Errorf("%s rejected, see %s; raise --max_errors to allow more",
+				plural.Count(m.state.Rejected, "record"), m.rejectsPath)
 		}
 	}
 }

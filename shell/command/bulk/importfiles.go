@@ -119,13 +119,13 @@ func (m *importer) openInput(path string) (in io.Reader, err error) {
 		}
 		in = m.file
 	case in == nil:
-		return nil, cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " +
+		return nil, cli.Usagef("standard input is the terminal or the script itself; name a file, or run: arion " +
 			m.c.Verb + " - < FILE")
 	case m.c.Flags.Changed("resume"):
 		return nil, cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
 	}
 	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
-		return nil, cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
+		return nil, cli.Usagef("the rejects would be appended to the input file; choose a different file with --rejects")
 	}
 	return in, nil
 }
@@ -219,13 +219,13 @@ func (m *importer) loadState(path string) error {
 		return cli.Usagef("--resume: " + path + " does not belong to an import of " + m.state.File)
 	}
 	if saved.Table != m.state.Table {
-		return cli.Usagef("--resume: that import went into table " + cli.Quoted(saved.Table))
+		return cli.Usagef("--resume: the interrupted import was writing to table " + cli.Quoted(saved.Table))
 	}
 	if err := walk.CheckScope(m.c, saved.Scope); err != nil {
 		return err
 	}
 	if n := saved.FilesDone; n != 0 && (n < 0 || n >= len(m.files) || m.files[n] != saved.Current) {
-		return cli.Usagef("--resume: the pattern matches other files than it did; the import had reached " + saved.Current)
+		return cli.Usagef("--resume: the pattern no longer matches the same files; the import had reached " + saved.Current)
 	}
 	m.path, m.state = path, saved
 	return nil
@@ -236,8 +236,8 @@ func (m *importer) skipDone() error {
 	saved := m.state
 	otherKeys := saved.Plan.GeneratesKeys != (saved.KeyPrefix != "")
 	if otherKeys && saved.Format < importFormat && saved.Records > 0 {
-		return cli.Usagef("--resume: an earlier release began this import, and chose other keys; " +
-			"finish it with that release")
+		return cli.Usagef(
+			"--resume: an earlier release started this import and chose different keys; finish the import with that release")
 	}
 	m.state.Format = importFormat
 	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
@@ -247,11 +247,11 @@ func (m *importer) skipDone() error {
 	for range saved.Records - saved.Earlier {
 		_, err := m.in.Next()
 		if saved.Format < transfer.OldestEqualCount(m.in) {
-			return cli.Usagef("--resume: an earlier release began this import, and counted the records of " + m.current() +
-				" differently; finish it with that release, or leave out --resume to write all records again")
+			return cli.Usagef("--resume: an earlier release started this import and counted the records of " + m.current() +
+				" differently; finish the import with that release, or omit --resume to write all records again")
 		}
 		if err != nil && !errors.As(err, new(*transfer.Malformed)) {
-			return cli.Usagef("--resume: " + m.current() + " is shorter than it was")
+			return cli.Usagef("--resume: " + m.current() + " is shorter than it was in the interrupted run")
 		}
 	}
 	return nil

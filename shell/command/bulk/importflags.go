@@ -15,11 +15,14 @@ import (
 )
 
 func importFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, mysql, dynamodb, mongodb, xlsx, parquet or rdb; default: by the ending and the content of the file")
-	f.String("hash_key_column", "", "column, JSON field or path such as user.id of the hash key; a,b joins two; default hash_key")
-	f.String("sort_key_column", "", "column of the sort key; default sort_key, empty when there is none")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, mysql, dynamodb, mongodb, xlsx, parquet "+
+		"or rdb; default: detected from the file's extension and content")
+	f.String("hash_key_column", "",
+		"column, JSON field or path (such as user.id) that holds the hash key; a,b joins two columns; default hash_key")
+	f.String("sort_key_column", "",
+		"column that holds the sort key; default sort_key, or an empty sort key if that column is missing")
 	valueColumnFlags(f)
-	f.Bool("spread", false, "make a record of each other column, with the column's name as sort key")
+	f.Bool("spread", false, "store each remaining column as a separate record, with the column name as its sort key")
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
 	f.Int("source_database", 0, "rdb: the database to import")
@@ -29,11 +32,11 @@ func importFlags(f *pflag.FlagSet) {
 
 func binsImportFlags(f *pflag.FlagSet) {
 	keyColumnFlags(f)
-	f.String("key_type", "", "string or int; default: as JSON has it, and string for CSV")
-	f.String("set", "", "set of all records")
-	f.String("set_column", "", "column that names the set of each record")
-	f.StringSlice("text_columns", nil, "csv: columns whose cells are strings even if they look like numbers")
-	f.Bool("decimal_comma", false, "csv: numbers are written as 12,5")
+	f.String("key_type", "", "string or int; default: the type in the JSON input, or string for CSV")
+	f.String("set", "", "set in which to store all records")
+	f.String("set_column", "", "column that holds each record's set name")
+	f.StringSlice("text_columns", nil, "csv: columns to import as strings even if their cells look like numbers")
+	f.Bool("decimal_comma", false, "csv: numbers use a decimal comma, as in 12,5")
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
 }
@@ -47,55 +50,61 @@ func orderedImportFlags(f *pflag.FlagSet) {
 
 // keyColumnFlags are for the models with one key. The flag of the model records works there too.
 func keyColumnFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, mysql, dynamodb, mongodb, xlsx or parquet; default: by the ending and the content of the file")
-	f.String("key_column", "", "column, JSON field or path such as user.id of the key; default key")
-	f.String("hash_key_column", "", "the same as --key_column")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, mysql, dynamodb, mongodb, xlsx or parquet; "+
+		"default: detected from the file's extension and content")
+	f.String("key_column", "", "column, JSON field or path (such as user.id) that holds the key; default key")
+	f.String("hash_key_column", "", "same as --key_column")
 	f.Lookup("hash_key_column").Hidden = true
 }
 
 func valueColumnFlags(f *pflag.FlagSet) {
-	f.String("value_column", "", "column of the value; default value")
-	f.Bool("document", false, "store the whole row as the value, as a JSON object")
-	f.StringSlice("types", nil, "with --document: auto, or COLUMN=TYPE with text, number, bool, time, list or json")
-	f.Bool("decimal_comma", false, "with --types: numbers are written as 12,5")
-	f.Bool("generate_keys", false, "give each row a key of its own, for files that have none")
+	f.String("value_column", "", "column that holds the value; default value")
+	f.Bool("document", false, "store the whole row as a JSON object in the value")
+	f.StringSlice("types", nil,
+		"with --document: auto, or COLUMN=TYPE where TYPE is text, number, bool, time, list or json")
+	f.Bool("decimal_comma", false, "with --types: numbers use a decimal comma, as in 12,5")
+	f.Bool("generate_keys", false, "generate a unique key for each row, for files without a key column")
 }
 
 func expiryColumnFlags(f *pflag.FlagSet) {
-	f.String("expires_column", "", "column of the expiry time; default expires, but none once columns are named")
-	f.String("ttl_column", "", "column of the time to live; default ttl_seconds, but none once columns are named")
-	f.String("ttl", "", "time to live of the records that have none in the file, such as 3600, 12h or 7d")
-	f.Bool("no_ttl", false, "leave out the expiry times of the file")
+	f.String("expires_column", "",
+		"column that holds the expiry time; default expires, or none if other column flags are given")
+	f.String("ttl_column", "", "column that holds the TTL; default ttl_seconds, or none if other column flags are given")
+	f.String("ttl", "", "TTL for records that have no expiry in the file, such as 3600, 12h or 7d")
+	f.Bool("no_ttl", false, "ignore the expiry times in the file")
 	timeFlags(f)
 }
 
 func timeFlags(f *pflag.FlagSet) {
-	f.String("time_zone", "", "zone of times that name none, such as Europe/Berlin or Local; default UTC")
+	f.String("time_zone", "", "time zone for times that do not specify one, such as Europe/Berlin or Local; default UTC")
 	f.String("date_order", "", "dmy or mdy, for dates such as 01/02/2031")
-	f.Int("century_start", 0, "first year that a two-digit year can mean: 1950 reads 50 as 1950, and 49 as 2049")
+	f.Int("century_start", 0, "earliest year that a two-digit year can mean: with 1950, 50 is 1950 and 49 is 2049")
 }
 
 func sharedImportFlags(f *pflag.FlagSet) {
-	f.StringSlice("ignore_columns", nil, "columns to leave out")
-	f.StringSlice("column_names", nil, "names of the columns of a file without a header")
-	f.Bool("header", false, "the file has a header, even if it looks like data; --column_names then replace it")
-	f.Int("header_line", 0, "line of the header, counted from 1; the lines above it are skipped; default: detected")
-	f.String("null", "", "leave out the cells that have this text without quotes, such as NULL, or '' for PostgreSQL's CSV")
-	f.StringArray("also_null", nil, "a further text like the one of --null; repeatable")
-	f.Bool("skip_empty", false, "leave out empty cells and empty strings")
-	f.Bool("allow_short_rows", false, "csv: import rows that lack their last cells, and read those cells as empty")
+	f.StringSlice("ignore_columns", nil, "columns to skip")
+	f.StringSlice("column_names", nil, "column names for a file that has no header")
+	f.Bool("header", false, "treat the first row as a header even if it looks like data; --column_names then replaces it")
+	f.Int("header_line", 0, "line number of the header, starting at 1; earlier lines are skipped; default: detected")
+	f.String("null", "",
+		"treat unquoted cells with this text as null and omit them, such as NULL, or '' for PostgreSQL's CSV")
+	f.StringArray("also_null", nil, "additional text to treat as null, like --null; repeatable")
+	f.Bool("skip_empty", false, "omit empty cells and empty strings")
+	f.Bool("allow_short_rows", false, "csv: accept rows with missing trailing cells, and treat those cells as empty")
 	f.String("sheet", "", "xlsx: the sheet to import; default: the first")
-	f.String("delimiter", "", "csv: what separates the cells, such as ';' or tab; default: detected")
-	f.String("encoding", "", "such as windows-1251 or shift_jis, or raw to keep the bytes; default: detected")
-	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
-	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; default: if export wrote the file")
+	f.String("delimiter", "", "csv: cell delimiter, such as ';' or tab; default: detected")
+	f.String("encoding", "",
+		"character encoding, such as windows-1251 or shift_jis, or raw for no conversion; default: detected")
+	f.Bool("no_escapes", false, "csv: do not decode escapes in cells; the default if column flags are given")
+	f.Bool("escapes", false,
+		"csv: decode the \\xHH and hex: escapes that export writes; the default for files written by export")
 	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
 	cli.StrictFlags(f)
 	f.IntP("max_batch_count", "b", 2000, "records per batch")
 	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
-	f.String("rejects", "", "file for what cannot be read or is refused; default: FILE.rejects")
-	f.Int64("max_errors", 0, "give up after so many rejects; 0 = never")
-	f.String("resume", "", "continue from the progress file that an interrupted run has named")
+	f.String("rejects", "", "file for records that cannot be parsed or that the table rejects; default: FILE.rejects")
+	f.Int64("max_errors", 0, "stop after this many rejected records; 0 = no limit")
+	f.String("resume", "", "resume from the progress file that an interrupted run reported")
 }
 
 // readOptions returns what the flags say of the file. A flag that the verb lacks counts as not given.
@@ -112,7 +121,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has parsed it
 	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil for a verb without the flag
 	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
-		return o, cli.Usagef("--column_names is empty: give it a value, or leave it out")
+		return o, cli.Usagef("--column_names is empty: give it a value or omit it")
 	}
 	if o.Types, err = readTypes(c, &o); err != nil {
 		return o, cli.Usagef(err.Error())
@@ -128,7 +137,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	}
 	o.AlsoNull, o.HeaderLine = c.FlagList("also_null"), int64(c.FlagInt("header_line"))
 	if c.Flags.Changed("header_line") && o.HeaderLine == 0 {
-		return o, cli.Usagef("--header_line counts from 1; --column_names names the columns of a file without a header")
+		return o, cli.Usagef("--header_line starts at 1; for a file without a header, use --column_names")
 	}
 	delimiter := c.FlagText("delimiter")
 	if len(delimiter) > 1 {
@@ -138,15 +147,17 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		return o, cli.Usagef(err.Error())
 	}
 	if ttl := c.FlagText("ttl"); transfer.IsMistakenTime(ttl) {
-		return o, cli.Usagef("--ttl " + ttl + " looks like a time and not like a duration; give the seconds that are left, or " + transfer.AdviceOnLongTTL)
+		return o, cli.Usagef("--ttl " + ttl +
+			" looks like a timestamp, not a duration; give the number of seconds remaining, or " + transfer.AdviceOnLongTTL)
 	}
 	if c.Flags.Changed("ttl") {
 		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {
-			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) + "; give seconds, or a form such as 90m, 12h, 7d, 4w")
+			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) +
+				"; give a number of seconds, or a duration such as 90m, 12h, 7d or 4w")
 		}
 	}
 	if c.FlagOn("no_ttl") && (c.Flags.Changed("ttl") || o.ExpiresColumn+o.TTLColumn != "") {
-		return o, cli.Usagef("--no_ttl excludes --ttl, --ttl_column and --expires_column")
+		return o, cli.Usagef("--no_ttl cannot be combined with --ttl, --ttl_column or --expires_column")
 	}
 	o.CenturyStart = c.FlagInt("century_start")
 	if c.Flags.Changed("century_start") && (o.CenturyStart < 1000 || o.CenturyStart > 9900) {
@@ -164,11 +175,11 @@ func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
 	items, _ := c.Flags.GetStringSlice("types") // nil for a verb without the flag
 	switch {
 	case len(items) == 0 && c.Flags.Changed("types"):
-		return none, errors.New("--types is empty: give it a value, or leave it out")
+		return none, errors.New("--types is empty: give it a value or omit it")
 	case len(items) > 0 && !o.Document:
-		return none, errors.New("--types is for the fields of documents; add --document")
+		return none, errors.New("--types applies only to the fields of documents; add --document")
 	case len(items) == 0 && o.DecimalComma && o.Model != setting.ModelBins:
-		return none, errors.New("--decimal_comma needs --types, without which all cells are text")
+		return none, errors.New("--decimal_comma needs --types, because otherwise all cells are imported as text")
 	}
 	return transfer.ParseTypes(items)
 }

@@ -38,7 +38,7 @@ func refuseDirectory(dir string) error {
 	if best == "" {
 		return cli.Usagef(dir + " is a directory; name the files to import")
 	}
-	return cli.Usagef(dir + " is a directory; name its files, as in " + filepath.Join(dir, best))
+	return cli.Usagef(dir + " is a directory; name the files in it, such as " + filepath.Join(dir, best))
 }
 
 // isAuxiliary reports whether a file accompanies the data, as Spark's _SUCCESS and DynamoDB's manifests do.

@@ -112,8 +112,9 @@ func (c *keyCensus) flaw(column string) (string, error) {
 	case c.lacking:
 		return "some rows have no " + column, nil
 	case c.keys > maxComparedKeys:
-		return "", cli.Usagef(fmt.Sprintf("there are too many rows to see whether the column %s tells them apart; "+
-			"give --hash_key_column %[1]s, or --generate_keys", column))
+		return "", cli.Usagef(fmt.Sprintf(
+			"there are too many rows to check whether the column %s is unique; use --hash_key_column %[1]s or --generate_keys",
+			column))
 	case c.repeats > 0:
 		return "values of the column " + column + " repeat", nil
 	}

@@ -96,8 +96,9 @@ func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (foun
 		})
 	}
 	if err != nil {
-		return false, fmt.Errorf("cannot see whether the table has the file's ids, so give %s %s or --generate_keys: %w",
-			m.keyFlag(), o.HashKey, err)
+		return false,
+			fmt.Errorf("cannot check whether the table already contains the file's ids, so specify %s %s or --generate_keys: %w",
+				m.keyFlag(), o.HashKey, err)
 	}
 	return found, nil
 }

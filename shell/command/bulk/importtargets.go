@@ -98,7 +98,7 @@ func writeBins(ctx context.Context, c *cli.Run, b *client.Bins, batch []transfer
 			case !isFinal(e):
 				failures = append(failures, e)
 			case time.Until(records[i].Expires) > longestBinTTL:
-				refused[from+i] = errors.New("it expires in more than ten years, which a table of bins does not allow")
+				refused[from+i] = errors.New("the record expires in more than ten years, which the bins model does not allow")
 			default:
 				refused[from+i] = e
 			}
@@ -120,7 +120,8 @@ func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions
 	for i := 0; i < len(batch) && failed.Err() == nil; i++ {
 		r := batch[i]
 		if n := r.Ordered.Partitions; n != 0 && n != partitions && partitions != 1 {
-			refused[i] = fmt.Errorf("it was placed by a partition key in a table of %d partitions; import it into a table of as many, or of one", n)
+			refused[i] = fmt.Errorf("the record was placed by a partition key in a table of %d partitions; import it into "+
+				"a table with the same number of partitions, or with one", n)
 			continue
 		}
 		group.Go(func() error {

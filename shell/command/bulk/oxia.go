@@ -18,7 +18,8 @@ import (
 // OxiaVerbs bring data from Oxia.
 func OxiaVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which must have the model ordered",
+		Use:     "copy_oxia <address> [namespace]",
+		Short:   "copy a namespace from a running Oxia cluster into the table, which must use the ordered model",
 		Example: "copy_oxia 10.0.0.5:6648\ncopy_oxia 10.0.0.5:6648 pulsar --cursor_file /tmp/pulsar.cursor --follow",
 		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia,
 		Copies: true, Related: []string{"copy_data"},
@@ -27,7 +28,7 @@ func OxiaVerbs() []cli.Verb {
 
 func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("token", "", "token for logging in to Oxia")
-	f.StringArray("index", nil, "a secondary index to copy; may be repeated, since Oxia does not tell which there are")
+	f.StringArray("index", nil, "secondary index to copy; repeat for each index, since Oxia cannot list its indexes")
 	f.Bool("follow", false, "keep copying changes until you press q or Ctrl-C")
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
 }
@@ -41,7 +42,7 @@ type OxiaCursor struct {
 }
 
 func anotherCopy(path, what string) error {
-	return cli.Usagef(path + " is the cursor of another copy (" + what + "); name another file")
+	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); name another file")
 }
 
 // runCopyOxia copies a namespace; see transfer.Oxia. The cursor file stays after success, so that
@@ -93,7 +94,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		c.PrintWarnings(warnings)
 		err = cmp.Or(ctx.Err(), err) // gRPC has an error of its own for a cancellation
 		if kept != "" {
-			err = fmt.Errorf("%w; the same command goes on from %s", err, kept)
+			err = fmt.Errorf("%w; run the same command again to resume from %s", err, kept)
 		}
 		return err
 	}
@@ -102,7 +103,8 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		summary = "1 record or change copied to " + cli.Quoted(t.Name())
 	}
 	if o.VersionsMayRecur {
-		summary += "; the table may assign their versions again: to prevent that, copy anew after `cluster finalize`, with the right to write all keys"
+		summary += "; the table may reuse their version ids: to prevent that, copy again after `cluster finalize`, as a " +
+			"user who may write all keys"
 	}
 	return c.DoneWithWarnings(cli.SummaryWith(summary, "copied", total), warnings)
 }
