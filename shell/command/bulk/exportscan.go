@@ -17,17 +17,18 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file exports tables of the models bins and ordered. Each is read by one scan without a cursor,
-// so these exports cannot be resumed.
+// This file exports tables with the bins and ordered models. Such a table is read in a single scan that has
+// no cursor, so these exports cannot be resumed.
 
-// scanExport is such an export.
+// scanExport describes an export that reads its table in a single scan.
 type scanExport struct {
 	newWriter func(io.Writer) (transfer.Writer, error)
 	scan      func(write func(transfer.Record) error) error
-	warnings  []string // scan may add to them
+	warnings  []string // scan may append to this slice
 }
 
-// exportScan writes the file, and removes it after a failure: a part would look like the whole.
+// exportScan runs the export e. If it fails, the partial file is removed, because it could be mistaken for a
+// complete export.
 func exportScan(c *cli.Run, e *scanExport) error {
 	path := c.Text(0)
 	if path == cli.StdStream {
@@ -84,13 +85,13 @@ func binsExportFlags(f *pflag.FlagSet) {
 	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
 
-// runBinsExport writes all sets as JSON lines.
+// runBinsExport exports the records of all sets as JSON Lines.
 func runBinsExport(ctx context.Context, c *cli.Run) error {
 	b, err := records.ConnectBins(ctx, c)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = b.Close() }() // it has only read
+	defer func() { _ = b.Close() }() // the connection was only used for reads
 	e := &scanExport{
 		newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewWriter(transfer.JSONL, w, false) },
 		scan: func(write func(transfer.Record) error) error {
@@ -111,7 +112,8 @@ func orderedExportFlags(f *pflag.FlagSet) {
 	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
 
-// runOrderedExport leaves out ephemeral records, which an import would make permanent.
+// runOrderedExport exports an ordered table. It omits ephemeral records, because importing them would make
+// them permanent.
 func runOrderedExport(ctx context.Context, c *cli.Run) error {
 	format, err := exportFormat(c)
 	if err != nil {

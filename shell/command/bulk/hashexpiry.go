@@ -23,39 +23,44 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// A hash of Redis can expire as a whole, and its clients extend or remove that expiry with one command. As the TTL
-// of each record it would be out of their reach: EXPIRE would succeed, and the fields would still vanish. Only
-// Redis's protocol can set the expiry of a hash. So the records are written without it, and PEXPIREAT follows.
+// A Redis hash can have an expiry as a whole, which clients extend or remove with a single command. If an
+// import stored that expiry as the TTL of each record, those commands would not affect it: EXPIRE would
+// succeed, but the fields would still expire. The expiry of a hash can only be set through the Redis
+// protocol, so the import writes the records without the expiry and then sends PEXPIREAT.
 
-// hashExpiries gives hashes their expiries, if the table is served to Redis's clients. Otherwise each field keeps
-// the expiry as its own.
+// hashExpiries sets the expiries of imported Redis hashes, if the table is served to Redis clients. Otherwise
+// each field is stored with the hash's expiry as its own TTL.
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
-	pool  *redis.Pool // nil if the table is not served
-	// perField says that fields were given the expiry of their hash.
+	pool  *redis.Pool // nil if hash expiries cannot be set through the Redis protocol
+	// perField is set once a hash's expiry has been stored as the TTL of its fields.
 	perField bool
-	// unpinned says that a server was too old to pin a connection, so that the table is checked after each batch.
+	// unpinned is set if a server was too old to pin a connection to the table. The table's identity must then
+	// be checked after each batch.
 	unpinned atomic.Bool
 }
 
 const (
-	// expiryConnections work at once, since each command of a connection waits for the disks.
+	// expiryConnections is the number of connections used in parallel, since each command blocks its connection
+	// until the write is on disk.
 	expiryConnections = 32
-	// expiryAttempts lets a command outlast the loss of a server. PEXPIREAT can be repeated.
+	// expiryAttempts is the number of attempts per command, so that the import survives the loss of a server.
+	// PEXPIREAT is idempotent, so retries are safe.
 	expiryAttempts = 3
 )
 
 func newHashExpiries(c *cli.Run, t *client.Table, settings *setting.Values) *hashExpiries {
 	h := &hashExpiries{c: c, table: t}
-	// A default TTL would become the own expiry of each field that is written without one.
+	// Skip tables with a default TTL, which would apply to every field that is written without an expiry.
 	if database, err := strconv.Atoi(settings.Redis.Database); err == nil && settings.DefaultTTL == 0 {
 		h.pool = &redis.Pool{MaxIdle: expiryConnections, DialContext: func(ctx context.Context) (redis.Conn, error) { return h.dial(ctx, database) }}
 	}
 	return h
 }
 
-// dial connects to a random leader of the table, and logs in as the session does. Every server takes every key.
+// dial connects to the leader of a random shard of the table, and logs in with the session's credentials. Any
+// server can handle any key.
 func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, error) {
 	cluster, s := h.table.Client(), h.c.Session
 	routing, err := cluster.QueryRouting(ctx, h.table.Name())
@@ -90,7 +95,8 @@ func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, erro
 	return conn, nil
 }
 
-// pin keeps a connection with the table of h.table, also if its database passes to another table.
+// pin binds conn to h.table, so that its commands never reach another table that takes over the Redis
+// database number.
 func (h *hashExpiries) pin(ctx context.Context, conn redis.Conn) error {
 	number, err := h.table.Identify(ctx, 0)
 	if err != nil || number == 0 {
@@ -111,7 +117,7 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 			if err != nil {
 				return err
 			}
-			defer func() { _ = conn.Close() }() // it returns to the pool, or has failed already
+			defer func() { _ = conn.Close() }() // the connection returns to the pool, or has already failed
 			n, err = redis.Int64(redis.DoContext(conn, ctx, command, args...))
 			return err
 		})
@@ -125,7 +131,7 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 	return 0, fmt.Errorf("cannot set the expiry of the hash %.60q: %w", args[0], err)
 }
 
-// around returns a target that writes through write, and then sets the expiries of the hashes.
+// around wraps write in a target that writes each batch and then sets the expiries of the batch's hashes.
 func (h *hashExpiries) around(write importTarget) importTarget {
 	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		ofHash := slices.ContainsFunc(batch, func(r transfer.Record) bool { return r.Hash != nil })
@@ -134,8 +140,9 @@ func (h *hashExpiries) around(write importTarget) importTarget {
 			return write(ctx, batch)
 		}
 		batch, hashes := withoutHashExpiries(batch)
-		// This shows that the connection works, before anything is written without its expiry. And the first hash may
-		// go on from the last batch. Its new fields then inherit the expiry, which is costly to set again.
+		// Reading the first hash's expiry verifies that the connection works before anything is written without
+		// its expiry. It also detects a hash that continues from the previous batch. The new fields of such a
+		// hash inherit its expiry, which would be expensive to set again.
 		at, err := h.do(ctx, "PEXPIRETIME", hashes[0].HashKey)
 		if err != nil {
 			return nil, err
@@ -182,8 +189,8 @@ func (h *hashExpiries) warnOfSwap(hashes []transfer.Record) {
 	h.c.PrintWarnings([]string{text})
 }
 
-// withoutHashExpiries returns a copy of a batch in which fields have only their own expiries, and one record of each
-// hash that expires.
+// withoutHashExpiries returns a copy of batch in which each field has only its own expiry, not that of its
+// hash. It also returns one record for each hash that has an expiry.
 func withoutHashExpiries(batch []transfer.Record) (changed, hashes []transfer.Record) {
 	changed = slices.Clone(batch)
 	for i, r := range batch {
@@ -210,6 +217,6 @@ func (h *hashExpiries) warnings() []string {
 
 func (h *hashExpiries) close() {
 	if h.pool != nil {
-		_ = h.pool.Close() // every command has been answered
+		_ = h.pool.Close() // no commands are pending
 	}
 }

@@ -20,75 +20,78 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importer writes the records of files to a table of any model, one batch at a time. The next batch
-// is read only when every record of the last one has been written or rejected, so a single count says
-// how far it is.
+// importer imports files into a table of any model, one batch at a time. It reads the next batch only after
+// every record of the previous batch has been written or rejected, so a single record count describes its
+// progress.
 //
-// A record that cannot be parsed, or that the table will never accept, is appended to the rejects
-// file. The import then continues, but ends with status 1. Any other error stops it and saves a
-// resume file. The batch that failed is repeated whole, which is harmless because a write replaces
-// its record.
+// A record that cannot be parsed, or that the table will never accept, is appended to the rejects file. The
+// import then continues, but exits with status 1. Any other error stops the import and saves a resume file. A
+// resumed import repeats the whole failed batch, which is safe because each write replaces its record.
 type importer struct {
 	c            *cli.Run
 	model        setting.Model
 	table        *client.Table
 	target       importTarget
-	files        []string        // state.FilesDone is the index of the current one
-	in           transfer.Reader // of the current file
-	ended        bool            // in has no more records
-	unreadable   bool            // in has failed
-	file         *os.File        // nil: from standard input
+	files        []string        // state.FilesDone is the index of the current file
+	in           transfer.Reader // reader of the current file
+	ended        bool            // the reader has no more records
+	unreadable   bool            // the reader has failed
+	file         *os.File        // nil when reading standard input
 	options      transfer.Options
-	format       transfer.Format // empty = that of each file
+	format       transfer.Format // if empty, detected for each file
 	expiry       expiryRules
 	clockAhead   time.Duration // see clusterAhead
 	rejects      *os.File
 	pace         *cli.Pace
 	bar          *cli.Progress
 	state        importState
-	path         string // of the file to resume from
+	path         string // path of the resume file
 	rejectsPath  string
 	repeats      repeatCounter
-	census       keyCensus // only if the plan rejects rows because of their keys
-	warnings     []string  // besides those of the readers
-	fileWarnings []string  // of the readers
-	notices      []string  // of the readers; they do not stop a strict import
-	causes       []string  // of the first rejects
+	census       keyCensus // set only if the plan rejects rows because of their keys
+	warnings     []string  // warnings that do not come from the readers
+	fileWarnings []string  // warnings from the readers
+	notices      []string  // notices from the readers, which do not stop a strict import
+	causes       []string  // causes of the first few rejects
 
-	spooled map[string]string // the temporary copies of pipes, by the pipes' names
-	dry     bool              // neither records nor rejects are written
+	spooled map[string]string // maps the name of each pipe to its temporary copy
+	dry     bool              // dry run: write neither records nor rejects
 }
 
-// importState is the content of an import's resume file. The position is a count of records and not
-// a byte offset, so resuming parses the input again from its start. The input must not have changed
-// in between. Only the file that was being read is parsed again.
+// importState is the content of an import's resume file. The position is a record count, not a byte offset,
+// so a resumed import parses the current file again from the beginning. Completed files are not parsed again.
+// The input must not change between the runs.
 type importState struct {
 	Format      int    `json:"format"`
 	File        string `json:"file"`
 	Table       string `json:"table"`
 	TableNumber int64  `json:"table_number,omitempty"`
 	Scope       string `json:"scope"`
-	Records     int64  `json:"records"` // read from the file, rejects included
+	Records     int64  `json:"records"` // records read, including rejects
 	Written     int64  `json:"written"`
 	Rejected    int64  `json:"rejected"`
 	Expired     int64  `json:"expired"`
-	// FilesDone files are complete, and Earlier of the Records were theirs. Current is the name of the next.
+	// FilesDone is the number of completed files, and Earlier is how many of the Records came from those files.
+	// Current is the name of the file after them.
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
 	Current   string `json:"current,omitempty"`
-	// Mapped and Skipped count the rows of the complete files, and Layout is what those files have in common.
+	// Mapped and Skipped count the rows of the completed files. Layout holds the layout properties that all
+	// those files share.
 	Mapped  int64           `json:"mapped,omitempty"`
 	Skipped int64           `json:"skipped,omitempty"`
 	Layout  transfer.Layout `json:"layout,omitzero"`
-	// StoredFields is nil until the table's documents are needed to find a header.
+	// StoredFields lists the field names of documents already in the table. It is nil until header detection
+	// needs it.
 	StoredFields []string `json:"stored_fields,omitzero"`
-	// KeyPrefix begins the generated keys of the current file.
+	// KeyPrefix is the prefix of the keys generated for the current file.
 	KeyPrefix string `json:"key_prefix,omitempty"`
-	// Plan is missing in the files of earlier releases.
+	// Plan is nil in resume files written by earlier releases.
 	Plan *importPlan `json:"plan,omitempty"`
 }
 
-// importFormat rises when the records of a file are counted differently.
+// importFormat is the version of the resume file. It increases whenever the way of counting a file's records
+// changes.
 const importFormat = transfer.CountRevision
 
 func runImport(ctx context.Context, c *cli.Run) error {
@@ -108,7 +111,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if err != nil {
 		return err
 	}
-	if model == setting.ModelRecords || c.FlagOn("dry_run") { // or each record would be rejected
+	if model == setting.ModelRecords || c.FlagOn("dry_run") { // otherwise every record would be rejected
 		if err := c.WrongModel(cli.ModelNames[model], c.Session.ModelOf(ctx, t.Name()), cli.ExitFailed); err != nil {
 			return err
 		}
@@ -141,17 +144,17 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.target, release, err = openTarget(ctx, c, t, model, partitions); err != nil {
 		return err
 	}
-	defer func() { _ = release() }() // every write has been answered
+	defer func() { _ = release() }() // no writes are pending
 	hashes := newHashExpiries(c, t, &settings)
 	defer hashes.close()
 	m.target = hashes.around(m.target)
 	m.setOldRejectsAside()
 	err = m.run(ctx)
 	if lost := m.commitRejects(); lost != nil {
-		m.path, err = "", errors.Join(err, lost) // a resumed run would skip those rows
+		m.path, err = "", errors.Join(err, lost) // not resumable: a resumed run would skip the lost rejects
 	}
 	if m.warnings = append(m.warnings, hashes.warnings()...); m.unreadable && m.state.Records == 0 {
-		m.path = "" // there is nothing to resume, and it would not help
+		m.path = "" // nothing was imported, and resuming would fail in the same way
 	}
 	if err := walk.Checkpoint(m.path, m.state, m.state.Records, err); err != nil {
 		c.PrintWarnings(m.allWarnings())
@@ -183,15 +186,15 @@ func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	return m
 }
 
-// run imports batches until the input ends. --max_errors is checked between batches, so the last
-// one may exceed it.
+// run imports batches until the end of the input. --max_errors is checked between batches, so the last batch
+// may exceed the limit.
 func (m *importer) run(ctx context.Context) error {
 	defer m.bar.End()
-	most, _ := m.c.Flags.GetInt64("max_errors") // pflag has parsed it
+	most, _ := m.c.Flags.GetInt64("max_errors") // pflag has already validated the flag
 	for {
 		before := m.state
 		if err := m.step(ctx); err != nil {
-			m.state = before // a resumed run reads the batch again, and counts it then
+			m.state = before // a resumed run reads and counts this batch again
 			return err
 		}
 		if more, err := m.advance(); !more {
@@ -206,10 +209,11 @@ func (m *importer) run(ctx context.Context) error {
 
 func (m *importer) batchSize() int { return max(1, m.c.FlagInt("max_batch_count")) }
 
-// step imports one batch. After an error the counters include a part of the batch, and the caller must
-// reset them.
+// step imports one batch. After an error the counters include part of the batch, and the caller must reset
+// them.
 func (m *importer) step(ctx context.Context) error {
-	if err := cli.Sleep(ctx, m.pace.Wait(0)); err != nil { // first: a TTL counts from the time of reading
+	// sleep before reading, because TTLs start when a record is read
+	if err := cli.Sleep(ctx, m.pace.Wait(0)); err != nil {
 		return err
 	}
 	batch, read, err := m.read(m.batchSize())
@@ -225,7 +229,7 @@ func (m *importer) step(ctx context.Context) error {
 	return nil
 }
 
-// show updates the progress by the fraction of the files that has been read.
+// show adds read records to the progress bar, and updates the fraction of the input that has been read.
 func (m *importer) show(read int) {
 	m.bar.Add(int64(read), 0)
 	if part, known := m.partOfCurrent(); known {
@@ -245,11 +249,11 @@ func (m *importer) partOfCurrent() (part float64, known bool) {
 	return float64(at) / float64(info.Size()), true
 }
 
-// read consumes up to size records of the input, and returns those that are well formed and alive.
-// The others count in read too, as they will when a resumed run skips them.
+// read consumes up to size records from the input, and returns a batch of those that are well formed and not
+// expired. The returned count includes all consumed records, because a resumed run must skip that many.
 func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 	batch = &importBatch{}
-	now := time.Now().Add(m.clockAhead) // before reading, or a TTL of one second could have expired
+	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired
 	noTTL := m.c.FlagOn("no_ttl")
 	for ; read < size && batch.bytes < importBatchBytes; read++ {
 		r, err := m.in.Next()
@@ -257,7 +261,8 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 			r.Expires, r.Hash = time.Time{}, nil
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
-		case errors.Is(err, io.EOF), errors.Is(err, transfer.ErrNoRows) && len(m.files) > 1: // an export may have empty parts
+		// a multi-file export may contain empty files
+		case errors.Is(err, io.EOF), errors.Is(err, transfer.ErrNoRows) && len(m.files) > 1:
 			m.ended = true
 			return batch, read, nil
 		case malformed:
@@ -280,8 +285,8 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 	return batch, read, nil
 }
 
-// write sends a batch. A record that is invalid or too large goes to the rejects file, and any other
-// failure ends the import. Of several records with one key, the last that the table takes remains.
+// write writes a batch to the table. Records that are invalid or too large go to the rejects file; any other
+// failure stops the import. If several records have the same key, the last one that the table accepts wins.
 func (m *importer) write(ctx context.Context, batch *importBatch) error {
 	last, replaced := batch.splitRepeats()
 	refused, err := m.target(ctx, last.records)

@@ -10,10 +10,11 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importBatchBytes ends a batch of large records early, which bounds the memory of an import.
+// importBatchBytes is the size at which a batch is cut off. It bounds the memory of an import with large
+// records.
 const importBatchBytes = 4 << 20
 
-// importBatch is the records of one step, in the order of the file.
+// importBatch holds the records that one import step writes, in file order.
 type importBatch struct {
 	records []transfer.Record
 	lines   []int64
@@ -24,7 +25,7 @@ func (b *importBatch) add(r transfer.Record, line int64) {
 	b.records, b.lines = append(b.records, r), append(b.lines, line)
 	b.bytes += len(r.HashKey) + len(r.SortKey) + len(r.Value)
 	if r.Bins != nil {
-		const perBin = 64 // what each takes in memory besides its name and value
+		const perBin = 64 // memory overhead of a bin, excluding its name and value
 		b.bytes += len(r.Bins.Key)
 		for _, bin := range r.Bins.Bins {
 			b.bytes += perBin + len(bin.Name) + len(bin.Value)
@@ -38,8 +39,9 @@ func (b *importBatch) add(r transfer.Record, line int64) {
 	}
 }
 
-// splitRepeats returns the last record of each key, and for each of those the ones that it replaces.
-// The writes of a batch are concurrent, so only that makes the last line of a file win.
+// splitRepeats removes duplicate keys from the batch. last contains the last record for each key, and
+// replaced maps an index in last to the earlier records with that key. The writes of a batch run
+// concurrently, so without this step the last line of a file might not win.
 func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*importBatch) {
 	last, replaced = &importBatch{}, map[int]*importBatch{}
 	places := make(map[string]int, len(b.records))
@@ -61,7 +63,8 @@ func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*impor
 	return last, replaced
 }
 
-// appendIdentity appends bytes that are equal for two records if one replaces the other.
+// appendIdentity appends the identity of r to dst. Two records have the same identity if writing one replaces
+// the other.
 func appendIdentity(dst []byte, r transfer.Record) []byte {
 	if r.Bins != nil {
 		return append(dst, r.Bins.Digest...)
@@ -73,15 +76,15 @@ func appendIdentity(dst []byte, r transfer.Record) []byte {
 	return append(dst, r.SortKey...)
 }
 
-// repeatCounter counts the records whose key the file has had before, which is the sign of a wrong key
-// column. Its memory is bounded: a key is forgotten when another takes its slot, so the count is a lower
-// bound.
+// repeatCounter counts the records whose key has already appeared in the input, which suggests that the wrong
+// key column was chosen. To bound memory, it keeps key hashes in a fixed-size table in which a collision
+// evicts the older key, so the count is a lower bound.
 type repeatCounter struct {
 	seed  maphash.Seed
-	pages [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // made when first used, since most files are small
+	pages [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // allocated on first use, since most files are small
 	key   []byte
 	count int64
-	first string // describes the first repeat
+	first string // description of the first duplicate
 }
 
 const repeatSlots, slotsPerPage = 1 << 20, 1 << 10
@@ -103,7 +106,7 @@ func (c *repeatCounter) see(r transfer.Record, inFile func(string) string, line 
 	}
 }
 
-// describeKey names the key of a record in a message. Long keys are shortened.
+// describeKey formats the key of r for use in a message. Long keys are truncated.
 func describeKey(r transfer.Record) string {
 	switch {
 	case r.Bins != nil && len(r.Bins.Key) > 0:

@@ -19,13 +19,14 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file finds the files of an import, opens one after the other, and finds the place at which to resume.
+// This file finds the input files of an import, opens them in turn, and seeks to the position at which to
+// resume.
 
-// rejectsEnding is added to the name of the first file, to make that of the rejects file.
+// rejectsEnding is the suffix appended to the first input file's name to form the name of the rejects file.
 const rejectsEnding = ".rejects"
 
-// inputFiles returns the files that the arguments name. All must exist, so that a mistake in the last does not
-// show only after the others were imported.
+// inputFiles expands the arguments to a list of files. It checks up front that all of them exist, so that a
+// typo in the last name is reported before any file is imported.
 func inputFiles(args []string) (files []string, err error) {
 	if slices.Contains(args, cli.StdStream) {
 		if len(args) > 1 {
@@ -39,7 +40,7 @@ func inputFiles(args []string) (files []string, err error) {
 			return nil, refuseDirectory(arg)
 		}
 		matches := []string{arg}
-		if err != nil { // the prompt does not expand patterns, nor does Windows
+		if err != nil { // neither Arion's prompt nor Windows expands glob patterns
 			matches, _ = filepath.Glob(arg) // a malformed pattern matches nothing
 			matches = slices.DeleteFunc(matches, func(name string) bool { return strings.HasSuffix(name, rejectsEnding) })
 		}
@@ -51,7 +52,8 @@ func inputFiles(args []string) (files []string, err error) {
 	return files, nil
 }
 
-// open opens the first file or, with --resume, the place at which an interrupted run has stopped.
+// open opens the first input file or, with --resume, the file and position at which an interrupted run
+// stopped.
 func (m *importer) open(ctx context.Context) (err error) {
 	if m.options, err = readOptions(m.c, m.model); err != nil {
 		return err
@@ -84,7 +86,8 @@ func (m *importer) open(ctx context.Context) (err error) {
 	return m.beginPass(ctx, resumes)
 }
 
-// beginPass sets up what changes while the files are read, and opens the first file that is not done.
+// beginPass initialises the state for one pass over the input, and opens the first file that has not been
+// completed.
 func (m *importer) beginPass(ctx context.Context, resumes bool) error {
 	if m.state.Plan.WhyRejected != "" {
 		m.census = m.takeCensus(ctx, m.options, m.state.Records)
@@ -101,7 +104,7 @@ func (m *importer) beginPass(ctx context.Context, resumes bool) error {
 
 func (m *importer) current() string { return m.files[m.state.FilesDone] }
 
-// inCurrentFile puts the name of the current file before a message, if there are several.
+// inCurrentFile prefixes text with the name of the current file if the import has more than one file.
 func (m *importer) inCurrentFile(text string) string {
 	if len(m.files) == 1 {
 		return text
@@ -124,7 +127,7 @@ func (m *importer) openInput(path string) (in io.Reader, err error) {
 	case m.c.Flags.Changed("resume"):
 		return nil, cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
 	}
-	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
+	if isFileAt(in, m.rejectsPath) { // every reject would be read and rejected again until the disk is full
 		return nil, cli.Usagef("the rejects would be appended to the input file; choose a different file with --rejects")
 	}
 	return in, nil
@@ -143,7 +146,7 @@ func (m *importer) openCurrent() error {
 	}
 	m.options.KeyPrefix = m.state.KeyPrefix
 	m.options.FileName = path
-	if m.model == setting.ModelRecords { // whose expiry times lose their fractions of a second
+	if m.model == setting.ModelRecords { // this model truncates expiry times to whole seconds
 		m.options.TTLOffset = m.clockAhead + time.Second
 	}
 	reader, err := transfer.NewReader(m.format, in, m.options)
@@ -154,15 +157,15 @@ func (m *importer) openCurrent() error {
 	return nil
 }
 
-// isFileAt reports whether r reads the file at path, under whatever name it was opened.
+// isFileAt reports whether r is the file at path, even if it was opened under a different name.
 func isFileAt(r io.Reader, path string) bool {
 	f, _ := r.(*os.File)
-	opened, openErr := f.Stat() // fails for nil
+	opened, openErr := f.Stat() // fails if f is nil
 	named, nameErr := os.Stat(path)
 	return openErr == nil && nameErr == nil && os.SameFile(opened, named)
 }
 
-// advance opens the next file if the current one has ended, and reports whether there is more to read.
+// advance opens the next file if the current file is exhausted, and reports whether there is more to read.
 func (m *importer) advance() (more bool, err error) {
 	if !m.ended || m.state.FilesDone == len(m.files)-1 {
 		return !m.ended, nil
@@ -173,15 +176,16 @@ func (m *importer) advance() (more bool, err error) {
 	m.state.FilesDone, m.state.Earlier = m.state.FilesDone+1, m.state.Records
 	m.state.Current, m.state.KeyPrefix = m.current(), ""
 	if err := m.openCurrent(); err != nil {
-		return false, errors.New(err.Error()) // no usage error, which would promise that nothing was written
+		return false, errors.New(err.Error()) // drop the usage error type, which implies that nothing was written
 	}
 	return true, nil
 }
 
-// maxFileWarnings bounds the warnings of an import of many files.
+// maxFileWarnings limits the number of warnings that are collected from the input files.
 const maxFileWarnings = 100
 
-// keepWarnings takes over the warnings of the current file. One that an earlier file has had is not repeated.
+// keepWarnings collects the warnings and notices of the current file's reader, skipping those already
+// reported for an earlier file.
 func (m *importer) keepWarnings() {
 	if m.in == nil {
 		return
@@ -231,7 +235,8 @@ func (m *importer) loadState(path string) error {
 	return nil
 }
 
-// skipDone opens the file that an interrupted run was reading, and reads over what it has written.
+// skipDone opens the file that an interrupted run was reading, and skips the records that it already
+// processed.
 func (m *importer) skipDone() error {
 	saved := m.state
 	otherKeys := saved.Plan.GeneratesKeys != (saved.KeyPrefix != "")
@@ -257,7 +262,7 @@ func (m *importer) skipDone() error {
 	return nil
 }
 
-// isRegular reports whether a file exists, and is neither a pipe nor a device.
+// isRegular reports whether path exists and is a regular file, as opposed to a pipe or a device.
 func isRegular(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()
@@ -266,13 +271,13 @@ func isRegular(path string) bool {
 // removeTemporary removes the temporary files of a reader or writer, if it has any.
 func removeTemporary(owner any) {
 	if c, ok := owner.(io.Closer); ok {
-		_ = c.Close() // no record depends on it
+		_ = c.Close() // a failure here loses no records
 	}
 }
 
 func (m *importer) closeCurrent() {
 	removeTemporary(m.in)
-	m.file.Close() // does nothing to a nil file
+	m.file.Close() // Close is safe on a nil file
 	m.in, m.file = nil, nil
 }
 
@@ -280,6 +285,6 @@ func (m *importer) close() {
 	m.closeCurrent()
 	m.rejects.Close()
 	for _, path := range m.spooled {
-		_ = os.Remove(path) // no record depends on it
+		_ = os.Remove(path) // a failure here loses no records
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 	"time"
-	_ "time/tzdata" // for --time_zone, since a container may have no zones
+	_ "time/tzdata" // for --time_zone, since a container may lack the time zone database
 
 	"github.com/spf13/pflag"
 
@@ -48,7 +48,8 @@ func orderedImportFlags(f *pflag.FlagSet) {
 	sharedImportFlags(f)
 }
 
-// keyColumnFlags are for the models with one key. The flag of the model records works there too.
+// keyColumnFlags adds the format and key flags for models whose records have a single key. --hash_key_column,
+// from the records model, is accepted as an alias of --key_column.
 func keyColumnFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, mysql, dynamodb, mongodb, xlsx or parquet; "+
 		"default: detected from the file's extension and content")
@@ -107,7 +108,8 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.String("resume", "", "resume from the progress file that an interrupted run reported")
 }
 
-// readOptions returns what the flags say of the file. A flag that the verb lacks counts as not given.
+// readOptions builds the options for reading the input from the command's flags. Flags that the command does
+// not define are treated as unset.
 func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error) {
 	o = transfer.Options{
 		Model: model, Encoding: c.FlagText("encoding"), Header: c.FlagOn("header"), SkipEmpty: c.FlagOn("skip_empty"), Sheet: c.FlagText("sheet"),
@@ -118,8 +120,8 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		Set: c.FlagText("set"), SetColumn: c.FlagText("set_column"), KeyType: c.FlagText("key_type"), DecimalComma: c.FlagOn("decimal_comma"),
 		ShortRows: c.FlagOn("allow_short_rows"),
 	}
-	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has parsed it
-	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil for a verb without the flag
+	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has already validated the flag
+	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil if the command does not define the flag
 	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
 		return o, cli.Usagef("--column_names is empty: give it a value or omit it")
 	}
@@ -172,7 +174,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 }
 
 func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
-	items, _ := c.Flags.GetStringSlice("types") // nil for a verb without the flag
+	items, _ := c.Flags.GetStringSlice("types") // nil if the command does not define the flag
 	switch {
 	case len(items) == 0 && c.Flags.Changed("types"):
 		return none, errors.New("--types is empty: give it a value or omit it")
@@ -184,8 +186,8 @@ func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
 	return transfer.ParseTypes(items)
 }
 
-// inputFormat returns the format that --format names, or "" if the file is to decide. To name JSON is to ask for
-// its values as they stand.
+// inputFormat returns the format given by --format, or "" if the format should be detected from the file. An
+// explicit JSON format also sets o.Plain, so that JSON values are imported without conversion.
 func inputFormat(c *cli.Run, o *transfer.Options) (transfer.Format, error) {
 	if !c.Flags.Changed("format") {
 		return "", nil

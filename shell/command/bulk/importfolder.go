@@ -11,14 +11,17 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// maxFolderEntries bounds the search of a directory that was named in place of its files.
+// maxFolderEntries limits the number of entries that are examined when the user names a directory instead of
+// files.
 const maxFolderEntries = 1000
 
-// refuseDirectory returns an error with the pattern that matches the most files in or below a directory.
+// refuseDirectory returns the usage error for an argument that is a directory. The error suggests the glob
+// pattern that matches the most files in or below dir.
 func refuseDirectory(dir string) error {
 	counts, best := map[string]int{}, ""
 	visited := 0
-	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error { // it is only advice
+	// errors only affect the suggestion
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		visited++
 		switch {
 		case err != nil || visited > maxFolderEntries:
@@ -41,16 +44,18 @@ func refuseDirectory(dir string) error {
 	return cli.Usagef(dir + " is a directory; name the files in it, such as " + filepath.Join(dir, best))
 }
 
-// isAuxiliary reports whether a file accompanies the data, as Spark's _SUCCESS and DynamoDB's manifests do.
+// isAuxiliary reports whether name is a metadata file that accompanies exported data, such as Spark's
+// _SUCCESS or a DynamoDB manifest.
 func isAuxiliary(name string) bool {
 	return strings.IndexAny(name, "._") == 0 || strings.HasPrefix(name, "manifest-") ||
 		strings.HasSuffix(name, rejectsEnding)
 }
 
-// patternOf returns the pattern for the files with the same depth and ending, such as */*.json.gz.
+// patternOf returns a glob pattern that matches files with the same directory depth and extension as name,
+// such as */*.json.gz.
 func patternOf(name string) string {
 	ending := path.Ext(name)
-	if !strings.EqualFold(ending, textfile.Ending(name)) { // it is compressed
+	if !strings.EqualFold(ending, textfile.Ending(name)) { // a compressed file has two extensions
 		ending = path.Ext(strings.TrimSuffix(name, ending)) + ending
 	}
 	return strings.Repeat("*/", strings.Count(name, "/")) + "*" + ending

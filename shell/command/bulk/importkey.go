@@ -11,13 +11,14 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file chooses the key of documents, if no flag names it.
+// This file chooses the key column for imported documents when no flag specifies it.
 
-// chooseKey takes the usual column, or else an id that tells all rows apart, or else an id under which the table
-// already has these documents. Failing all, it generates keys.
+// chooseKey chooses the key column for an import of documents. In order of preference, it uses the default
+// key column, an id column that is unique across all rows, or an id column under whose values the table
+// already stores these documents. If there is no such column, the plan generates keys.
 func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
 	trial := m.options
-	trial.Types = transfer.Types{} // a cell of the wrong type must not change the keys
+	trial.Types = transfer.Types{} // a cell with the wrong type must not affect the choice of key
 	if m.yieldsRecords(ctx, trial) {
 		return &importPlan{}, nil
 	}
@@ -37,7 +38,8 @@ func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
 			continue
 		}
 		best.WhyGenerated, plan.WhyRejected = flaw, flaw
-		if 2*census.repeats >= census.keys { // the column refers to something else, as in a log of events
+		// mostly duplicates, so the column identifies something else, as in an event log
+		if 2*census.repeats >= census.keys {
 			continue
 		}
 		refreshes, err := m.refreshesTable(ctx, o)
@@ -59,20 +61,24 @@ func (m *importer) yieldsRecords(ctx context.Context, o transfer.Options) (found
 	return found
 }
 
-// maxComparedKeys keeps their hashes within 40 MB. docs/reference/limits.md states it.
+// maxComparedKeys limits the number of keys checked for uniqueness, so that their hashes fit in 40 MB. The
+// limit is documented in docs/reference/limits.md.
 const maxComparedKeys = 5_000_000
 
-// keyCensus says how well a column tells the rows apart. The zero value knows of no repeats.
+// keyCensus records the missing and duplicate values of a candidate key column. The zero value reports no
+// duplicates.
 type keyCensus struct {
 	lacking       bool // some row has no key
 	keys, repeats int
 	seed          maphash.Seed
-	// repeated has the sorted hashes of the keys that occur several times, and ahead counts their repeats to come.
+	// repeated holds the sorted hashes of the keys that occur more than once. ahead[i] is the number of
+	// duplicates of repeated[i] that have not been read yet.
 	repeated []uint64
 	ahead    []int32
 }
 
-// takeCensus examines the records behind the first done ones.
+// takeCensus reads the input and counts missing and duplicate keys. The first done records are excluded from
+// the search for duplicates.
 func (m *importer) takeCensus(ctx context.Context, o transfer.Options, done int64) keyCensus {
 	c := keyCensus{seed: maphash.MakeSeed()}
 	var hashes []uint64
@@ -106,7 +112,7 @@ func (c *keyCensus) hash(r transfer.Record) uint64 {
 	return maphash.Bytes(c.seed, appendIdentity(nil, r))
 }
 
-// flaw says why the column does not tell all rows apart, or returns "" if it does.
+// flaw returns the reason why column cannot serve as a unique key, or "" if it can.
 func (c *keyCensus) flaw(column string) (string, error) {
 	switch {
 	case c.lacking:
@@ -121,7 +127,8 @@ func (c *keyCensus) flaw(column string) (string, error) {
 	return "", nil
 }
 
-// comesAgain takes the records in their order, and reports whether a later one has the same key.
+// comesAgain reports whether a later record has the same key as r. It must be called for the records in input
+// order.
 func (c *keyCensus) comesAgain(r transfer.Record) bool {
 	if c.repeats == 0 {
 		return false

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// previewRecords is how many records, and how many rejects, a dry run shows.
+// previewRecords is the maximum number of records, and of rejects, that a dry run shows.
 const previewRecords = 10
 
 var previewColumns = map[setting.Model][]string{
@@ -23,7 +23,7 @@ var previewColumns = map[setting.Model][]string{
 }
 
 // readDry reads all files as an import would, and prints at most shown records. It writes neither records nor
-// rejects, so it cannot tell which records the server would refuse.
+// rejects, so it cannot detect records that the server would reject.
 func (m *importer) readDry(ctx context.Context, shown int64) error {
 	defer m.bar.End()
 	for more := true; more; {
@@ -45,7 +45,7 @@ func (m *importer) readDry(ctx context.Context, shown int64) error {
 	return m.c.CheckStrict(m.doubts())
 }
 
-// preview is the dry run of an import.
+// preview performs the dry run of an import and prints its summary.
 func (m *importer) preview(ctx context.Context) error {
 	m.c.Columns(previewColumns[m.model]...)
 	if err := m.readDry(ctx, previewRecords); err != nil {

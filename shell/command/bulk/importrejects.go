@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// membersOf returns a record as the members of a JSON line, so that it can be imported from the rejects
-// file once the cause is mended.
+// membersOf converts r to the members of a JSON object for the rejects file, in a form that can be imported
+// again once the cause has been fixed.
 func membersOf(r transfer.Record) (map[string]any, error) {
-	const longestText = 64 << 10 // escapes can make text six times as long, and base64 does not
+	const longestText = 64 << 10 // longer values use base64, since JSON escapes can make text six times as long
 	value := r.Value
 	if len(value) > longestText {
 		r.Value = nil
@@ -38,8 +38,10 @@ func membersOf(r transfer.Record) (map[string]any, error) {
 	return members, nil
 }
 
-// setOldRejectsAside renames the rejects of an earlier import of the same file, which would pass for new ones. Those
-// of a pipe may be all that is left of its records, and a file that the user names may collect several imports.
+// setOldRejectsAside renames the rejects file left by an earlier import of the same file, so that old rejects
+// are not mistaken for new ones. It keeps the file in place when resuming, when the input is a pipe, whose
+// rejects may be the only copy of those records, and when the user named the file, which may collect the
+// rejects of several imports.
 func (m *importer) setOldRejectsAside() {
 	first := m.files[0]
 	collects := m.c.Flags.Changed("resume") || m.c.Flags.Changed("rejects") || first == cli.StdStream || !isRegular(first)
@@ -56,7 +58,7 @@ func (m *importer) setOldRejectsAside() {
 	}
 }
 
-// rejectRecord rejects a record that has been read well.
+// rejectRecord rejects a record that was parsed successfully.
 func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) error {
 	members, err := membersOf(r)
 	if err != nil {
@@ -65,11 +67,11 @@ func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) erro
 	return m.reject(&transfer.Malformed{Line: line, Cause: cause}, members)
 }
 
-// rejectedPrefix begins the warning about a reject.
+// rejectedPrefix is the prefix of the warning about a rejected record.
 const rejectedPrefix = "rejected "
 
-// reject appends members to the rejects file, with the line and the cause. The file is created at the
-// first reject and never truncated, so the rejects of a batch that is repeated appear twice.
+// reject appends members to the rejects file as one JSON line, adding the line number and the cause. The file
+// is created at the first reject and never truncated, so the rejects of a repeated batch appear twice.
 func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {
 	m.state.Rejected++
 	m.bar.Add(0, 1)
@@ -95,7 +97,8 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 	return nil
 }
 
-// commitRejects makes the rejects durable, before a result or a resume file says that their rows are dealt with.
+// commitRejects syncs and closes the rejects file. It must be called before a summary or a resume file
+// reports the rejected rows as processed.
 func (m *importer) commitRejects() error {
 	if m.rejects == nil {
 		return nil

@@ -14,16 +14,18 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file has what an import learns from the records that its table already has.
+// This file inspects the records that are already in an import's target table.
 
 const (
-	// sampledDocuments show the fields of a table. maxStoredFields bounds the names that a resume file keeps.
+	// sampledDocuments is the number of documents that are read to find a table's field names. maxStoredFields
+	// limits the number of names saved in a resume file.
 	sampledDocuments, maxStoredFields = 20, 2000
-	// lookupsAtOnce bounds the memory that the values of one round trip take.
+	// lookupsAtOnce is the number of concurrent lookups. It bounds the memory used by the returned values.
 	lookupsAtOnce = 100
 )
 
-// sample returns the first values of the table. It returns none to a user who may only write.
+// sample returns the first count values in the table. It returns no values and no error if the user may not
+// read the table.
 func (m *importer) sample(ctx context.Context, count int) (values [][]byte, err error) {
 	wantsMore := func(value []byte) bool {
 		values = append(values, value)
@@ -52,14 +54,15 @@ func (m *importer) scanValues(ctx context.Context, wantsMore func([]byte) bool) 
 	return scanRecords(ctx, m.table, client.ScanOptions{PageSize: sampledDocuments}, wantsMore)
 }
 
-// fieldsOf returns the sorted names of a document's fields. Any other value has none.
+// fieldsOf returns the sorted field names of a JSON object, or nothing if value is not an object.
 func fieldsOf(value []byte) []string {
 	var document map[string]json.RawMessage
 	_ = json.Unmarshal(value, &document)
 	return slices.Sorted(maps.Keys(document))
 }
 
-// storedFields reads the table once, so that every pass over a file finds the same header, also after a resume.
+// storedFields returns the field names of a sample of the table's documents. The result is saved in the
+// import's state, so that every pass over a file detects the same header, even after a resume.
 func (m *importer) storedFields(ctx context.Context) []string {
 	if m.state.StoredFields != nil {
 		return m.state.StoredFields
@@ -78,7 +81,8 @@ func (m *importer) storedFields(ctx context.Context) []string {
 	return m.state.StoredFields
 }
 
-// refreshesTable reports whether the table has an earlier edition of some row under that row's key.
+// refreshesTable reports whether the import would update existing documents, that is, whether the table
+// stores an earlier version of at least one row under that row's key.
 func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (found bool, _ error) {
 	values, err := m.sample(ctx, 1)
 	if len(values) > 0 {
@@ -123,7 +127,8 @@ func (m *importer) hasEdition(ctx context.Context, rows []transfer.Record, keyCo
 	return false, nil
 }
 
-// lookUp begins to read the value that a record would replace.
+// lookUp starts reading the stored value that r would replace, and returns a function that waits for the
+// result.
 func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func() ([]byte, error)) {
 	if m.model != setting.ModelOrdered {
 		pending := m.table.GetAsync(ctx, r.HashKey, r.SortKey)
@@ -136,14 +141,17 @@ func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func()
 	}
 }
 
-// areAlike tells two editions of a document from unrelated ones, whose ids are both 1 by chance.
+// areAlike reports whether two documents with the field names a and b look like versions of the same
+// document. They must share a field other than the key, unless a has only the key, because unrelated
+// documents may have the same id by chance.
 func areAlike(a, b []string, keyColumn string) bool {
 	return slices.ContainsFunc(a, func(name string) bool {
 		return slices.Contains(b, name) && (!strings.EqualFold(name, keyColumn) || len(a) == 1)
 	})
 }
 
-// warnOfEarlierRecords is for imports that may treat a table's records otherwise than the user expects.
+// warnOfEarlierRecords adds a warning if the table is not empty and the import may merge with or replace
+// existing records in a way that the user does not expect.
 func (m *importer) warnOfEarlierRecords(ctx context.Context) {
 	var effect string
 	switch {
@@ -157,7 +165,7 @@ func (m *importer) warnOfEarlierRecords(ctx context.Context) {
 	default:
 		return
 	}
-	values, _ := m.sample(ctx, 1) // the import does not depend on it
+	values, _ := m.sample(ctx, 1) // an error only suppresses the warning
 	if len(values) > 0 {
 		m.warnings = append(m.warnings, "the table is not empty, and "+effect)
 	}

@@ -7,11 +7,13 @@ import (
 	"strings"
 )
 
-// Any row can cause a warning, so a strict import begins with a silent dry run.
+// A strict import must not write anything if there is a warning, and any row can cause one. It therefore
+// starts with a silent dry run.
 
-// rehearse runs a copy of the importer, whose plan is settled and whose pass has not begun.
+// rehearse performs the dry run of a strict import on a copy of m. It must be called after settlePlan and
+// before beginPass.
 func (m *importer) rehearse(ctx context.Context, resumes bool) error {
-	// Copying a pipe before the plan is settled would change the choice of its key.
+	// Spool pipes only now: doing so before the plan is made would change the choice of key.
 	if err := m.spoolPipes("--strict"); err != nil {
 		return err
 	}
@@ -19,7 +21,7 @@ func (m *importer) rehearse(ctx context.Context, resumes bool) error {
 	defer trial.closeCurrent()
 	trial.dry, trial.bar = true, m.c.Progress("records checked")
 	trial.warnings = slices.Clone(m.warnings)
-	trial.state.Rejected = 0 // those of an interrupted run are dealt with
+	trial.state.Rejected = 0 // ignore the rejects of an interrupted run, which were already reported
 	if m.options.StoredFields != nil {
 		trial.options.StoredFields = func() []string { return trial.storedFields(ctx) }
 	}
@@ -28,12 +30,13 @@ func (m *importer) rehearse(ctx context.Context, resumes bool) error {
 	}
 	trial.warnOfEarlierRecords(ctx)
 	err := trial.readDry(ctx, 0)
-	m.state.StoredFields = trial.state.StoredFields // so that the import finds the headers that were checked
+	m.state.StoredFields = trial.state.StoredFields // so that the real import detects the same headers
 	return err
 }
 
-// doubts returns the warnings that stop a strict import, once it has read all files. An empty file, the table's
-// rules for expiry and the readers' notices are not among them, since they involve no guess.
+// doubts returns the warnings that stop a strict import. It must be called after all files have been read.
+// Warnings about an empty file or the table's expiry rules, and the readers' notices, are excluded because
+// they involve no guessing.
 func (m *importer) doubts() []string {
 	m.keepWarnings()
 	all := slices.Concat(m.warnings, m.planWarnings(), m.fileWarnings, m.repeats.warnings())

@@ -12,9 +12,11 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file tells what has become of the rows, and what the import has chosen by itself.
+// This file builds the summary of an import: the row counts, and the choices that the import made
+// automatically.
 
-// countCurrent adds a file that has been read to its end to the state.
+// countCurrent adds the row counts and layout of the current file, which must have been read completely, to
+// m.state.
 func (m *importer) countCurrent() {
 	mapped, skipped := transfer.RowsOf(m.in)
 	m.state.Mapped += mapped
@@ -26,7 +28,7 @@ func (m *importer) countCurrent() {
 	m.state.Layout = layout
 }
 
-// finish ends the result of an import that has read all its files.
+// finish prints the summary and warnings of an import that has read all its files.
 func (m *importer) finish(s render.Summary) error {
 	m.countCurrent()
 	if m.state.Rejected > 0 {
@@ -45,7 +47,8 @@ func (m *importer) finish(s render.Summary) error {
 	switch {
 	case printer.Format == render.JSON, printer.Format == render.JSONL:
 		s.Fields = append(s.Fields, m.jsonFields()...)
-	case !printer.People() && !printer.Quiet: // scripts may rely on the number of columns
+	// use standard error, because scripts may rely on the number of output columns
+	case !printer.People() && !printer.Quiet:
 		_, _ = fmt.Fprintln(printer.Err, s.Text)
 	}
 	return m.c.DoneWithWarnings(s, m.allWarnings())
@@ -62,7 +65,8 @@ func (m *importer) addClosingWarnings() {
 	m.warnings = append(m.warnings, m.planWarnings()...)
 }
 
-// planWarnings returns the warnings about types and keys that wait until all rows have been read.
+// planWarnings returns the warnings about types and keys that can only be determined after all rows have been
+// read.
 func (m *importer) planWarnings() (all []string) {
 	if m.options.Survey != nil {
 		all = append(all, m.options.Survey.Hint()...)
@@ -79,10 +83,11 @@ func (m *importer) planWarnings() (all []string) {
 	return all
 }
 
-// shownColumns are enough to tell a header from a row of data.
+// shownColumns is the number of column names in the summary. It is enough to see whether a data row was
+// mistaken for the header.
 const shownColumns = 10
 
-// summaryLines continues the text that counts the records.
+// summaryLines returns the lines of the import summary, starting with the text in counts.
 func (m *importer) summaryLines(counts string) []string {
 	plan, layout := m.state.Plan, m.state.Layout
 	parts := []string{counts}
@@ -131,7 +136,8 @@ func (m *importer) jsonFields() []render.Field {
 	return append(fields, render.Field{Name: "flags", Value: m.chosenFlags()})
 }
 
-// chosenFlags returns the words that make the same command repeat its choices without guessing.
+// chosenFlags returns the command-line flags that make the import's automatic choices explicit, so that the
+// command can be repeated without guessing.
 func (m *importer) chosenFlags() []string {
 	plan, o := m.state.Plan, &m.options
 	words := append([]string{}, m.state.Layout.Flags(m.format, o)...)

@@ -18,26 +18,29 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// This file has what an import learns by reading its files beforehand.
+// This file reads the input files in advance to choose an import's key column and types.
 
-// sampleRows are enough for the hint on types.
+// sampleRows is the number of rows that are sampled for the hint about column types.
 const sampleRows = 1000
 
-// importPlan has the choices that depend on all rows of all files. A dry run shows it, and a resume file keeps it.
-// The delimiter, the header and the names depend on the beginning of each file, and never on the key or the types.
+// importPlan holds the choices that depend on all rows of all input files. A dry run shows the plan, and the
+// resume file stores it. The delimiter, header and column names are not part of the plan: they depend only on
+// the beginning of each file, never on the key or the types.
 type importPlan struct {
-	KeyColumn     string `json:"key_column,omitempty"` // empty unless the import has chosen it
+	KeyColumn     string `json:"key_column,omitempty"` // empty unless the import chose the key column itself
 	GeneratesKeys bool   `json:"generates_keys,omitempty"`
-	WhyGenerated  string `json:"why_generated,omitempty"` // empty if the user has asked for it
-	// WhyRejected is the flaw of a KeyColumn that was kept because the table has records under its values.
+	WhyGenerated  string `json:"why_generated,omitempty"` // empty if the user requested generated keys
+	// WhyRejected explains why KeyColumn is not a unique key. It is set if the column was chosen anyway,
+	// because the table already has records under its values.
 	WhyRejected string `json:"why_rejected,omitempty"`
-	// Types are those of --types auto. TypeList describes them, and TypeFlags ask for them.
+	// Types are the types inferred by --types auto. TypeList describes them for the summary, and TypeFlags are
+	// the flags that select them explicitly.
 	Types     transfer.InferredTypes `json:"types"`
 	TypeList  []string               `json:"type_list"`
 	TypeFlags []string               `json:"type_flags,omitempty"`
 }
 
-// applyTo returns the options for reading by the plan.
+// applyTo returns o with the plan's choices applied.
 func (p *importPlan) applyTo(o transfer.Options) transfer.Options {
 	if p.KeyColumn != "" {
 		o.HashKey, o.KeyChosen = p.KeyColumn, true
@@ -49,7 +52,7 @@ func (p *importPlan) applyTo(o transfer.Options) transfer.Options {
 	return o
 }
 
-// settlePlan makes the plan, unless a resume file has brought it, and sets the options by it.
+// settlePlan creates the plan, unless it was loaded from a resume file, and applies it to m.options.
 func (m *importer) settlePlan(ctx context.Context) (err error) {
 	if m.options.Document {
 		m.options.StoredFields = func() []string { return m.storedFields(ctx) }
@@ -63,7 +66,7 @@ func (m *importer) settlePlan(ctx context.Context) (err error) {
 	return nil
 }
 
-// makePlan chooses the key and infers the types, where the flags leave them open.
+// makePlan chooses the key column and infers the types, unless flags specify them.
 func (m *importer) makePlan(ctx context.Context) (plan *importPlan, err error) {
 	o := m.options
 	if o.Types.Auto {
@@ -87,27 +90,30 @@ func (m *importer) makePlan(ctx context.Context) (plan *importPlan, err error) {
 	return plan, ctx.Err()
 }
 
-// trialPrefix stands for the prefix of generated keys while nothing is written.
+// trialPrefix is a placeholder for the prefix of generated keys in passes that write nothing.
 const trialPrefix = "trial"
 
-// A rowVisitor gets a record, a *transfer.Malformed or the error that ends a file, and returns false to stop reading.
+// A rowVisitor is called with each record, with each *transfer.Malformed error, and with the error that ends
+// a file. It returns false to stop reading.
 type rowVisitor func(transfer.Record, error) bool
 
-// survey reads all files that can be read twice. visit may be nil.
+// survey reads all input files except pipes, which cannot be read twice, and calls visit for each row. visit
+// may be nil.
 func (m *importer) survey(ctx context.Context, o transfer.Options, visit rowVisitor) {
 	for _, path := range m.files {
 		o.FileName = path
 		if m.isPipe(path) {
 			continue
 		}
-		err := m.readThrough(ctx, o, visit) // the import meets the same error, and reports it in its place
+		err := m.readThrough(ctx, o, visit) // the import itself will hit the same error and report it
 		if err == nil || (visit != nil && !visit(transfer.Record{}, err)) {
 			return
 		}
 	}
 }
 
-// readThrough returns nil only if visit has stopped it.
+// readThrough reads the file o.FileName and calls visit for each row. It returns nil only if visit returns
+// false; otherwise it returns the error that ended the file, such as io.EOF.
 func (m *importer) readThrough(ctx context.Context, o transfer.Options, visit rowVisitor) error {
 	file, err := os.Open(m.contentOf(o.FileName))
 	if err != nil {
@@ -134,7 +140,7 @@ func (m *importer) readThrough(ctx context.Context, o transfer.Options, visit ro
 	return ctx.Err()
 }
 
-// contentOf returns the path from which an input is read.
+// contentOf returns the path of the input's temporary copy if it has one, and otherwise path itself.
 func (m *importer) contentOf(path string) string { return cmp.Or(m.spooled[path], path) }
 
 // isPipe reports whether an input can be read only once.
@@ -143,7 +149,8 @@ func (m *importer) isPipe(path string) bool {
 	return path == cli.StdStream || !isRegular(path)
 }
 
-// spoolPipes copies such inputs to temporary files, for a flag that needs to read them twice.
+// spoolPipes copies inputs that can be read only once to temporary files. flag names the option that needs a
+// second pass, for use in errors.
 func (m *importer) spoolPipes(flag string) error {
 	for _, path := range m.files {
 		if !m.isPipe(path) {
@@ -167,8 +174,9 @@ func (m *importer) spoolPipes(flag string) error {
 	return nil
 }
 
-// keyPrefix returns the beginning of a file's generated keys. It depends on the file's path and content, so a repeated
-// or resumed import adds no records, and another file replaces none. A pipe gets a random prefix.
+// keyPrefix returns the prefix for the generated keys of a file. It is a hash of the file's path and content,
+// so repeating or resuming an import creates no duplicates, and importing a different file overwrites
+// nothing. A pipe gets a random prefix.
 func keyPrefix(path string) (string, error) {
 	if path == cli.StdStream || !isRegular(path) {
 		return strings.ToLower(rand.Text()[:transfer.KeyPrefixLen]), nil

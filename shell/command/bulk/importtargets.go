@@ -16,17 +16,18 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importTarget writes a batch of records with different keys to a table of one model. refused has, by
-// their places, the records that the table will never take. After any other failure the batch has to
-// be repeated whole.
+// importTarget writes a batch of records with distinct keys to a table. refused maps the index of each record
+// that the table will never accept to the reason. If err is not nil, the whole batch must be retried.
 type importTarget func(ctx context.Context, batch []transfer.Record) (refused map[int]error, err error)
 
-// isFinal reports whether a record was refused for what it is, so that a retry cannot help.
+// isFinal reports whether err means that the record itself is invalid or too large, so that retrying cannot
+// help.
 func isFinal(err error) bool {
 	return errors.Is(err, client.ErrInvalidArgument) || errors.Is(err, client.ErrTooLarge)
 }
 
-// openTarget returns the target for a table, and a function that releases it.
+// openTarget returns the importTarget for a table with the given model, and a function that closes the
+// target.
 func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.Model, partitions int) (importTarget, func() error, error) {
 	switch model {
 	case setting.ModelBins:
@@ -60,7 +61,8 @@ func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfe
 	}
 	refused := map[int]error{}
 	for i, e := range errs {
-		if errors.Is(e, client.ErrTooLarge) && len(batch) > 1 { // perhaps only together with others of its hash key
+		// may be too large only when batched with its hash key's other records
+		if errors.Is(e, client.ErrTooLarge) && len(batch) > 1 {
 			alone, err := writeRows(ctx, c, t, batch[i:i+1])
 			e = cmp.Or(err, alone[0])
 		}
@@ -74,13 +76,15 @@ func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfe
 	return refused, nil
 }
 
-// binsPerCall keeps a request well within the time limit of one step.
+// binsPerCall is the number of records per request. It keeps a request well within the timeout.
 const binsPerCall = 1000
 
-// longestBinTTL is the limit of Aerospike's protocol, which the server's refusal does not name.
+// longestBinTTL is the maximum TTL in Aerospike's protocol. The server's error does not mention this limit,
+// so the shell explains it.
 const longestBinTTL = 10 * 365 * 24 * time.Hour
 
-// writeBins replaces records. They keep their expiry times, but not their generations.
+// writeBins writes a batch to a table with the bins model, replacing existing records. Expiry times are
+// preserved, but generations are not.
 func writeBins(ctx context.Context, c *cli.Run, b *client.Bins, batch []transfer.Record) (map[int]error, error) {
 	refused := map[int]error{}
 	for from := 0; from < len(batch); from += binsPerCall {
@@ -110,7 +114,8 @@ func writeBins(ctx context.Context, c *cli.Run, b *client.Bins, batch []transfer
 	return refused, nil
 }
 
-// orderedWrites run at once. Each is one request, which the leader combines with others in its log.
+// orderedWrites is the number of concurrent writes to an ordered table. Each write is a separate request, and
+// the leader batches them in its log.
 const orderedWrites = 256
 
 func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions int, batch []transfer.Record) (map[int]error, error) {

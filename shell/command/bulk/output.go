@@ -14,20 +14,21 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// output is a file that a command writes. If it replaces an earlier file, it is written under a temporary name, and
-// the earlier file is untouched until commit.
+// output is a file that a command writes. If it replaces an existing file, it is written under a temporary
+// name, and the existing file is not modified until commit.
 type output struct {
 	*os.File
-	path string // where the result belongs
-	// staged is the temporary name, or empty if path itself is written.
+	path string // final path of the file
+	// staged is the path of the temporary file, or empty if path is written directly.
 	staged string
 	// earlier holds the lock on the file that is being replaced.
 	earlier *os.File
-	// keep stops close from removing the file.
+	// keep prevents close from removing the file.
 	keep bool
 }
 
-// createOutput fails with os.ErrExist if the file exists and overwrite is false.
+// createOutput creates an output file at path. It fails with os.ErrExist if the file exists and overwrite is
+// false.
 func createOutput(path string, overwrite bool) (*output, error) {
 	flags := os.O_CREATE
 	if !overwrite {
@@ -51,7 +52,7 @@ func createOutput(path string, overwrite bool) (*output, error) {
 	return &output{File: staged, path: path, staged: staged.Name(), earlier: file}, nil
 }
 
-// createBeside makes a temporary file, if possible in the directory of the file at path.
+// createBeside creates a temporary file, in the same directory as path if possible.
 func createBeside(path string) (*os.File, error) {
 	target, err := resolve(path)
 	if err != nil {
@@ -59,13 +60,13 @@ func createBeside(path string) (*os.File, error) {
 	}
 	pattern := fmt.Sprintf("%.50s.*.partial", filepath.Base(target))
 	file, err := os.CreateTemp(filepath.Dir(target), pattern)
-	if err != nil { // the user may write the file, but not its directory
+	if err != nil { // the user may have write access to the file but not to its directory
 		return os.CreateTemp("", pattern)
 	}
 	return file, nil
 }
 
-// reopenOutput continues an interrupted output behind its first size bytes.
+// reopenOutput reopens the output of an interrupted command, to continue writing after its first size bytes.
 func reopenOutput(path, staged string, size int64) (o *output, err error) {
 	o = &output{path: path, staged: staged, keep: true}
 	if staged != "" && isRegular(path) {
@@ -74,18 +75,18 @@ func reopenOutput(path, staged string, size int64) (o *output, err error) {
 		}
 	}
 	if o.File, err = cli.ReopenAt(cmp.Or(staged, path), 0, size); err != nil {
-		o.earlier.Close() // does nothing to a nil file
+		o.earlier.Close() // Close is safe on a nil file
 		return nil, err
 	}
 	return o, nil
 }
 
-// isDescriptor reports whether a path such as /dev/stdout stands for a file that the caller holds open.
+// isDescriptor reports whether path refers to an open file descriptor, as /dev/stdout does.
 func isDescriptor(path string) bool {
 	return strings.HasPrefix(path, "/dev/std") || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/")
 }
 
-// resolve returns the absolute path behind any symbolic links.
+// resolve returns the absolute form of path, with all symbolic links resolved.
 func resolve(path string) (string, error) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -94,7 +95,7 @@ func resolve(path string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// commit puts the file in its place, durably.
+// commit syncs the file and, if it has a temporary name, moves it to its final path.
 func (o *output) commit() error {
 	if err := durable.Commit(o.File, o.Name()); err != nil {
 		return err
@@ -103,7 +104,7 @@ func (o *output) commit() error {
 	if o.staged == "" {
 		return nil
 	}
-	if runtime.GOOS == "windows" { // it has no lock to keep, and cannot replace an open file
+	if runtime.GOOS == "windows" { // Windows holds no lock here, and cannot replace an open file
 		o.earlier.Close()
 	}
 	if o.rename() {
@@ -115,7 +116,8 @@ func (o *output) commit() error {
 	return os.Remove(o.staged)
 }
 
-// rename replaces the earlier file at once, and reports whether it could do so without changing who can read it.
+// rename atomically replaces the existing file with the temporary file, preserving the owner and permissions.
+// It returns false if that is not possible.
 func (o *output) rename() bool {
 	target, err := resolve(o.path)
 	if err != nil {
@@ -142,11 +144,12 @@ func copyOver(target, source string) error {
 	return errors.Join(err, durable.Commit(to, target))
 }
 
-// close removes an unfinished file, which could pass for a whole one. It removes no device, pipe or link.
+// close closes the output and removes it if it is incomplete, since it could be mistaken for a complete file.
+// Devices, pipes and symbolic links are never removed.
 func (o *output) close() {
 	defer o.earlier.Close()
-	_ = o.Close() // commit has reported what matters
+	_ = o.Close() // commit has already reported any relevant error
 	if info, err := os.Lstat(o.Name()); err == nil && info.Mode().IsRegular() && !o.keep {
-		_ = os.Remove(o.Name()) // the command's error says more than a failure of this would
+		_ = os.Remove(o.Name()) // the command's own error is more useful than this one
 	}
 }

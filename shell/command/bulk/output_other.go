@@ -4,5 +4,5 @@ package bulk
 
 import "os"
 
-// inheritOwner has nothing to do where files inherit their rights from their directory.
+// inheritOwner is a no-op on systems where files inherit their permissions from their directory.
 func inheritOwner(string, os.FileInfo) bool { return true }

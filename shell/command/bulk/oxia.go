@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// OxiaVerbs bring data from Oxia.
+// OxiaVerbs returns the command that copies data from an Oxia cluster.
 func OxiaVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "copy_oxia <address> [namespace]",
@@ -33,10 +33,10 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
 }
 
-// OxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of
-// another, finished copy a run would copy nothing and succeed.
+// OxiaCursor is the saved progress of copy_oxia, as stored in its cursor file. Copy is checked on resume,
+// because with the cursor of a different, finished copy the command would copy nothing and still succeed.
 type OxiaCursor struct {
-	Copy        string // what is copied where
+	Copy        string // identifies the source and target
 	Shards      transfer.OxiaState
 	TableNumber int64 `json:",omitempty"`
 }
@@ -45,8 +45,8 @@ func anotherCopy(path, what string) error {
 	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); name another file")
 }
 
-// runCopyOxia copies a namespace; see transfer.Oxia. The cursor file stays after success, so that
-// repeating the command copies only the changes since.
+// runCopyOxia copies an Oxia namespace; see transfer.Oxia. The cursor file is kept after a successful copy,
+// so that repeating the command copies only newer changes.
 func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	t, count, err := c.Session.ExistingTable(ctx)
 	if err != nil {
@@ -59,7 +59,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	indexes, _ := c.Flags.GetStringArray("index") // pflag has parsed it
+	indexes, _ := c.Flags.GetStringArray("index") // pflag has already validated the flag
 	namespace := c.Optional(1, "default")
 	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
 	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
@@ -92,7 +92,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	p.End()
 	if err != nil {
 		c.PrintWarnings(warnings)
-		err = cmp.Or(ctx.Err(), err) // gRPC has an error of its own for a cancellation
+		err = cmp.Or(ctx.Err(), err) // gRPC reports cancellation with its own error type
 		if kept != "" {
 			err = fmt.Errorf("%w; run the same command again to resume from %s", err, kept)
 		}
@@ -109,7 +109,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	return c.DoneWithWarnings(cli.SummaryWith(summary, "copied", total), warnings)
 }
 
-// hasOrderedRecords reports whether a table has a record that the user can read.
+// hasOrderedRecords reports whether the ordered table contains at least one record that the user can read.
 func hasOrderedRecords(ctx context.Context, c *cli.Run, o *client.Ordered) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
