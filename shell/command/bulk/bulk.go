@@ -268,7 +268,7 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	selected.NoValue = true
 	table := c.Session.Table
 	if table == "" {
-		return cli.Usagef("no table is selected; select one with: use <table>")
+		return cli.Usagef("no table is in use; choose one: use <table>")
 	}
 	if err := c.CheckChange(ctx, selected.Query(), nil); err != nil {
 		return err

@@ -115,7 +115,7 @@ func (m *importer) summaryLines(counts string) []string {
 		lines = append(lines, "columns: "+render.SafeText(names))
 	}
 	if flags := m.chosenFlags(); len(flags) > 0 {
-		lines = append(lines, "flags that repeat these choices: "+render.SafeText(transfer.CommandLine(flags)))
+		lines = append(lines, "flags for these choices: "+render.SafeText(transfer.CommandLine(flags)))
 	}
 	return lines
 }

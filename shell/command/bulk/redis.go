@@ -25,7 +25,8 @@ import (
 // RedisVerbs bring data from Redis.
 func RedisVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_redis <address>", Short: "copy the strings and hashes of a running Redis, Valkey or Kvrocks into the table, and verify them",
+		Use:     "copy_redis <address>",
+		Short:   "copy the strings and hashes of a running Redis, Valkey or Kvrocks server into the table, and verify them",
 		Example: "copy_redis 10.0.0.5:6379\ncopy_redis 10.0.0.5:6379 --match 'session:*' --rate 20000 --cursor_file /tmp/redis.cursor",
 		Min:     1, Max: 1, Flags: copyRedisFlags, Run: runCopyRedis,
 		Copies: true, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
@@ -34,20 +35,21 @@ func RedisVerbs() []cli.Verb {
 
 func copyRedisFlags(f *pflag.FlagSet) {
 	f.Int("source_database", 0, "the database to copy")
-	f.String("match", "", "only the keys that match this pattern of SCAN, such as 'user:*'")
-	f.Bool("compare_only", false, "compare the table with the source, and write nothing")
-	f.Bool("remove_surplus", false, "delete the table's keys that the source lacks; with --match, only those that match")
-	f.Bool("keep_surplus", false, "let --compare_only accept keys that the source lacks, as a copy does")
-	f.String("surplus_file", "", "write the names of all keys that the source lacks to this file")
+	f.String("match", "", "copy only keys that match this SCAN pattern, such as 'user:*'")
+	f.Bool("compare_only", false, "compare the table with the source without writing anything")
+	f.Bool("remove_surplus", false,
+		"delete keys from the table that are not in the source; with --match, only keys that match")
+	f.Bool("keep_surplus", false, "with --compare_only: do not count keys that exist only in the table as differences")
+	f.String("surplus_file", "", "write the names of all keys that exist only in the table to this file")
 	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
-	f.String("source_user", "", "user of the source; default: its default user")
-	f.String("source_password_file", "", "file with the password for the source")
+	f.String("source_user", "", "user name for the source; default: the source's default user")
+	f.String("source_password_file", "", "file that contains the password for the source")
 	f.Bool("source_tls", false, "connect with TLS, and trust the system's certificates")
 	f.String("source_ca", "", "connect with TLS, and trust the certificates in this file")
-	f.String("source_tls_name", "", "name in the certificates of the source; default: the host of each server")
-	f.String("source_cert", "", "file with a client certificate for the source")
-	f.String("source_key", "", "file with the key of that certificate; default: the same file")
+	f.String("source_tls_name", "", "TLS name in the source's certificates; default: each server's host name")
+	f.String("source_cert", "", "file that contains a client certificate for the source")
+	f.String("source_key", "", "file that contains the private key of --source_cert; default: the certificate file")
 }
 
 // runCopyRedis copies the keys of each server of the source, and then reads them all again to compare them with the
@@ -99,7 +101,8 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 // prepare reads the flags and the cursor file, checks both ends, and returns the settings of the table.
 func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err error) {
 	if r.Session.Allow != nil {
-		return settings, cli.Usagef("copy_redis connects to other servers and reads files, which are out of reach here")
+		return settings,
+			cli.Usagef("copy_redis needs to connect to other servers and read files, which this session does not allow")
 	}
 	if r.source, err = redisSource(r.Run); err != nil {
 		return settings, err
@@ -112,7 +115,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 	}
 	if settings = optionalSettings(ctx, r.Run, r.table); settings.DefaultTTL > 0 && !r.FlagOn("compare_only") {
 		return settings, &cli.Refusal{Code: "DEFAULT_TTL", What: r.Verb + ": table " + cli.Quoted(r.table.Name()) + " has a default_ttl",
-			Cause: "the permanent keys would expire", Try: "envs del default_ttl, and set it again after the copy"}
+			Cause: "keys without an expiry would expire", Try: "run envs del default_ttl, and set it again after the copy"}
 	}
 	if err := r.loadCursor(); err != nil {
 		return settings, err
@@ -138,11 +141,12 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 func adviceOnSource(source *transfer.RedisSource, err error) string {
 	switch text := err.Error(); {
 	case strings.Contains(text, "NOAUTH") || strings.Contains(text, "WRONGPASS"):
-		return "--source_password_file and --source_user log in"
+		return "log in with --source_password_file and --source_user"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "--source_ca names the certificates to trust, and --source_tls_name the name in those of the source"
+		return "use --source_ca for the CA certificates to trust, and --source_tls_name for the name in the source's " +
+			"certificate"
 	case source.TLS == nil && !strings.HasPrefix(text, "dial"):
-		return "if the source needs TLS, give --source_tls or --source_ca; help copy_redis"
+		return "if the source needs TLS, use --source_tls or --source_ca; see help copy_redis"
 	}
 	return "help copy_redis"
 }
@@ -178,7 +182,7 @@ func (r *redisCopy) plan(copies bool) cli.Plan {
 	what := fmt.Sprintf("database %d of %s", r.source.Database, r.source.Address)
 	p := cli.Plan{Act: "compare " + what + " with table " + cli.Quoted(r.table.Name()), Radius: plural.Count(len(r.servers), "server")}
 	if r.keys > 0 {
-		p.Radius += " with " + plural.Count(r.keys, "key") + " in all"
+		p.Radius += " with " + plural.Count(r.keys, "key") + " in total"
 	}
 	if copies {
 		p.Act = "copy " + what + " into table " + cli.Quoted(r.table.Name())
@@ -194,22 +198,23 @@ func (r *redisCopy) plan(copies bool) cli.Plan {
 func (r *redisCopy) conclude() error {
 	verified := fmt.Sprintf("%s: %s verified", r.Verb, plural.Count(r.equal, "key"))
 	if r.different.Total() > 0 {
-		try := "stop the writers of the source, and copy again"
+		try := "stop all writes to the source, and copy again"
 		if r.FlagOn("compare_only") {
-			try = "if no client writes the table yet, leave out --compare_only, name a new --cursor_file, and copy again"
+			try = "if no client writes to the table yet, copy again without --compare_only and with a new --cursor_file"
 		} else if r.cursor.Verified {
-			try = "the cursor file is of a finished copy, so this run only compared; if no client writes the table yet, name a new --cursor_file, and copy again"
+			try = "the cursor file belongs to a finished copy, so this run only compared; if no client writes to the table " +
+				"yet, copy again with a new --cursor_file"
 		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
 			try += "; delete the cursor file first"
 		}
 		if r.refused.Counts[tooLarge] > 0 {
 			try = "raise the table's " + setting.MaxValueSize + " with envs set, and repeat the command"
 		}
-		what := fmt.Sprintf("%s, but %d not", verified, r.different.Total())
+		what := fmt.Sprintf("%s, but verification failed for %d", verified, r.different.Total())
 		if r.different.Counts[onlyInTable] > 0 {
 			what = fmt.Sprintf("%s: the table differs from the source in %s", r.Verb, plural.Count(r.different.Total(), "key"))
-			try += "; --surplus_file lists the keys that only the table has, --keep_surplus accepts them, " +
-				"and a copy with --remove_surplus deletes them"
+			try += "; for keys that exist only in the table, --surplus_file lists them, --keep_surplus accepts them, and a " +
+				"copy with --remove_surplus deletes them"
 		}
 		if r.left.Total() > 0 {
 			r.warnings = append(r.warnings, "left in the source: "+r.left.String())
@@ -228,7 +233,8 @@ func (r *redisCopy) conclude() error {
 	}
 	if r.left.Total() > 0 {
 		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed, What: fmt.Sprintf("%s, but %d left in the source", verified, r.left.Total()),
-			Cause: r.left.String(), Try: "Arion has only strings and hashes; move the other keys elsewhere, or choose keys with --match"}
+			Cause: r.left.String(),
+			Try:   "Arion supports only strings and hashes; move the other keys elsewhere, or exclude them with --match"}
 	}
 	return nil
 }
@@ -260,7 +266,8 @@ func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
 	}
 	s = transfer.RedisSource{Address: c.Text(0), User: c.FlagText("source_user"), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout}
 	if _, _, err := net.SplitHostPort(s.Address); err != nil || strings.ContainsAny(s.Address, "/@") {
-		return s, cli.Usagef("give the source as HOST:PORT, such as 10.0.0.5:6379; its password, database and TLS have flags of their own")
+		return s,
+			cli.Usagef("specify the source as HOST:PORT, such as 10.0.0.5:6379; use flags for the password, database and TLS")
 	}
 	if path := c.FlagText("source_password_file"); path != "" {
 		password, err := os.ReadFile(path)
@@ -291,7 +298,7 @@ func redisTLS(c *cli.Run) (*tls.Config, error) {
 			return nil, fmt.Errorf("--source_ca: %w", err)
 		}
 		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate in PEM form", authority)
+			return nil, fmt.Errorf("%s does not contain a PEM certificate", authority)
 		}
 	}
 	if cert+key != "" {

@@ -22,9 +22,9 @@ const expiryMargin = 5 * time.Second
 // The ways in which a key can differ.
 const (
 	missingKey  = "missing"
-	otherFields = "with other fields"
-	otherValue  = "with another value"
-	otherExpiry = "with another expiry"
+	otherFields = "with different fields"
+	otherValue  = "with a different value"
+	otherExpiry = "with a different expiry"
 )
 
 func (r *redisCopy) compareAll(ctx context.Context) error {

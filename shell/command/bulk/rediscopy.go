@@ -112,7 +112,8 @@ func (r *redisCopy) eachTablePage(ctx context.Context, visit func([]client.Row) 
 
 // sourceError marks a failure of the source, which the shell must not explain as one of its own cluster.
 func (r *redisCopy) sourceError(address string, err error) error {
-	return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": " + address + ": " + err.Error(), Try: "repeat the command; with --cursor_file it resumes"}
+	return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": " + address + ": " + err.Error(),
+		Try: "run the command again; with --cursor_file it resumes where it stopped"}
 }
 
 // keyVisitor works on some keys of a server, from which it may read more of them.

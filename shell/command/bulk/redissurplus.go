@@ -25,9 +25,10 @@ func (r *redisCopy) checkSurplusFlags() error {
 	switch {
 	case !r.FlagOn("remove_surplus"):
 	case r.FlagOn("compare_only") || r.FlagOn("keep_surplus"):
-		return cli.Usagef("--remove_surplus excludes --compare_only and --keep_surplus")
+		return cli.Usagef("--remove_surplus cannot be combined with --compare_only or --keep_surplus")
 	case r.cursor.Verified:
-		return cli.Usagef("the cursor file is of a finished copy, so --remove_surplus could delete what clients have written since; if none has, name a new --cursor_file")
+		return cli.Usagef("the cursor file belongs to a finished copy, so --remove_surplus could delete data that " +
+			"clients have written since; if no client has written, use a new --cursor_file")
 	}
 	return nil
 }
@@ -44,9 +45,9 @@ func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 		all += checked
 		return nil
 	})
-	p.Act += fmt.Sprintf(", and delete the table's keys that the source lacks, now %d of %d", surplus, all)
+	p.Act += fmt.Sprintf(", and delete the table's keys that are not in the source, currently %d of %d", surplus, all)
 	p.Object = r.table.Name()
-	p.Removes = cmp.Or(p.Removes, "the keys that only the table has are deleted")
+	p.Removes = cmp.Or(p.Removes, "keys that exist only in the table are deleted")
 	p.Lost = 2*surplus > all
 	return err
 }
@@ -101,10 +102,10 @@ func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, 
 		servers = append(servers, server)
 		if err := server.CheckIntact(r.runIDs[i]); err != nil && r.FlagOn("remove_surplus") {
 			return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": no surplus key was removed",
-				Cause: address + ": " + err.Error(), Try: "check that the source has all its keys, and repeat the command"}
+				Cause: address + ": " + err.Error(), Try: "check that the source has not lost any keys, and repeat the command"}
 		}
 	}
-	bar := r.Progress("keys of the table checked")
+	bar := r.Progress("table keys checked")
 	defer bar.End()
 	var last []byte
 	return r.eachTablePage(ctx, func(rows []client.Row) (bool, error) {
@@ -147,7 +148,8 @@ func (r *redisCopy) lackedBy(servers []*transfer.RedisServer, names [][]byte) (a
 		names = elsewhere
 	}
 	if len(names) > 0 {
-		return nil, r.sourceError(r.source.Address, fmt.Errorf("no server answers for the key %.60q, because the cluster has changed", names[0]))
+		return nil, r.sourceError(r.source.Address,
+			fmt.Errorf("no server owns the key %.60q, because the source cluster's topology has changed", names[0]))
 	}
 	return all, nil
 }
