@@ -187,7 +187,7 @@ func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
 }
 
 // inputFormat returns the format given by --format, or "" if the format should be detected from the file. An
-// explicit JSON format also sets o.Plain, so that JSON values are imported without conversion.
+// explicit JSON format also sets o.Plain, so that DynamoDB and MongoDB type wrappers are imported unchanged.
 func inputFormat(c *cli.Run, o *transfer.Options) (transfer.Format, error) {
 	if !c.Flags.Changed("format") {
 		return "", nil

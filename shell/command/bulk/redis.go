@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// RedisVerbs bring data from Redis.
+// RedisVerbs returns the command that copies data from Redis.
 func RedisVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "copy_redis <address>",
@@ -52,8 +52,8 @@ func copyRedisFlags(f *pflag.FlagSet) {
 	f.String("source_key", "", "file that contains the private key of --source_cert; default: the certificate file")
 }
 
-// runCopyRedis copies the keys of each server of the source, and then reads them all again to compare them with the
-// table. Keys that are left or differ do not stop it, but make it fail at the end.
+// runCopyRedis copies the keys of each source server, and then reads them all again to compare them with the
+// table. Keys that cannot be copied or that differ do not stop the copy, but the command fails at the end.
 func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	r := &redisCopy{Run: c, pace: c.Pace()}
 	settings, err := r.prepare(ctx)
@@ -98,7 +98,8 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// prepare reads the flags and the cursor file, checks both ends, and returns the settings of the table.
+// prepare parses the flags, loads the cursor file, validates the source and the target table, and returns the
+// table's settings.
 func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err error) {
 	if r.Session.Allow != nil {
 		return settings,
@@ -120,7 +121,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 	if err := r.loadCursor(); err != nil {
 		return settings, err
 	}
-	if len(r.cursor.Servers) == 0 || r.cursor.Verified || r.FlagOn("compare_only") { // no copy resumes
+	if len(r.cursor.Servers) == 0 || r.cursor.Verified || r.FlagOn("compare_only") { // this run does not resume a copy
 		r.cursor.TableNumber = 0
 	}
 	if err := r.KeepTable(ctx, r.table, &r.cursor.TableNumber); err != nil {
@@ -151,7 +152,7 @@ func adviceOnSource(source *transfer.RedisSource, err error) string {
 	return "help copy_redis"
 }
 
-// survey finds the servers of the source, and how many keys they have.
+// survey discovers the source's servers and counts their keys.
 func (r *redisCopy) survey(ctx context.Context) (err error) {
 	if r.servers, err = r.source.Servers(ctx); err != nil {
 		return err
@@ -169,7 +170,8 @@ func (r *redisCopy) survey(ctx context.Context) (err error) {
 		server.Close()
 	}
 	r.keys = keys[r.source.Database]
-	chosen := r.Flags.Changed("source_database") && r.keys > 0 // an empty one may be a mistake
+	// still warn if the chosen database is empty, which may be a mistake
+	chosen := r.Flags.Changed("source_database") && r.keys > 0
 	for _, database := range slices.Sorted(maps.Keys(keys)) {
 		if keys[database] > 0 && database != r.source.Database && !chosen {
 			r.warnings = append(r.warnings, fmt.Sprintf("database %d has %s; --source_database %[1]d copies it", database, plural.Count(keys[database], "key")))
@@ -194,7 +196,8 @@ func (r *redisCopy) plan(copies bool) cli.Plan {
 	return p
 }
 
-// conclude returns the error of a copy that has run to its end but has not brought everything.
+// conclude records the result of a copy that has run to completion. It returns an error if any keys differ or
+// could not be copied.
 func (r *redisCopy) conclude() error {
 	verified := fmt.Sprintf("%s: %s verified", r.Verb, plural.Count(r.equal, "key"))
 	if r.different.Total() > 0 {
@@ -258,8 +261,8 @@ func (r *redisCopy) summary() render.Summary {
 	return render.Summary{Text: text, Fields: fields}
 }
 
-// redisSource reads the flags that describe the source. The password comes from a file, which keeps it out of the
-// history and the process list.
+// redisSource parses the flags that describe the source. The password is read from a file to keep it out of
+// the shell history and the process list.
 func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
 	if err := c.RefuseEmpty("match", "cursor_file", "surplus_file", "source_user", "source_password_file", "source_ca", "source_cert", "source_key"); err != nil {
 		return s, err
@@ -285,7 +288,7 @@ func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
 	return s, nil
 }
 
-// redisTLS returns nil if no flag asks for TLS.
+// redisTLS returns the TLS configuration for the source, or nil if no TLS flag is set.
 func redisTLS(c *cli.Run) (*tls.Config, error) {
 	authority, name, cert, key := c.FlagText("source_ca"), c.FlagText("source_tls_name"), c.FlagText("source_cert"), c.FlagText("source_key")
 	if !c.FlagOn("source_tls") && authority+name+cert+key == "" {

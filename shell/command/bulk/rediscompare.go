@@ -12,14 +12,14 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// The comparison reads every key of the source again, and the records under that hash key. They must have the same
-// fields, values and expiry times.
+// This file verifies a Redis copy. It reads every key of the source again, together with the table's records
+// under that hash key, and checks that both have the same fields, values and expiry times.
 
-// expiryMargin allows for rounding to seconds, and for the time that the reply with a TTL has taken. A record that
-// expires within it may be missing on either side.
+// expiryMargin is the tolerance for comparing expiry times. It covers rounding to seconds and the latency of
+// the reply that carried the TTL. A record that expires within the margin may be missing on either side.
 const expiryMargin = 5 * time.Second
 
-// The ways in which a key can differ.
+// The ways in which a key can differ between the source and the table.
 const (
 	missingKey  = "missing"
 	otherFields = "with different fields"
@@ -34,7 +34,7 @@ func (r *redisCopy) compareAll(ctx context.Context) error {
 	return r.findSurplus(ctx)
 }
 
-// visitAll reads the whole source, without a cursor file.
+// visitAll calls visit for all keys of the source. It neither uses nor updates the cursor file.
 func (r *redisCopy) visitAll(ctx context.Context, unit string, visit keyVisitor) error {
 	r.startProgress(unit, 0)
 	defer r.bar.End()
@@ -46,7 +46,8 @@ func (r *redisCopy) visitAll(ctx context.Context, unit string, visit keyVisitor)
 	return nil
 }
 
-// preview returns the notes of a dry run: the keys of other types, and those that only the table has.
+// preview returns the notes for a dry run, which list the keys of unsupported types and the keys that exist
+// only in the table.
 func (r *redisCopy) preview(ctx context.Context) (notes []string, err error) {
 	r.source.TypesOnly = true
 	err = r.visitAll(ctx, "keys checked", func(ctx context.Context, _ *transfer.RedisServer, keys []transfer.RedisKey) error {
@@ -109,15 +110,16 @@ func (r *redisCopy) scanKey(k *transfer.RedisKey) *client.Scanner {
 	return r.table.Scan(k.Name, client.Range{}, client.ScanOptions{Expiry: true, NoPrefetch: true})
 }
 
-// compareSmall returns how the table differs from a key that was read whole, or "".
+// compareSmall compares the table with a key whose fields have all been read. It returns the kind of
+// difference, or "" if there is none.
 func (r *redisCopy) compareSmall(ctx context.Context, k *transfer.RedisKey) (string, error) {
-	if len(k.Name) == 0 { // it cannot be scanned
+	if len(k.Name) == 0 { // an empty hash key cannot be scanned
 		return r.compareNameless(ctx, k)
 	}
 	var rows []client.Row
 	err := r.eachPage(ctx, r.scanKey(k), func(page []client.Row) (bool, error) {
 		rows = append(rows, page...)
-		return len(rows) <= 2*len(k.Records), nil // more are a difference anyway
+		return len(rows) <= 2*len(k.Records), nil // stop early: this many rows already prove a difference
 	})
 	return r.differenceOf(k.Records, rows), err
 }
@@ -130,8 +132,9 @@ func (r *redisCopy) compareNameless(ctx context.Context, k *transfer.RedisKey) (
 	return r.differenceOf(k.Records, []client.Row{{Value: found.Value, Expires: found.Expires}}), err
 }
 
-// compareLarge is compareSmall for a hash of any size. It asks the source for each page of the table's fields. If it
-// has them all, and no more than that, they are the same.
+// compareLarge is like compareSmall, but works for a hash of any size. For each page of the table's fields,
+// it fetches the same fields from the source. The hashes are equal if all those fields match and both sides
+// have the same number of fields.
 func (r *redisCopy) compareLarge(ctx context.Context, server *transfer.RedisServer, k *transfer.RedisKey) (difference string, err error) {
 	var have, want int64
 	err = r.eachPage(ctx, r.scanKey(k), func(rows []client.Row) (bool, error) {
@@ -160,7 +163,8 @@ func (r *redisCopy) expiresSoon(t time.Time) bool {
 	return !t.IsZero() && t.Sub(r.source.Now()) < expiryMargin
 }
 
-// differenceOf compares the records of one key with the rows of the table.
+// differenceOf compares the source records of one key with the table's rows. It returns the kind of
+// difference, or "" if there is none.
 func (r *redisCopy) differenceOf(records []transfer.Record, rows []client.Row) string {
 	have := make(map[string]*client.Row, len(rows))
 	for i := range rows {

@@ -17,48 +17,50 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// redisCopy is one run of copy_redis.
+// redisCopy holds the state of one run of copy_redis.
 type redisCopy struct {
 	*cli.Run
 	source  transfer.RedisSource
 	servers []string
-	runIDs  []string // of the servers at the start
-	keys    int64    // that the source says it has; 0 if it does not tell
+	runIDs  []string // run IDs of the servers when the command started
+	keys    int64    // number of keys reported by the source; 0 if unknown
 	table   *client.Table
 	write   importTarget
-	// replaces says that the table had records at the start, so that each key has to be cleared before it is written.
+	// replaces is set if the table was not empty at the start. Each key must then be cleared before it is
+	// written.
 	replaces bool
 	cursor   redisCursor
-	saved    time.Time // when the cursor was
+	saved    time.Time // when the cursor was last saved
 	pace     cli.Pace
 	bar      *cli.Progress
 	expiry   expiryRules
 	warnings []string
 
-	written                  int64 // records
-	equal                    int64 // keys
+	written                  int64 // number of records written
+	equal                    int64 // number of keys verified
 	refused, left, different transfer.KeyTally
 	surplus                  transfer.KeyTally // see findSurplus
 }
 
-// redisCursor is the content of the cursor file. It stays after success, so that repeating the command only compares,
-// and never overwrites what clients have written since.
+// redisCursor is the saved progress of copy_redis. The cursor file is kept after a successful copy, so that
+// repeating the command only compares, and never overwrites data that clients have written since.
 type redisCursor struct {
-	Copy        string `json:"copy"` // what is copied where
+	Copy        string `json:"copy"` // identifies the source and target
 	TableNumber int64  `json:"table_number,omitempty"`
-	// Servers has the next cursor of SCAN for each server that has been begun, or scanDone. The key changes when the
-	// server restarts or is replaced, and its keys are then copied again.
+	// Servers maps each server whose scan has started to its next SCAN cursor, or to scanDone. The map key
+	// includes the server's run ID, so a server that has restarted or been replaced is copied again from the
+	// beginning.
 	Servers  map[string]string `json:"servers"`
-	Keys     int64             `json:"keys"` // that have been read
+	Keys     int64             `json:"keys"` // number of keys read so far
 	Copied   bool              `json:"copied"`
 	Verified bool              `json:"verified"`
 }
 
 const (
 	scanDone = "done"
-	// saveEvery spaces out the writes of the cursor file, each of which waits for the disk.
+	// saveEvery is the minimum interval between writes of the cursor file, since each write syncs to disk.
 	saveEvery = time.Second
-	// keysAtOnce is how many keys are cleared or compared concurrently.
+	// keysAtOnce is the number of keys that are cleared or compared concurrently.
 	keysAtOnce = 64
 )
 
@@ -79,7 +81,7 @@ func (r *redisCopy) saveCursor() error {
 	return cli.WriteCursor(r.FlagText("cursor_file"), r.cursor)
 }
 
-// eachPage passes the pages of a scan of the table to visit, until that returns false.
+// eachPage calls visit with each page of the scanner s, until visit returns false or the scan ends.
 func (r *redisCopy) eachPage(ctx context.Context, s *client.Scanner, visit func([]client.Row) (bool, error)) error {
 	defer s.Close()
 	for more := true; more; {
@@ -101,7 +103,7 @@ func (r *redisCopy) eachPage(ctx context.Context, s *client.Scanner, visit func(
 	return nil
 }
 
-// eachTablePage is eachPage for the keys of the whole table.
+// eachTablePage is like eachPage, but scans the keys of the whole table, without values.
 func (r *redisCopy) eachTablePage(ctx context.Context, visit func([]client.Row) (bool, error)) error {
 	scanners, err := r.table.UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true, Expiry: true})
 	if err != nil {
@@ -110,16 +112,19 @@ func (r *redisCopy) eachTablePage(ctx context.Context, visit func([]client.Row) 
 	return r.eachPage(ctx, scanners[0], visit)
 }
 
-// sourceError marks a failure of the source, which the shell must not explain as one of its own cluster.
+// sourceError converts an error from the source to a Refusal, so that the shell does not report it as a
+// failure of the Arion cluster.
 func (r *redisCopy) sourceError(address string, err error) error {
 	return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": " + address + ": " + err.Error(),
 		Try: "run the command again; with --cursor_file it resumes where it stopped"}
 }
 
-// keyVisitor works on some keys of a server, from which it may read more of them.
+// A keyVisitor processes a batch of keys from a source server. It may use server to read the remaining fields
+// of large keys.
 type keyVisitor func(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) error
 
-// scanServer visits the keys of a server from its cursor on. It updates that after each page, and then calls progressed.
+// scanServer calls visit for the keys of one source server, starting at the server's entry in cursors. After
+// each page it updates that entry and then calls progressed.
 func (r *redisCopy) scanServer(ctx context.Context, address string, cursors map[string]string, visit keyVisitor, progressed func(keys int) error) error {
 	server, err := r.source.Open(ctx, address)
 	if err != nil {
@@ -158,7 +163,7 @@ func (r *redisCopy) startProgress(unit string, done int64) {
 	r.bar.Done, r.bar.Resumed = done, done
 }
 
-// keepPace waits until so many more records may be read.
+// keepPace waits until the rate limit allows the given number of records to be read.
 func (r *redisCopy) keepPace(ctx context.Context, records int) error {
 	return cli.Sleep(ctx, r.pace.Wait(records))
 }
@@ -167,7 +172,7 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 	if len(r.cursor.Servers) == 0 {
 		r.cursor.Servers, r.cursor.Keys = map[string]string{}, 0
 	}
-	if err := r.saveCursor(); err != nil { // a file that cannot be written should fail before the work
+	if err := r.saveCursor(); err != nil { // fail early if the cursor file is not writable
 		return err
 	}
 	r.startProgress("keys copied", r.cursor.Keys)
@@ -187,10 +192,11 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 	return cmp.Or(err, r.saveCursor())
 }
 
-// copyKeys copies each key whole or not at all, since clients would take a part of a hash for all of it.
+// copyKeys copies each key either completely or not at all, because clients would mistake a partial hash for
+// a complete one.
 func (r *redisCopy) copyKeys(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) (err error) {
 	var records []transfer.Record
-	var replaced [][]byte // so that no field outlives its deletion in the source
+	var replaced [][]byte // cleared first, so that fields deleted in the source do not survive
 	for _, k := range keys {
 		if records = append(records, k.Records...); r.replaces && k.IsCopied() {
 			replaced = append(replaced, k.Name)
@@ -227,19 +233,19 @@ func (r *redisCopy) copyKeys(ctx context.Context, server *transfer.RedisServer, 
 	return r.clear(ctx, spoilt)
 }
 
-// keyOutcome is what has become of the records of a key.
+// keyOutcome is the result of writing the records of one key.
 type keyOutcome struct {
 	written int64
-	refusal string // why the table has refused one; empty = it has taken all
+	refusal string // why the table rejected a record; empty if it accepted all
 }
 
-// clear deletes the records that the table has under the hash keys.
+// clear deletes all of the table's records under the given hash keys.
 func (r *redisCopy) clear(ctx context.Context, hashKeys [][]byte) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(keysAtOnce)
 	for _, name := range hashKeys {
 		group.Go(func() error {
-			if len(name) == 0 { // it can only be a string, and has no range
+			if len(name) == 0 { // an empty key can only be a string, and does not support range deletes
 				return r.table.Del(ctx, nil, nil)
 			}
 			_, err := r.table.DelRange(ctx, name, client.Range{})
@@ -249,10 +255,10 @@ func (r *redisCopy) clear(ctx context.Context, hashKeys [][]byte) error {
 	return group.Wait()
 }
 
-// tooLarge is why the table refuses a value.
+// tooLarge is the rejection reason for a value that exceeds the table's size limit.
 const tooLarge = "larger than " + setting.MaxValueSize
 
-// copyBatch is how many records are written at once.
+// copyBatch is the number of records written per batch.
 const copyBatch = 2000
 
 func (r *redisCopy) store(ctx context.Context, records []transfer.Record, outcomes map[string]keyOutcome) error {

@@ -14,13 +14,15 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// A key is surplus if the table has it, it fits --match, and the source has no string or hash of that name. Usually the
-// source has deleted it since an earlier copy. The source is asked for each key of the table, so no list of keys is
-// held in memory, and nothing is removed without a definite answer.
+// A key is surplus if it exists in the table and matches --match, but the source has no string or hash of
+// that name. Usually it has been deleted from the source since an earlier copy. Each of the table's keys is
+// looked up in the source, so no list of keys is held in memory, and a key is removed only after the source
+// confirms that it does not exist.
 
 const onlyInTable = "only in the table"
 
-// checkSurplusFlags refuses a removal that contradicts another flag, or could hit what clients have written.
+// checkSurplusFlags rejects --remove_surplus if it conflicts with another flag, or if it could delete data
+// that clients have written since the copy.
 func (r *redisCopy) checkSurplusFlags() error {
 	switch {
 	case !r.FlagOn("remove_surplus"):
@@ -33,8 +35,8 @@ func (r *redisCopy) checkSurplusFlags() error {
 	return nil
 }
 
-// planRemoval adds to a plan what --remove_surplus would delete now. If that is most of the table's keys, the source
-// may be the wrong one, so scripts need --yes too.
+// planRemoval adds the number of keys that --remove_surplus would delete to p. If they are more than half of
+// the table's keys, the user may have named the wrong source, so even scripts must confirm with --yes.
 func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	if !r.FlagOn("remove_surplus") {
 		return nil
@@ -52,8 +54,8 @@ func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	return err
 }
 
-// findSurplus counts the surplus keys, and lists or removes them if asked to. They are a difference only under
-// --compare_only: a copy may be one of several into the same table.
+// findSurplus counts the surplus keys, and lists or removes them if the flags request it. They count as
+// differences only with --compare_only, because several sources may be copied into the same table.
 func (r *redisCopy) findSurplus(ctx context.Context) error {
 	list, err := createOutput(cmp.Or(r.FlagText("surplus_file"), os.DevNull), true)
 	if err != nil {
@@ -83,10 +85,11 @@ func (r *redisCopy) findSurplus(ctx context.Context) error {
 	if err != nil && !removing {
 		return err
 	}
-	return cmp.Or(err, list.commit()) // it names what was deleted, also after a failure
+	return cmp.Or(err, list.commit()) // keep the list of deleted keys even after a failure
 }
 
-// eachSurplus passes the surplus keys to visit, some at a time, with the number of keys among which they were found.
+// eachSurplus scans the table and calls visit for each page, passing the surplus keys and the number of keys
+// checked.
 func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, checked int) error) error {
 	var servers []*transfer.RedisServer
 	defer func() {
@@ -129,15 +132,17 @@ func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, 
 	})
 }
 
-// belongsInSource reports whether the source must have the key of a row.
+// belongsInSource reports whether the row's key is expected to exist in the source.
 func (r *redisCopy) belongsInSource(row *client.Row) bool {
-	if r.expiresSoon(row.Expires) || len(row.HashKey) == 0 && len(row.SortKey) > 0 { // no copy writes the latter
+	// a copy never writes a sort key under an empty hash key
+	if r.expiresSoon(row.Expires) || len(row.HashKey) == 0 && len(row.SortKey) > 0 {
 		return false
 	}
 	return r.source.Match == "" || glob.Match([]byte(r.source.Match), row.HashKey)
 }
 
-// lackedBy asks one server after the other, until each key has reached the one that is responsible for it.
+// lackedBy returns the names that do not exist in the source. It queries the servers in turn, until each name
+// has been checked by the server that owns it.
 func (r *redisCopy) lackedBy(servers []*transfer.RedisServer, names [][]byte) (all [][]byte, _ error) {
 	for i, server := range servers {
 		lacked, elsewhere, err := server.Lacks(names)
@@ -154,7 +159,8 @@ func (r *redisCopy) lackedBy(servers []*transfer.RedisServer, names [][]byte) (a
 	return all, nil
 }
 
-// surplusWarnings names the surplus keys that do not make the command fail.
+// surplusWarnings returns a warning that lists the surplus keys that were kept or removed without failing the
+// command.
 func (r *redisCopy) surplusWarnings() []string {
 	switch {
 	case r.surplus.Total() == 0:

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// scanRecords passes the values of a table to wantsMore, until that returns false or the table ends.
+// scanRecords calls wantsMore with each value in the table, until wantsMore returns false or the scan ends.
 func scanRecords(ctx context.Context, t *client.Table, o client.ScanOptions, wantsMore func([]byte) bool) error {
 	scanners, err := t.UnorderedScanners(ctx, 1, o)
 	if err != nil {
@@ -26,7 +26,7 @@ func scanRecords(ctx context.Context, t *client.Table, o client.ScanOptions, wan
 	}
 }
 
-// hasRecords reports whether a table has any record.
+// hasRecords reports whether t contains at least one record.
 func hasRecords(ctx context.Context, t *client.Table) (found bool, err error) {
 	err = scanRecords(ctx, t, client.ScanOptions{NoValue: true}, func([]byte) bool {
 		found = true
