@@ -31,22 +31,25 @@ import (
 // Verbs returns the commands that follow the changes of a table.
 func Verbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "changes [table]", Short: "print each change of a table as a line of JSON, until you press q",
+		Use: "changes [table]", Short: "print each change to a table as a line of JSON, until you press q",
 		Example: "changes temp -n 1 --copy\nchanges temp --copy --to /tmp/temp.changes -n 1",
 		Max:     1, Flags: changesFlags, Run: runChanges, Related: []string{"envs set", "export"},
 	}}
 }
 
 func changesFlags(f *pflag.FlagSet) {
-	f.String("to", cli.StdStream, "where the lines go: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file or subject resumes where the last run ended")
-	f.String("cursor_file", "", "file that records the progress; default: beside the output file")
-	f.Bool("follow", false, "run until you press q or Ctrl-C, which is the default without --count")
-	f.Bool("copy", false, "begin with a copy of all existing records")
+	f.String("to", cli.StdStream, "destination: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file "+
+		"or subject resumes where the last run stopped")
+	f.String("cursor_file", "", "file that records the progress; default: next to the output file")
+	f.Bool("follow", false, "run until you press q or Ctrl-C; this is the default without --count")
+	f.Bool("copy", false, "start with a copy of all existing records")
 	f.Bool("in_order", false, "with --copy: keep each record's versions in order, even if the copy is resumed")
-	f.Bool("details", false, "add old values and expiries, if the table has changes.old_values or changes.expiries")
-	f.IntP("count", "n", 0, "stop after this many changes, or with a cursor file at the end of their page; 0 = never")
+	f.Bool("details", false,
+		"include old values and expiry events, if the table has changes.old_values or changes.expiries")
+	f.IntP("count", "n", 0,
+		"stop after this many changes, or at the end of that page if a cursor file is used; 0 = no limit")
 	cli.WhereFlags(f)
-	f.Bool("departures", false, "with --where: add the puts by which a record stops matching; implies --details")
+	f.Bool("departures", false, "with --where: also include puts that make a record stop matching; implies --details")
 	natsFlags(f)
 }
 
@@ -109,8 +112,9 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 		Filter: where.String(), Departures: departures, InOrder: c.FlagOn("in_order"),
 	})
 	if errors.Is(err, client.ErrDisabled) {
-		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " keeps no changes",
-			Try: "envs set " + setting.KeepChanges + " 86400, which keeps them for a day"}
+		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) +
+			" does not have a change feed",
+			Try: "envs set " + setting.KeepChanges + " 86400, which retains changes for one day"}
 	}
 	if err != nil {
 		return err
@@ -193,7 +197,7 @@ func openSink(c *cli.Run, to string, from followed) (sink, error) {
 		return &fileSink{out: bufio.NewWriter(c.Session.Printer.Out)}, nil
 	}
 	if info, err := os.Stat(to); err == nil && info.Size() > 0 && from.File != filepath.Base(to) {
-		return nil, fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
+		return nil, fmt.Errorf("%s exists, but there is no matching cursor file", to)
 	}
 	f, err := cli.ReopenAt(to, os.O_CREATE, from.Bytes)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-const starts = "now, oldest (the oldest change that is kept) or copy (all existing records)"
+const starts = "now, oldest (the oldest retained change) or copy (all existing records)"
 
 func addStartFlag(f *pflag.FlagSet, name string, preset client.GroupStart, purpose string) {
 	f.String(name, string(preset), purpose+": "+starts)
@@ -31,25 +31,25 @@ func GroupVerbs() []cli.Verb {
 		Example: "group list\ngroup list -o wide",
 		Max:     1, Run: listGroups, Related: []string{"group reset", "group delete", "changes"},
 	}, {
-		Use: "group create <name>", Short: "create a consumer group before its workers run, unless it exists",
+		Use: "group create <name>", Short: "create a consumer group before its workers start, unless it already exists",
 		Example: "group create mailer\ngroup create search --start copy",
 		Min:     1, Max: 1, Changes: true, Run: createGroup, Related: []string{"group list"},
 		Flags: func(f *pflag.FlagSet) {
-			addStartFlag(f, "start", client.StartNow, "where it begins")
-			f.String("owner", "", "the only user whose workers may join; default: any reader's may")
+			addStartFlag(f, "start", client.StartNow, "starting position")
+			f.String("owner", "", "only this user's workers may join the group; default: any user who can read the table")
 		},
 	}, {
-		Use: "group owner <name> [user]", Short: "give a consumer group to a user, whose workers alone may join it",
+		Use: "group owner <name> [user]", Short: "set the owner of a consumer group; only the owner's workers may join it",
 		Example: "group owner mailer mail-service\ngroup owner mailer --none",
 		Min:     1, Max: 2, Changes: true, Run: setGroupOwner, Related: []string{"group list"},
 		Flags: func(f *pflag.FlagSet) { f.Bool("none", false, "remove the owner") },
 	}, {
-		Use: "group reset <name>", Short: "move a consumer group to a new beginning",
+		Use: "group reset <name>", Short: "reset a consumer group to a new position in the change feed",
 		Example: "group reset mailer --to now --yes\ngroup reset search --to copy --yes",
 		Min:     1, Max: 1, Changes: true, Run: resetGroup, Related: []string{"group list"},
-		Flags: func(f *pflag.FlagSet) { addStartFlag(f, "to", "", "where it goes on") },
+		Flags: func(f *pflag.FlagSet) { addStartFlag(f, "to", "", "new position") },
 	}, {
-		Use: "group delete <name>", Short: "delete a consumer group, which ends its workers",
+		Use: "group delete <name>", Short: "delete a consumer group and stop its workers",
 		Example: "group delete mailer --yes\ngroup delete search --yes",
 		Min:     1, Max: 1, Changes: true, Run: deleteGroup, Related: []string{"group list"},
 	}}
@@ -72,7 +72,7 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 	c.Columns("group", "state", "workers", "lag_seconds", "+shares", "+failure", "+owner", "+fenced_commits")
 	var warnings []string
 	for _, g := range groups {
-		const hidden = "a change fails; the shell shows which"
+		const hidden = "a change cannot be processed; use the shell to see which one"
 		if c.Session.HideKeys && g.LeftWith != "" {
 			g.LeftWith = hidden
 		}
@@ -96,8 +96,8 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 }
 
 var adviceByState = map[string]string{
-	"lost":    "changes that it needs are no longer kept; group reset --to copy lets it go on",
-	"stalled": "a worker has not advanced for a minute; it hangs, or outlasts its lease (see -o wide)",
+	"lost":    "changes that the group needs are no longer retained; run group reset --to copy to restart it",
+	"stalled": "a worker has made no progress for a minute; it is stuck, or takes longer than its lease (see -o wide)",
 }
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
@@ -117,7 +117,8 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
 		groups, _ := t.Groups(ctx) // it serves only the warning; CreateGroup reports what is wrong
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
-			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) + " exists already and keeps its place; group reset moves it"})
+			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) +
+				" already exists and keeps its position; use group reset to change the position"})
 		}
 		if c.Flags.Changed("owner") {
 			return t.CreateGroupFor(ctx, c.Text(0), c.FlagText("owner"), start)
@@ -129,9 +130,9 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 func setGroupOwner(ctx context.Context, c *cli.Run) error {
 	name, owner := c.Text(0), c.Optional(1, "")
 	if (owner == "") != c.FlagOn("none") {
-		return cli.Usagef("give either a user or --none")
+		return cli.Usagef("specify either a user or --none")
 	}
-	plan := cli.Plan{Act: "give the consumer group " + cli.Quoted(name) + " to " + cmp.Or(owner, "nobody")}
+	plan := cli.Plan{Act: "set the owner of the consumer group " + cli.Quoted(name) + " to " + cmp.Or(owner, "nobody")}
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
 		return t.SetGroupOwner(ctx, name, owner)
 	})
@@ -179,7 +180,8 @@ func carryOut(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Co
 	case errors.Is(err, client.ErrGroupNotFound):
 		return noGroup(c)
 	case errors.Is(err, client.ErrDisabled):
-		return &cli.Refusal{Code: "DISABLED", Exit: cli.ExitRefused, What: err.Error(), Try: "envs get shows what is switched off; envs set changes.keep 86400 turns the feed on"}
+		return &cli.Refusal{Code: "DISABLED", Exit: cli.ExitRefused, What: err.Error(),
+			Try: "run envs get to see what is disabled; envs set changes.keep 86400 enables the change feed"}
 	case err != nil:
 		return err
 	}

@@ -107,7 +107,7 @@ func (s *natsSink) awaitConnection(ctx context.Context) {
 	if !s.endless || !s.conn.IsReconnecting() {
 		return
 	}
-	s.say("lost the connection to NATS; waiting for the server to return")
+	s.say("lost the connection to NATS; waiting to reconnect")
 	for s.conn.IsReconnecting() && ctx.Err() == nil {
 		select {
 		case <-time.After(natsPoll):
@@ -136,8 +136,10 @@ func (s *natsSink) send(ctx context.Context, m *natsMessage) (err error) {
 func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit string) (err error) {
 	if !s.omitLarge || m.omitted {
 		return &cli.Refusal{Code: "TOO_LARGE", Exit: cli.ExitFailed,
-			What: fmt.Sprintf("the change of hash key %.64q, sort key %.64q makes a message of %d bytes, beyond %s", m.change.HashKey, m.change.SortKey, len(m.line), limit),
-			Try:  "raise that limit, or add --omit_large to send such changes without their values; the next run goes on from here"}
+			What: fmt.Sprintf("the change to hash key %.64q, sort key %.64q needs a message of %d bytes, which exceeds %s",
+				m.change.HashKey, m.change.SortKey, len(m.line), limit),
+			Try: "raise that limit, or add --omit_large to send such changes without their values; the next run resumes " +
+				"at this change"}
 	}
 	if m.line, err = transfer.ChangeLineWithoutValue(&m.change); err != nil {
 		return err
@@ -179,7 +181,7 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 			time.Sleep(time.Until(m.sentAt.Add(natsPause)))
 			err = s.send(ctx, m)
 		default:
-			err = fmt.Errorf("the stream for subject %s has not taken a change: %w", s.subject, err)
+			err = fmt.Errorf("cannot publish a change to the stream for subject %s: %w", s.subject, err)
 		}
 		if err != nil {
 			return err

@@ -16,10 +16,10 @@ import (
 var natsFiles = []string{"nats_creds", "nats_nkey", "nats_ca", "nats_cert", "nats_key"}
 
 func natsFlags(f *pflag.FlagSet) {
-	f.Bool("omit_large", false, "to NATS: send a change that is too large without its value, instead of stopping")
+	f.Bool("omit_large", false, "NATS only: if a change is too large, send it without its value instead of stopping")
 	f.String("nats_creds", "", "credentials file of a NATS user")
-	f.String("nats_nkey", "", "file with the NKey seed of a NATS user")
-	f.String("nats_ca", "", "certificates of the authority that signed the NATS server's; turns TLS on")
+	f.String("nats_nkey", "", "file that contains the NKey seed of a NATS user")
+	f.String("nats_ca", "", "CA certificates for verifying the NATS server; enables TLS")
 	f.String("nats_cert", "", "client certificate for NATS")
 	f.String("nats_key", "", "private key of --nats_cert")
 }
@@ -32,7 +32,7 @@ func isNATS(to string) bool {
 func refuseNATSFlags(c *cli.Run) error {
 	for _, name := range append([]string{"omit_large"}, natsFiles...) {
 		if c.Flags.Changed(name) {
-			return cli.Usagef("--" + name + " goes with --to nats://HOST:PORT/SUBJECT")
+			return cli.Usagef("--" + name + " needs --to nats://HOST:PORT/SUBJECT")
 		}
 	}
 	return nil
@@ -46,7 +46,7 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 	var options []nats.Option
 	switch creds, seed := c.FlagText("nats_creds"), c.FlagText("nats_nkey"); {
 	case creds != "" && seed != "":
-		return nil, cli.Usagef("--nats_creds and --nats_nkey exclude each other")
+		return nil, cli.Usagef("--nats_creds and --nats_nkey cannot be combined")
 	case creds != "":
 		options = append(options, nats.UserCredentials(creds))
 	case seed != "":
@@ -61,7 +61,7 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 	}
 	switch cert, key := c.FlagText("nats_cert"), c.FlagText("nats_key"); {
 	case (cert == "") != (key == ""):
-		return nil, cli.Usagef("--nats_cert and --nats_key go together")
+		return nil, cli.Usagef("--nats_cert and --nats_key must be used together")
 	case cert != "":
 		options = append(options, nats.ClientCert(cert, key))
 	}
@@ -83,7 +83,7 @@ func openNATS(to string, options ...nats.Option) (*natsSink, error) {
 		subject, u.Path = strings.Trim(u.Path, "/"), ""
 	}
 	if subject == "" {
-		return nil, cli.Usagef("--to names no subject: nats://HOST:PORT/SUBJECT")
+		return nil, cli.Usagef("--to has no subject; use nats://HOST:PORT/SUBJECT")
 	}
 	// Frequent pings detect a dead connection before a message has used up its attempts.
 	options = append(options, nats.Name("arion changes"), nats.Timeout(natsTimeout), nats.PingInterval(natsTimeout),
