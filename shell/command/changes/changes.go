@@ -22,13 +22,12 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// The changes verb copies a table's change feed to a sink and checkpoints its position in a cursor
-// file. The sink is always made durable before the cursor is written, so a restart can repeat
-// changes but not skip any. A file sink is truncated on restart to the length saved with the
-// cursor, and the NATS sink relies on message IDs for deduplication. A consumer of standard output
-// has to tolerate duplicates.
+// The changes command copies a table's change feed to a sink and checkpoints its position in a cursor file.
+// The sink is always made durable before the cursor is written, so a restart can repeat changes but never
+// skip any. On restart, a file sink is truncated to the length saved with the cursor, and the NATS sink
+// relies on message IDs for deduplication. A consumer of standard output must tolerate duplicates.
 
-// Verbs returns the commands that follow the changes of a table.
+// Verbs returns the command that follows a table's change feed.
 func Verbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "changes [table]", Short: "print each change to a table as a line of JSON, until you press q",
@@ -53,28 +52,29 @@ func changesFlags(f *pflag.FlagSet) {
 	natsFlags(f)
 }
 
-// followed is the content of a cursor file: a position in the feed, and the length that the output
-// file had at that position.
+// followed is the content of a cursor file: a position in the change feed, and the length of the output file
+// at that position.
 type followed struct {
 	Cursor client.ChangesCursor
-	File   string // last element of --to: no other file is cut back to Bytes
-	Bytes  int64  // of that file
+	File   string // base name of --to; only this file may be truncated to Bytes
+	Bytes  int64  // length of the output file
 }
 
-// sink is the destination of a feed. It is used by one goroutine.
+// A sink is the destination of a change feed. It is not safe for concurrent use.
 type sink interface {
-	// put accepts the line of a change, without a newline, and may buffer it.
+	// put writes the line for change c, which has no trailing newline. The sink may buffer the line.
 	put(ctx context.Context, c *client.Change, line []byte) error
-	// flush passes buffered lines on at the end of a page. They need not be durable yet.
+	// flush writes out buffered lines at the end of a page. It need not make them durable.
 	flush() error
-	// keep returns once all lines so far are durable, and the cursor may advance past them. It
-	// returns the length of a file, and 0 for other sinks.
+	// keep blocks until all lines written so far are durable, after which the cursor may advance past them. It
+	// returns the file length for a file sink, and 0 for other sinks.
 	keep(ctx context.Context) (bytes int64, err error)
 	io.Closer
 }
 
-// runChanges follows a table's feed. Only a file has a default cursor file. Without a cursor the
-// feed starts at the present, or with --copy at the existing records.
+// runChanges follows a table's change feed. The cursor file has a default name only if the destination is a
+// file. Without a saved cursor, the feed starts at the current time, or with a copy of the existing records
+// if --copy is set.
 func runChanges(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	where, mistake := c.Where()
@@ -123,17 +123,17 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	return followChanges(ctx, c, follower, out, kept)
 }
 
-// keepEvery is the least time between two checkpoints while following. Each one syncs the output
-// and the cursor file; a longer interval repeats more changes after a crash.
+// keepEvery is the minimum interval between checkpoints. Each checkpoint syncs the output and the cursor
+// file, but a longer interval means that more changes are repeated after a crash.
 const keepEvery = time.Second
 
-// followChanges delivers changes until --count is reached or the feed ends. kept is the path of the cursor
-// file, or empty.
+// followChanges delivers changes to out until --count is reached or the feed ends. kept is the path of the
+// cursor file, or empty.
 //
-// The first checkpoint precedes the first line, so that an output file never has content without a
-// cursor. Later ones are taken only between pages, so that no checkpoint cuts an atomic
-// write in two. For the same reason --count finishes
-// its page. If the sink fails, no further checkpoint is taken.
+// The first checkpoint is taken before the first line, so that an output file never has content without a
+// cursor. Later checkpoints are taken only between pages, so that none falls in the middle of an atomic
+// write. For the same reason, the current page is finished even after --count is reached. No checkpoint is
+// taken after the sink fails.
 func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept string) error {
 	at := followed{File: filepath.Base(c.FlagText("to"))}
 	var last time.Time
@@ -171,7 +171,7 @@ func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, ou
 	return c.Done(render.Summary{Local: true})
 }
 
-// deliver passes a change on. One without a kind is the end of a page.
+// deliver writes a change to the sink. A change with no kind marks the end of a page, and flushes the sink.
 func deliver(ctx context.Context, out sink, c *client.Change) error {
 	if c.Kind == 0 {
 		return out.flush()
@@ -183,9 +183,9 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 	return out.put(ctx, c, line)
 }
 
-// openSink opens the destination named by --to. A file is truncated to the length in the
-// checkpoint. It is refused if it is shorter than that, or if it has content and the checkpoint is
-// for another file.
+// openSink opens the destination named by --to. A file is truncated to the length saved in the checkpoint. It
+// is an error if the file is shorter than that, or if it is not empty and the checkpoint belongs to another
+// file.
 func openSink(c *cli.Run, to string, from followed) (sink, error) {
 	if isNATS(to) {
 		return connectNATS(c, to)

@@ -1,2 +1,3 @@
-// Package changes has the command that follows a table's change feed, into a file or NATS.
+// Package changes implements the shell commands that stream a table's change feed to a file or NATS, and that
+// manage consumer groups.
 package changes

@@ -24,7 +24,7 @@ func addStartFlag(f *pflag.FlagSet, name string, preset client.GroupStart, purpo
 	cli.Choices(f, name, "now", "oldest", "copy")
 }
 
-// GroupVerbs returns the commands for the consumer groups of the table in use.
+// GroupVerbs returns the commands that manage the consumer groups of the current table.
 func GroupVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "group list [table]", Short: "list the consumer groups of the table's change feed, with their lag and failures",
@@ -115,7 +115,7 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	}
 	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists"}
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
-		groups, _ := t.Groups(ctx) // it serves only the warning; CreateGroup reports what is wrong
+		groups, _ := t.Groups(ctx) // only needed for the warning; CreateGroup reports any error
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
 			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) +
 				" already exists and keeps its position; use group reset to change the position"})
@@ -157,12 +157,13 @@ func deleteGroup(ctx context.Context, c *cli.Run) error {
 	return losePlace(ctx, c, act, func(ctx context.Context, t *client.Table) error { return t.DeleteGroup(ctx, c.Text(0)) })
 }
 
-// losePlace carries out a command by which a group loses its place.
+// losePlace runs a command that discards a consumer group's position in the feed, and therefore needs
+// confirmation.
 func losePlace(ctx context.Context, c *cli.Run, act string, do func(context.Context, *client.Table) error) error {
 	plan := cli.Plan{Act: act, Object: c.Text(0), Lost: true}
 	groups, err := groupsOf(ctx, c)
 	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == plan.Object }); {
-	case err != nil: // the command reports what is wrong
+	case err != nil: // the command itself will report the error
 		plan.Unchecked = "whether the group exists"
 	case i < 0:
 		return noGroup(c)

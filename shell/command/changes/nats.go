@@ -18,66 +18,69 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// natsSink publishes changes to a stream of NATS JetStream, which has to exist. What comes
-// again after a restart has the same message id: the stream leaves it out within its window
-// of duplicates.
+// natsSink publishes changes to an existing NATS JetStream stream. A change that is repeated after a restart
+// has the same message ID, so the stream discards it if it arrives within the stream's duplicate window.
 //
-// Any message may fail or be retried while later ones are stored. To keep the order of a hash key,
-// its next change is therefore sent only once the last is acknowledged. A wipe or drop concerns many
-// keys, and is on its way alone.
+// Any message may fail or be retried while later messages are stored. To preserve the order within a hash
+// key, a change is therefore sent only after the previous change to that key has been acknowledged. A wipe or
+// drop affects many keys, so no other message is in flight with it.
 type natsSink struct {
 	conn      *nats.Conn
 	js        jetstream.JetStream
 	subject   string
 	omitLarge bool
-	// endless is set for a feed without --count. It waits for a server that is unreachable or busy, however long
-	// that takes, and reports the wait through say.
+	// endless is set for a feed without --count. Such a feed waits indefinitely for a server that is
+	// unreachable or busy, and reports the wait through say.
 	endless bool
 	say     func(format string, args ...any)
 
-	waits  []*natsMessage  // not acknowledged yet, the oldest first
-	busy   map[string]bool // their hash keys
+	waits  []*natsMessage  // unacknowledged messages, oldest first
+	busy   map[string]bool // hash keys of the unacknowledged messages
 	lastID string
-	// fresh has the hashes of the keys of which the stream has stored a message in this run, and
-	// freshRule says that it has stored a wipe or drop. See overtaken.
+	// fresh contains the hashes of the keys for which the stream has stored a message during this run.
+	// freshRule is set once the stream has stored a wipe or drop. See overtaken.
 	fresh     map[uint32]struct{}
 	freshRule bool
 }
 
-// natsMessage is a change on its way.
+// natsMessage is a change that has been published but not yet acknowledged.
 type natsMessage struct {
 	change  client.Change
 	id      string
 	line    []byte
 	ack     jetstream.PubAckFuture
 	sentAt  time.Time
-	omitted bool // line lacks the value
-	repeat  bool // the message before it was the same
+	omitted bool // the value has been removed from line
+	repeat  bool // same ID as the previous message
 }
 
 const (
 	natsTimeout = 10 * time.Second
-	// natsWindow is how many messages may be on their way.
+	// natsWindow is the maximum number of messages in flight.
 	natsWindow = 1024
-	// A message is sent natsAttempts times, natsPause apart, which outlasts an election in NATS.
+	// A message is sent up to natsAttempts times, natsPause apart, which is long enough to survive a leader
+	// election in NATS.
 	natsAttempts = 6
 	natsPause    = 2 * time.Second
-	// natsPoll is how often a feed that waits for its connection checks it.
+	// natsPoll is the interval for checking the connection while waiting for NATS to reconnect.
 	natsPoll = 100 * time.Millisecond
-	// freshHashes bounds natsSink.fresh. Keys that share a hash cost a needless duplicate at worst.
+	// freshHashes bounds the size of natsSink.fresh. At worst, a hash collision causes an unnecessary duplicate
+	// message.
 	freshHashes = 1 << 20
-	// natsTooLarge is JetStream's error for a message beyond the max_msg_size of a stream.
+	// natsTooLarge is JetStream's error code for a message that exceeds the stream's max_msg_size.
 	natsTooLarge jetstream.ErrorCode = 10054
 )
 
-// messageID is the same each time that a change is published to a subject. It includes the subject because a stream
-// detects duplicates across all its subjects. Its length is bounded because JetStream limits the size of headers.
+// messageID returns the deterministic ID under which change c is published to subject. The ID includes the
+// subject because a stream detects duplicates across all its subjects. Its length is bounded because
+// JetStream limits the size of headers.
 func messageID(subject string, c *client.Change) string {
 	digest := sha256.Sum256([]byte(subject))
 	return fmt.Sprintf("%s-%x", c.ID(), digest[:8])
 }
 
-// put publishes a change without waiting for it, but may wait for earlier ones.
+// put publishes a change without waiting for its acknowledgement, but may block until earlier messages are
+// acknowledged.
 func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error {
 	m := &natsMessage{change: *c, line: line, id: messageID(s.subject, c)}
 	m.repeat, s.lastID = m.id == s.lastID, m.id
@@ -102,7 +105,8 @@ func (m *natsMessage) isRule() bool {
 	return m.change.Kind == client.ChangeWipe || m.change.Kind == client.ChangeDrop
 }
 
-// awaitConnection blocks an endless feed while the library reconnects, or until ctx ends.
+// awaitConnection blocks until the NATS client has finished reconnecting or ctx is done. It returns
+// immediately unless s.endless is set.
 func (s *natsSink) awaitConnection(ctx context.Context) {
 	if !s.endless || !s.conn.IsReconnecting() {
 		return
@@ -132,7 +136,8 @@ func (s *natsSink) send(ctx context.Context, m *natsMessage) (err error) {
 	return nil
 }
 
-// sendWithoutValue deals with a message that exceeds a limit.
+// sendWithoutValue handles a message that exceeds the size limit described by limit. With --omit_large it
+// resends the change without its value; otherwise it returns an error.
 func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit string) (err error) {
 	if !s.omitLarge || m.omitted {
 		return &cli.Refusal{Code: "TOO_LARGE", Exit: cli.ExitFailed,
@@ -148,14 +153,15 @@ func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit s
 	return s.send(ctx, m)
 }
 
-// settleOldest waits until the stream has the oldest message, and sends it again if need be. It
-// waits also after ctx has ended, so that the final checkpoint after Ctrl-C can still be taken.
+// settleOldest waits until the stream has acknowledged the oldest pending message, resending it if necessary.
+// It keeps waiting after ctx is cancelled, so that the final checkpoint can still be taken after Ctrl-C.
 func (s *natsSink) settleOldest(ctx context.Context) error {
 	m := s.waits[0]
 	attempt, rejections := 0, 0
 	for {
 		ack, err := m.await()
-		// Waiting for a busy server must not use up the attempts that outlast its restart.
+		// Retries against a busy server do not count as attempts, which are reserved for surviving a server
+		// restart.
 		waits := s.endless && isBusy(err)
 		if waits {
 			rejections++
@@ -177,7 +183,8 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 			if waits && rejections == natsAttempts {
 				s.say("NATS keeps rejecting messages because it is busy; still retrying")
 			}
-			// A whole window can fail at once, so the pause counts from the sending.
+			// Measure the pause from the send time, so that the pauses do not add up when all in-flight messages
+			// fail at once.
 			time.Sleep(time.Until(m.sentAt.Add(natsPause)))
 			err = s.send(ctx, m)
 		default:
@@ -208,7 +215,7 @@ func isBusy(err error) bool {
 	return ok && api.Code == http.StatusTooManyRequests
 }
 
-// mayHeal reports whether an error can be the result of an election, a restart or overload.
+// mayHeal reports whether err may be transient, that is, caused by a leader election, a restart or overload.
 func mayHeal(err error) bool {
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return api.Code >= 500 || isBusy(err) || api.Code == 409 // 409: the first attempt is still being stored
@@ -217,9 +224,10 @@ func mayHeal(err error) bool {
 		errors.Is(err, nats.ErrDisconnected) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// overtaken notes an acknowledgement, and reports whether the message needs a new id. That is so if
-// the stream drops it as a duplicate after it has stored an earlier change of its key, whose id had
-// left the window or had never arrived. The older value would otherwise be the last.
+// overtaken records an acknowledgement, and reports whether the message must be resent with a new ID. After a
+// restart, the stream may store an earlier change to a key, because that change had never arrived or its ID
+// had left the duplicate window, and then discard a later change as a duplicate. Without the resend, the
+// older value would end up last in the stream.
 func (s *natsSink) overtaken(m *natsMessage, ack *jetstream.PubAck) bool {
 	hash := crc32.ChecksumIEEE(m.change.HashKey) % freshHashes
 	_, fresh := s.fresh[hash]
@@ -230,7 +238,7 @@ func (s *natsSink) overtaken(m *natsMessage, ack *jetstream.PubAck) bool {
 	return false
 }
 
-func (s *natsSink) flush() error { return nil } // each is on its way
+func (s *natsSink) flush() error { return nil } // put does not buffer
 
 // keep waits until JetStream has acknowledged every message published so far.
 func (s *natsSink) keep(ctx context.Context) (int64, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// natsFiles are the flags that name files for the connection to NATS.
+// natsFiles lists the NATS connection flags whose values are file names.
 var natsFiles = []string{"nats_creds", "nats_nkey", "nats_ca", "nats_cert", "nats_key"}
 
 func natsFlags(f *pflag.FlagSet) {
@@ -28,7 +28,7 @@ func isNATS(to string) bool {
 	return strings.HasPrefix(to, "nats://") || strings.HasPrefix(to, "tls://")
 }
 
-// refuseNATSFlags refuses flags that would have no effect on another destination.
+// refuseNATSFlags returns an error if a NATS flag is set. It is called when the destination is not NATS.
 func refuseNATSFlags(c *cli.Run) error {
 	for _, name := range append([]string{"omit_large"}, natsFiles...) {
 		if c.Flags.Changed(name) {
@@ -38,7 +38,7 @@ func refuseNATSFlags(c *cli.Run) error {
 	return nil
 }
 
-// connectNATS is openNATS with what the flags say.
+// connectNATS calls openNATS with the options given by the command's flags.
 func connectNATS(c *cli.Run, to string) (sink, error) {
 	if err := c.RefuseEmpty(natsFiles...); err != nil {
 		return nil, err
@@ -74,8 +74,8 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 	return out, nil
 }
 
-// openNATS connects to the server of a URL, whose path is the subject. Errors name the server without
-// the user, who may be a token.
+// openNATS connects to the NATS server at the URL to, whose path is the subject. Errors omit the URL's user
+// name, which may be a secret token.
 func openNATS(to string, options ...nats.Option) (*natsSink, error) {
 	u, err := url.Parse(to)
 	subject := ""
