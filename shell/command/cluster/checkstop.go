@@ -15,8 +15,8 @@ import (
 )
 
 func checkStopFlags(f *pflag.FlagSet) {
-	f.BoolP("wait", "w", false, "wait until it can be stopped")
-	f.Duration("wait_for", 0, "wait until it can be stopped, but at most this long")
+	f.BoolP("wait", "w", false, "wait until the server can be stopped safely")
+	f.Duration("wait_for", 0, "like --wait, but wait at most this long")
 }
 
 // runCheckStop lists the groups that cannot spare a server. Like a stuck drain, a refusal has status
@@ -25,7 +25,7 @@ func runCheckStop(ctx context.Context, c *cli.Run) error {
 	addr, patience := c.Optional(0, ""), c.FlagDuration("wait_for")
 	switch {
 	case len(c.Args) > 0 && addr == "":
-		return cli.Usagef("the address is empty; leave it out to ask about every server")
+		return cli.Usagef("the address is empty; omit it to check every server")
 	case patience < 0:
 		return cli.Usagef("--wait_for must not be negative")
 	case patience == 0 && c.FlagOn("wait"):
@@ -36,7 +36,7 @@ func runCheckStop(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		return showNeeds(c, cmp.Or(addr, "any one server"), needs)
+		return showNeeds(c, cmp.Or(addr, "any single server"), needs)
 	})
 }
 
@@ -65,10 +65,10 @@ func showNeeds(c *cli.Run, subject string, needs []admin.Need) error {
 	summary := render.Summary{Text: subject + " can be stopped", Fields: []render.Field{{Name: "can_stop", Value: !blocked}}}
 	switch {
 	case blocked:
-		summary.Text = "do not stop a server that is listed: the group would lose its majority"
+		summary.Text = "do not stop a listed server: its group would lose its quorum"
 		c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
 	case len(needs) > 0:
-		summary.Text += "; warning: the groups that are listed are too small to serve meanwhile"
+		summary.Text += "; warning: the listed groups have too few replicas to stay available while it is down"
 	}
 	return c.Done(summary)
 }

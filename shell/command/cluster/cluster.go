@@ -27,7 +27,7 @@ func Verbs() []cli.Verb {
 			Example: "cluster info\ncluster_info -o json",
 			Aliases: []string{"cluster_info"}, Flags: cli.JSONFlag, Run: cli.Inspect(runClusterInfo),
 		}, {
-			Use: "cluster level [level]", Short: "show or change what the meta servers may do by themselves",
+			Use: "cluster level [level]", Short: "show or change the level, which controls automatic repair and balancing",
 			Example: "cluster level\nset_meta_level lively --dry-run\nget_meta_level",
 			Aliases: []string{"get_meta_level", "set_meta_level", "meta_level", "meta_level set"}, Max: 1, Run: runLevel, Changes: true,
 			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 0 },
@@ -36,15 +36,16 @@ func Verbs() []cli.Verb {
 			Example: "cluster plan\ncluster plan -o json",
 			Aliases: []string{"balance_plan"}, Run: cli.Inspect(runPlan), Related: []string{"cluster level", "balance"},
 		}, {
-			Use: "cluster status", Short: "show the unhealthy shards, and what their repair waits for",
+			Use: "cluster status", Short: "show the unhealthy shards and what their repair is waiting for",
 			Example: "cluster status\nwatch 2s cluster status -n 1",
 			Run:     cli.Inspect(runStatus), Related: []string{"doctor"},
 		}, {
-			Use: "cluster settings [name] [value]", Short: "show or change the settings of repair and balancing",
+			Use: "cluster settings [name] [value]", Short: "show or change the repair and balancing settings",
 			Example: "cluster settings\ncluster settings copies 16 --dry-run",
 			Max:     2, Run: runSettings, Changes: true, ShowsRows: cli.Always,
 		}, {
-			Use: "cluster restart", Short: "guide a rolling restart: drain each node's leaders, wait until you have restarted it, and resume it",
+			Use:     "cluster restart",
+			Short:   "guide a rolling restart: for each node, drain its leaders, wait for you to restart it, and resume it",
 			Example: "cluster restart --dry-run\ncluster restart --node 127.0.0.1:34801 --dry-run",
 			Flags:   restartFlags, Run: runRollingRestart, Changes: true, Related: []string{"node drain"},
 		},
@@ -73,9 +74,9 @@ func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 var levelMeanings = map[admin.Level]string{
-	admin.LevelStopped: "the meta servers refuse all clients",
-	admin.LevelBlind:   "deaths of nodes are not acted upon",
-	admin.LevelFrozen:  "nothing moves and no table can be made",
+	admin.LevelStopped: "the meta servers reject all client requests",
+	admin.LevelBlind:   "node failures are ignored",
+	admin.LevelFrozen:  "no replicas are moved and no tables can be created",
 	admin.LevelSteady:  "repair, but no balancing",
 	admin.LevelLively:  "repair and balancing: replicas will move",
 }
@@ -139,7 +140,8 @@ func runSettings(ctx context.Context, c *cli.Run) error {
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		_, err := admin.Call(ctx, a, metacmd.Setting, args[0])
-		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]), Unchecked: "whether the setting takes that value"}, err
+		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]),
+			Unchecked: "whether the value is valid for this setting"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		return c.Message(a.SetSetting(ctx, args[0], inServersForm(args[0], args[1])))
@@ -160,7 +162,7 @@ func inServersForm(name, value string) string {
 }
 
 func restartFlags(f *pflag.FlagSet) {
-	f.String("node", "", "only this node")
+	f.String("node", "", "restart only this node")
 }
 
 // runRollingRestart takes the nodes one after the other. A person or another tool restarts each.
@@ -184,10 +186,10 @@ func runRollingRestart(ctx context.Context, c *cli.Run) error {
 			}
 		}
 		if len(nodes) == 0 {
-			return cli.Plan{}, cli.Usagef("no such node is alive; node list shows them")
+			return cli.Plan{}, cli.Usagef("no matching node is alive; run node list to see the nodes")
 		}
-		return cli.Plan{Act: fmt.Sprintf("go through %s", plural.Count(len(nodes), "node")),
-			Radius: "leaders move off each before its restart; you restart it when told to"}, nil
+		return cli.Plan{Act: fmt.Sprintf("guide the restart of %s", plural.Count(len(nodes), "node")),
+			Radius: "leaders are moved off each node, and you are then prompted to restart it"}, nil
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		for i, node := range nodes {

@@ -13,16 +13,20 @@ import (
 func FormerShardVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "partition lead <table.partition> <node>", Short: "deprecated: shard lead for the shard that stores the partition",
+			Use:     "partition lead <table.partition> <node>",
+			Short:   "deprecated: use shard lead on the shard that stores the partition",
 			Example: "partition lead temp.4 127.0.0.1:34803 --dry-run", Min: 2, Max: 2, Run: runLead, Changes: true,
 		}, {
-			Use: "partition add <table.partition> <node>", Short: "deprecated: shard add for the shard that stores the partition",
+			Use:     "partition add <table.partition> <node>",
+			Short:   "deprecated: use shard add on the shard that stores the partition",
 			Example: "partition add temp.4 127.0.0.1:34804 --dry-run", Min: 2, Max: 2, Run: runAddReplica, Changes: true,
 		}, {
-			Use: "partition remove <table.partition> <node>", Short: "deprecated: shard remove for the shard that stores the partition",
+			Use:     "partition remove <table.partition> <node>",
+			Short:   "deprecated: use shard remove on the shard that stores the partition",
 			Example: "partition remove temp.4 127.0.0.1:34803 --dry-run", Min: 2, Max: 2, Run: runRemoveReplica, Changes: true,
 		}, {
-			Use: "partition recover <all|table|table.partition>", Short: "deprecated: shard recover for the shard that stores the partition",
+			Use:     "partition recover <all|table|table.partition>",
+			Short:   "deprecated: use shard recover on the shard that stores the partition",
 			Example: "partition recover temp.4 --dry-run", Min: 1, Max: 1, Run: runRecover, Changes: true,
 		},
 	}

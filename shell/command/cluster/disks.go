@@ -13,16 +13,19 @@ import (
 func diskVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "node add_disk <node> <directory>", Short: "add an empty directory of a node as a disk for replicas; TAG:DIR also gives it a name",
+			Use:     "node add_disk <node> <directory>",
+			Short:   "add an empty directory on a node as a disk for replicas; use TAG:DIR to name the disk",
 			Example: "node add_disk 127.0.0.1:34801 /mnt/ssd2/arion --dry-run\nnode add_disk 127.0.0.1:34801 fast:/mnt/ssd2/arion --dry-run",
 			Min:     2, Max: 2, Run: onNode(runAddDisk), Changes: true, Related: []string{"node disk", "node remove_disk"},
 		}, {
-			Use: "node remove_disk <node> <disk>", Short: "move all replicas off a disk of a node, and wait for that",
+			Use:     "node remove_disk <node> <disk>",
+			Short:   "move all replicas off one of a node's disks, and wait until they have moved",
 			Example: "node remove_disk 127.0.0.1:34801 data --dry-run\nnode remove_disk 127.0.0.1:34801 data --give-up --dry-run",
 			Min:     2, Max: 2, Flags: removeDiskFlags, Run: onNode(runRemoveDisk), Changes: true,
 			Related: []string{"node disk", "node add_disk"},
 		}, {
-			Use: "node move_to_disk <node> <shard> <disk>", Short: "move a node's replica of a shard to another of its disks, and wait for that",
+			Use:     "node move_to_disk <node> <shard> <disk>",
+			Short:   "move a node's replica of a shard to another of its disks, and wait until it has moved",
 			Example: "node move_to_disk 127.0.0.1:34801 temp.0 data --dry-run\nnode move_to_disk 127.0.0.1:34801 temp.0 data --dry-run -o json",
 			Min:     3, Max: 3, Run: onNode(runMoveToDisk), Changes: true, Related: []string{"node disk"},
 		},
@@ -30,7 +33,8 @@ func diskVerbs() []cli.Verb {
 }
 
 func removeDiskFlags(f *pflag.FlagSet) {
-	f.Bool("give-up", false, "if the disk has failed, give its replicas up, so that they are replaced at once; scripts need --yes with it")
+	f.Bool("give-up", false,
+		"if the disk has failed, discard its replicas so that they are replaced immediately; scripts must also pass --yes")
 }
 
 // onNode returns the run function of a command whose first argument is a node, which it resolves first.
@@ -50,27 +54,27 @@ func onNode(run func(context.Context, *cli.Run, cli.Node) error) func(context.Co
 
 func runAddDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0), Check: diskCheck{dryRun{c}, node}.addDisk,
-		Unchecked: "whether the directory exists on the node and is empty, and whether the tag is free"}
+		Unchecked: "whether the directory exists on the node and is empty, and whether the tag is unused"}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		tag, err := a.AddDisk(ctx, node.Target(), c.Text(1))
 		if err != nil {
 			return err
 		}
-		return c.Done(cli.SummaryWith("disk "+tag+" is added and takes replicas", "disk", tag))
+		return c.Done(cli.SummaryWith("disk "+tag+" has been added and accepts replicas", "disk", tag))
 	})
 }
 
 func runRemoveDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up"),
-		Check: diskCheck{dryRun{c}, node}.removeDisk, Unchecked: "whether the other disks can take its replicas"}
+		Check: diskCheck{dryRun{c}, node}.removeDisk, Unchecked: "whether the other disks have room for its replicas"}
 	if p.Lost {
-		p.Radius = "if it has failed, they are given up"
+		p.Radius = "if the disk has failed, its replicas are discarded"
 	}
 	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.RemoveDisk(ctx, node.Target(), c.Text(1), p.Lost); err != nil {
 			return err
 		}
-		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" is removed and may be unmounted", "disk", c.Text(1)))
+		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" has been removed and can be unmounted", "disk", c.Text(1)))
 	})
 }
 

@@ -37,7 +37,7 @@ func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr stri
 	}
 	switch {
 	case named == nil && d.isRefused(ctx, a):
-		p.Unchecked = "whether the server, which the cluster has turned away, has stopped"
+		p.Unchecked = "whether the server, which the cluster has rejected, has stopped"
 		return nil
 	case named == nil:
 		return d.WouldFail(fmt.Sprintf("no node has the address or id %q", d.Text(0)), "node list shows the addresses")
@@ -58,17 +58,18 @@ func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 
 func (d dryRun) replace(p *cli.Plan, named admin.Server, all []admin.Server) error {
 	if !slices.ContainsFunc(all, func(s admin.Server) bool { return s.Addr == named.Addr && s.ID != named.ID && s.State == "replaced" }) {
-		return d.WouldFail(named.Addr+" does not wait for the disk of another node", "doctor names the servers that have started empty")
+		return d.WouldFail(named.Addr+" is not waiting for another node's disk",
+			"run doctor to list the servers that started with an empty disk")
 	}
-	p.Unchecked = "whether the former node has been given up already"
+	p.Unchecked = "whether the previous node has already been removed"
 	return nil
 }
 
 func (d dryRun) forget(p *cli.Plan, named admin.Server, _ []admin.Server) error {
 	if named.Alive && named.State != "replaced" {
-		return d.WouldFail(named.Addr+" is alive", "drain it, and stop it")
+		return d.WouldFail(named.Addr+" is alive", "drain the node and stop it first")
 	}
-	p.Unchecked = "whether a shard still has a replica on it"
+	p.Unchecked = "whether the node still holds replicas"
 	return nil
 }
 
@@ -83,12 +84,14 @@ func (d dryRun) finalize(ctx context.Context, a *admin.Admin, p *cli.Plan) error
 		present, highest = s.ClusterLevel, max(highest, s.KnownLevel)
 	}
 	if highest <= present {
-		p.Act, p.Radius = "change nothing", fmt.Sprintf("the release level is %d, and no server reports a higher one", present)
+		p.Act, p.Radius = "change nothing",
+			fmt.Sprintf("the release level is %d, and no server supports a higher level", present)
 		return nil
 	}
 	for _, s := range servers {
 		if !s.Alive || s.KnownLevel < highest {
-			return d.WouldFail(fmt.Sprintf("%s does not answer, or does not know release level %d", s.Addr, highest), "cluster versions shows every server")
+			return d.WouldFail(fmt.Sprintf("%s is not responding or does not support release level %d", s.Addr, highest),
+				"cluster versions shows every server")
 		}
 	}
 	return nil
@@ -146,7 +149,7 @@ func (d diskCheck) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) 
 	case disk.State == ops.DiskFailed && !d.FlagOn("give-up") && disk.Leaders+disk.Followers > 0:
 		return d.WouldFail("disk "+disk.Tag+" has failed, so its replicas cannot be moved", "mount it again, or add --give-up")
 	case disk.State != ops.DiskFailed && others == 0:
-		return d.WouldFail(disk.Tag+" is the last disk of "+d.Text(0), "node add_disk adds another")
+		return d.WouldFail(disk.Tag+" is the last disk of "+d.Text(0), "add another disk with node add_disk")
 	}
 	return nil
 }
@@ -156,7 +159,8 @@ func (d diskCheck) moveToDisk(ctx context.Context, a *admin.Admin, s *admin.Shar
 	case err != nil:
 		return err
 	case disk.State == ops.DiskFailed || disk.State == ops.DiskRemoving:
-		return d.WouldFail("disk "+disk.Tag+" takes no replicas: its state is "+disk.State, "node disk "+d.Text(0)+" shows its disks")
+		return d.WouldFail("disk "+disk.Tag+" does not accept replicas: its state is "+disk.State, "node disk "+d.Text(0)+
+			" shows its disks")
 	case s.Leader != d.node.Name && !slices.Contains(s.Followers, d.node.Name):
 		return d.WouldFail(d.Text(0)+" has no replica of "+d.Text(1), "node disk "+d.Text(0)+" --shards shows its replicas")
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 func eventsFlags(f *pflag.FlagSet) {
-	f.IntP("count", "n", 50, "show so many; 0 = all that are kept")
+	f.IntP("count", "n", 50, "number of events to show; 0 shows all")
 }
 
 // runEvents fetches the whole event log and filters it here. --count applies after the filter.
