@@ -19,8 +19,9 @@ func checkStopFlags(f *pflag.FlagSet) {
 	f.Duration("wait_for", 0, "like --wait, but wait at most this long")
 }
 
-// runCheckStop lists the groups that cannot spare a server. Like a stuck drain, a refusal has status
-// ExitNotFound and stops a script, which must not go on to stop the server.
+// runCheckStop lists the raft groups that would lose their quorum if a server were stopped. If stopping is
+// unsafe, the exit status is ExitNotFound, as for a stuck drain. This aborts a script before it stops the
+// server.
 func runCheckStop(ctx context.Context, c *cli.Run) error {
 	addr, patience := c.Optional(0, ""), c.FlagDuration("wait_for")
 	switch {
@@ -40,7 +41,8 @@ func runCheckStop(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// needsAfter waits for at most patience, and returns the needs that are left.
+// needsAfter waits up to patience until the server at addr can be stopped, and returns the raft groups that
+// still need it.
 func needsAfter(ctx context.Context, a *admin.Admin, addr string, patience time.Duration) ([]admin.Need, error) {
 	if patience > 0 {
 		waiting, cancel := context.WithTimeout(ctx, patience)

@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Verbs look at the cluster and steer its meta servers.
+// Verbs returns the commands that inspect the cluster and control its repair and balancing.
 func Verbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -52,8 +52,8 @@ func Verbs() []cli.Verb {
 	}
 }
 
-// runClusterInfo shows the cluster's properties. The protocol has only strings, so a value that is
-// a JSON object is embedded as one rather than quoted.
+// runClusterInfo shows the cluster's properties. The protocol carries only strings, so a value that contains
+// a JSON object is embedded in the output as an object rather than as a quoted string.
 func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	facts, err := a.ClusterInfo(ctx)
 	if err != nil {
@@ -68,7 +68,7 @@ func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		p.Add(f.Name, value)
 	}
 	if id := c.Session.Client.ClusterID(); id != 0 {
-		p.Add("cluster_id", strconv.FormatInt(id, 10)) // as text, which JSON tools do not round
+		p.Add("cluster_id", strconv.FormatInt(id, 10)) // a string, because JSON tools would round the number
 	}
 	return p.Done()
 }
@@ -81,8 +81,8 @@ var levelMeanings = map[admin.Level]string{
 	admin.LevelLively:  "repair and balancing: replicas will move",
 }
 
-// runLevel shows or sets the meta level. The prefix fl_ is that of the Pegasus shell. Levels below
-// steady switch repair off, so they must be confirmed at the prompt.
+// runLevel shows or sets the meta level. It accepts the prefix fl_ that the Pegasus shell uses. Levels below
+// steady disable repair, so they must be confirmed at the prompt.
 func runLevel(ctx context.Context, c *cli.Run) error {
 	if len(c.Args) == 0 {
 		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
@@ -121,8 +121,8 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runSettings shows or changes the cluster-wide settings, which live in the catalog and not in the
-// servers' files. A dry run checks the name but not the value.
+// runSettings shows or changes the cluster-wide settings, which are stored in the catalog and not in the
+// servers' configuration files. A dry run checks the name but not the value.
 func runSettings(ctx context.Context, c *cli.Run) error {
 	args := c.Texts(0)
 	if len(args) < 2 {
@@ -148,8 +148,8 @@ func runSettings(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// inServersForm converts the value of a cluster setting from the shell's grammar: the servers know no days, and count
-// shard_size in gigabytes.
+// inServersForm converts the value of a cluster setting from the shell's syntax to the servers'. The servers
+// do not accept days or weeks in durations, and expect shard_size in gigabytes.
 func inServersForm(name, value string) string {
 	const gigabyte = 1 << 30
 	if size, err := config.ParseSize(value); name == "shard_size" && err == nil && !cli.IsNumber(value) && size%gigabyte == 0 {
@@ -165,7 +165,8 @@ func restartFlags(f *pflag.FlagSet) {
 	f.String("node", "", "restart only this node")
 }
 
-// runRollingRestart takes the nodes one after the other. A person or another tool restarts each.
+// runRollingRestart guides the restart of the nodes, one at a time. It does not restart the processes: an
+// operator or another tool does that when prompted.
 func runRollingRestart(ctx context.Context, c *cli.Run) error {
 	var nodes []string
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {

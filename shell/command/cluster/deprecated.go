@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// FormerShardVerbs keep the partition commands of the first release working. The help lists none of them.
+// FormerShardVerbs returns the deprecated partition commands of the first release. They still work, but are
+// hidden from the help.
 func FormerShardVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -35,14 +36,15 @@ func FormerShardVerbs() []cli.Verb {
 // namesPartition reports whether the first argument is TABLE.PARTITION rather than TABLE.SHARD.
 func namesPartition(c *cli.Run) bool { return strings.HasPrefix(c.Verb, "partition ") }
 
-// placeOfArgument locates the shard that the first argument names, or that stores the partition which it names.
+// placeOfArgument locates the shard named by the first argument. For the deprecated partition commands, it
+// locates the shard that stores the named partition.
 func placeOfArgument(ctx context.Context, c *cli.Run, a *admin.Admin) (location, error) {
 	if !namesPartition(c) {
 		p, err := a.Placement(ctx, c.Text(0))
 		if err != nil || c.Session.Printer.People() {
 			return location{p, "shard " + c.Text(0)}, err
 		}
-		s, err := a.Shard(ctx, c.Text(0)) // programs get its id
+		s, err := a.Shard(ctx, c.Text(0)) // machine-readable output uses the shard's id
 		return location{p, "shard " + s.Name}, err
 	}
 	at, err := placeOfPartition(ctx, a, c.Text(0))
@@ -50,7 +52,8 @@ func placeOfArgument(ctx context.Context, c *cli.Run, a *admin.Admin) (location,
 	return at, err
 }
 
-// recoverShards recovers the shards of the first argument, read as the verb means it.
+// recoverShards recovers the shards selected by the first argument, which names a partition in the deprecated
+// command and a shard otherwise. Unless really is set, it only reports what it would do.
 func recoverShards(ctx context.Context, c *cli.Run, a *admin.Admin, really bool) (string, error) {
 	switch {
 	case !namesPartition(c):

@@ -37,12 +37,12 @@ func removeDiskFlags(f *pflag.FlagSet) {
 		"if the disk has failed, discard its replicas so that they are replaced immediately; scripts must also pass --yes")
 }
 
-// onNode returns the run function of a command whose first argument is a node, which it resolves first.
+// onNode returns a run function that resolves the first argument to a node and then calls run.
 func onNode(run func(context.Context, *cli.Run, cli.Node) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		var node cli.Node
 		err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-			node, _ = cli.FindNode(ctx, a, c.Text(0)) // the node can be reached as typed while the meta servers are down
+			node, _ = cli.FindNode(ctx, a, c.Text(0)) // if the meta servers are down, use the address as typed
 			return nil
 		})
 		if err != nil {

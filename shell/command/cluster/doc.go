@@ -1,2 +1,2 @@
-// Package cluster has the commands on shards, nodes, disks, meta servers and jobs.
+// Package cluster implements the shell commands that manage shards, nodes, disks, meta servers and jobs.
 package cluster

@@ -12,14 +12,16 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// dryRun has the functions for cli.Plan.Check, which look for the reasons why the servers would refuse a command.
+// dryRun provides the cli.Plan.Check functions, which predict in a dry run whether the servers would reject a
+// command.
 type dryRun struct{ *cli.Run }
 
-// nodeCheck judges a change of the server that the command names. all includes that server.
+// A nodeCheck predicts whether a change to the server named would be rejected. all lists every server,
+// including named.
 type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
 
-// node finds the server whose id is the first argument, or else the one that advertises addr. It passes that server to
-// then, unless then is nil.
+// node finds the server whose id is the command's first argument, or else the server that advertises addr. If
+// then is not nil, it is called with that server.
 func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr string, then nodeCheck) error {
 	all, err := a.Servers(ctx)
 	if err != nil {
@@ -47,7 +49,8 @@ func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr stri
 	return then(d, p, *named, all)
 }
 
-// isRefused reports whether the command forgets a server that was turned away, and so is not in the catalog.
+// isRefused reports whether the command is node forget for a server that the cluster has rejected. Such a
+// server is not in the catalog.
 func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 	if d.Verb != "node forget" {
 		return false
@@ -73,7 +76,8 @@ func (d dryRun) forget(p *cli.Plan, named admin.Server, _ []admin.Server) error 
 	return nil
 }
 
-// finalize follows the rule of the meta servers: every server must answer, and know the highest level that any knows.
+// finalize predicts the result of cluster finalize. Like the meta servers, it requires that every server
+// responds and supports the highest release level that any server supports.
 func (d dryRun) finalize(ctx context.Context, a *admin.Admin, p *cli.Plan) error {
 	servers, err := a.Versions(ctx)
 	if err != nil {
@@ -116,13 +120,14 @@ func (d dryRun) removeMeta(ctx context.Context, a *admin.Admin, p *cli.Plan) err
 	return err
 }
 
-// diskCheck is dryRun for the commands that change the disks of a node.
+// diskCheck provides the dry-run checks for the commands that change a node's disks.
 type diskCheck struct {
 	dryRun
 	node cli.Node
 }
 
-// disk returns the disk with a tag on the node, and counts the node's other disks for replicas.
+// disk returns the node's disk with the given tag, and the number of other disks on the node, excluding the
+// log disk.
 func (d diskCheck) disk(ctx context.Context, a *admin.Admin, tag string) (found admin.Disk, others int, err error) {
 	nodes, err := a.Disks(ctx, d.node.Name)
 	if err != nil {

@@ -20,7 +20,7 @@ func eventsFlags(f *pflag.FlagSet) {
 	f.IntP("count", "n", 50, "number of events to show; 0 shows all")
 }
 
-// runEvents fetches the whole event log and filters it here. --count applies after the filter.
+// runEvents fetches the whole event log and filters it locally. --count applies after the filter.
 func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	events, err := a.Events(ctx)
 	if err != nil {
@@ -46,7 +46,8 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// eventsOf selects the events of a table or a server. A server that is unknown and has no events is an error.
+// eventsOf returns the events that concern subject, which is a table or a server. It returns an error for an
+// unknown server that has no events.
 func eventsOf(ctx context.Context, a *admin.Admin, events []ops.Event, subject string) ([]ops.Event, error) {
 	names, unknown := []string{subject}, false
 	if strings.Contains(subject, ":") || cli.IsNodeID(subject) {
@@ -62,7 +63,7 @@ func eventsOf(ctx context.Context, a *admin.Admin, events []ops.Event, subject s
 	if len(events) > 0 || !unknown || slices.Contains(a.MetaServers(ctx), subject) {
 		return events, nil
 	}
-	if _, err := a.GetTable(ctx, subject); err == nil { // the name of a table may contain a colon
+	if _, err := a.GetTable(ctx, subject); err == nil { // a table name may contain a colon
 		return nil, nil
 	}
 	return nil, &admin.Failure{
@@ -71,9 +72,9 @@ func eventsOf(ctx context.Context, a *admin.Admin, events []ops.Event, subject s
 	}
 }
 
-// concerns reports whether an event is about subject. An address is also looked for in the text, as
-// a whole word, because a replica that leaves a node is logged as an event of its table. So are the
-// shards of a table, because a new leader is logged as an event of its node.
+// concerns reports whether an event is about subject. Besides the event's own subject, it searches the text
+// for a node's address as a whole word, because the removal of a replica from a node is logged under the
+// table. It also searches for a table's shard names, because a leader change is logged under the node.
 func concerns(e ops.Event, subject string) bool {
 	names := func(word string) bool {
 		word = strings.Trim(word, "().:;")
