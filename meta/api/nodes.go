@@ -72,7 +72,7 @@ func FindNode(state *catalog.State, name string) (*catalog.Node, error) {
 		}
 	}
 	if found == nil {
-		return nil, fault.Errorf(fault.NotFound, "no node has the address or id %q; node.list shows them", name)
+		return nil, fault.Errorf(fault.NotFound, "no node has the address or id %q; see node.list", name)
 	}
 	return found, nil
 }
@@ -119,8 +119,10 @@ func (s *Service) Predecessor(state *catalog.State, n *catalog.Node) *catalog.No
 
 // Unmounted says what is wrong with a server that starts empty where a node with replicas was.
 func (s *Service) Unmounted(addr string, old *catalog.Node) string {
-	return fmt.Sprintf("it started with an empty directory, and the node that was at this address, %016x, holds replicas: is its disk mounted? "+
-		"If the disk is lost, `node replace %s` rebuilds them here now; that happens by itself after the repair delay, %s", old.ID, addr, s.Knobs.With(s.Group.State()).RepairDelay)
+	return fmt.Sprintf("it started with an empty directory, but the previous node at this address, %016x, holds "+
+		"replicas: is its disk mounted? If the disk is lost, run `node replace %s` to rebuild the replicas here now; "+
+		"otherwise that happens automatically after the repair delay of %s", old.ID, addr,
+		s.Knobs.With(s.Group.State()).RepairDelay)
 }
 
 // ReplaceNode ends n's wait for a missing disk, and returns the node whose disk is given up. It
@@ -128,7 +130,7 @@ func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
 	old := s.Predecessor(state, n)
 	if old == nil {
-		return nil, fault.Errorf(fault.WrongState, "%s does not wait for the disk of another node", n.RPCAddress)
+		return nil, fault.Errorf(fault.WrongState, "%s is not waiting for the disk of another node", n.RPCAddress)
 	}
 	return old, s.apply(ctx, &catalog.NoteAway{NodeID: old.ID, UnixSec: 1})
 }
@@ -144,7 +146,8 @@ func (s *Service) ForgetNode(ctx context.Context, state *catalog.State, name str
 		return "", err
 	}
 	if s.Tracker.Alive(n.ID) && n.State != catalog.NodeReplaced {
-		return "", fault.Errorf(fault.WrongState, "%s is alive: stop it first; for some seconds after that it still counts as alive", n.RPCAddress)
+		return "", fault.Errorf(fault.WrongState,
+			"%s is alive: stop it first, then wait a few seconds until it is considered dead", n.RPCAddress)
 	}
 	return n.RPCAddress, s.apply(ctx, &catalog.ForgetNode{NodeID: n.ID})
 }

@@ -89,7 +89,7 @@ func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, e
 		return "", err
 	}
 	s.Log.WithFields(logrus.Fields{"table": t.ID, "shard": index, "entry": entry, "reason": why}).
-		Error("log entry is skipped, as shard recover has ordered")
+		Error("skipping a log entry, as requested by shard recover")
 	return fmt.Sprintf("skips log entry %d", entry), nil
 }
 
@@ -110,15 +110,15 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 			}
 		}
 	}
-	return 0, fmt.Errorf("%s does not confirm that it holds replica %d", n.RPCAddress, replica.ID)
+	return 0, fmt.Errorf("%s did not confirm that it holds replica %d", n.RPCAddress, replica.ID)
 }
 
 // reform makes best the base of a new raft group, or describes that if really is false.
 func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, state.AddressOf(best.NodeID), best.Applied)
 	if !really {
-		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas would be removed, "+
-			"and every write that is not in this replica's log would be lost", from, len(t.Shards[index].Replicas)-1)
+		text := fmt.Sprintf("would be rebuilt from %s; the other %d replicas would be removed, and every write that is "+
+			"not in this replica's log would be lost", from, len(t.Shards[index].Replicas)-1)
 		if len(copies) > 0 {
 			text += "; replicas in directories that were restored from older copies: " + strings.Join(copies, ", ")
 		}
@@ -132,8 +132,8 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 		return "", err
 	}
 	s.Log.WithField("table", t.ID).WithField("shard", index).WithField("from", state.AddressOf(best.NodeID)).
-		WithField("index", best.Applied).Error("shard is formed anew by order of an operator, writes may be lost")
-	return "is formed anew from " + from, nil
+		WithField("index", best.Applied).Error("rebuilding the shard at an operator's request; writes may be lost")
+	return "is being rebuilt from " + from, nil
 }
 
 // survivor chooses the most advanced replica to re-form a shard from. Replicas in directories
@@ -148,13 +148,15 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 		}
 		switch {
 		case answering[r.NodeID]:
-			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, state.AddressOf(r.NodeID))
+			return best, nil, fmt.Errorf("the node of replica %d, %s, responds but is not reporting to the meta servers", r.ID,
+				state.AddressOf(r.NodeID))
 		case r.NodeUp && r.Outdated && r.Applied > 0:
 			copies = append(copies, s.describeCopy(state, r))
 		case unusable(r):
 			continue
 		case r.State != arion.ReplicaState_SERVING:
-			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, state.AddressOf(r.NodeID), strings.ToLower(r.State.String()))
+			return best, nil, fmt.Errorf("replica %d on %s is %s; wait for it", r.ID, state.AddressOf(r.NodeID),
+				strings.ToLower(r.State.String()))
 		case r.Voting:
 			there++
 		}
@@ -167,7 +169,7 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 	}
 	switch {
 	case best.ID == 0:
-		return best, nil, errors.New("no replica is running; bring back one of the nodes that hold it")
+		return best, nil, errors.New("no replica is running; bring back one of the nodes that hold this shard")
 	case 2*there > voters:
 		return best, nil, errors.New("a majority of its replicas is running, so a leader will be elected")
 	}
@@ -193,8 +195,8 @@ func bestDamaged(v track.View) (best track.Replica, voters int) {
 // damageWarning returns what an operator must know about damaged replicas before recovering from best, or "".
 func damageWarning(state *catalog.State, v track.View, best track.Replica) string {
 	if best.RunsDamaged() {
-		return fmt.Sprintf("; warning: this replica is damaged (%s), so some of its records stay unreadable, "+
-			"and its copies inherit the damage; see docs/operating/recovery.md", best.Error)
+		return fmt.Sprintf("; warning: this replica is damaged (%s), so some of its records will remain unreadable, and "+
+			"replicas copied from it inherit the damage; see docs/operating/recovery.md", best.Error)
 	}
 	if damaged, _ := bestDamaged(v); damaged.Applied > best.Applied {
 		return fmt.Sprintf("; warning: the damaged replica %d on %s has later writes (index %d); "+
@@ -225,10 +227,12 @@ func (s *Service) describeCopy(state *catalog.State, r track.Replica) string {
 	written := "never written"
 	switch {
 	case r.Applied == 1: // no group has so short a log
-		return fmt.Sprintf("replica %d on %s (its log is lost, so nobody knows how old its data is)", r.ID, state.AddressOf(r.NodeID))
+		return fmt.Sprintf("replica %d on %s (its log is lost, so the age of its data is unknown)", r.ID,
+			state.AddressOf(r.NodeID))
 	case r.WrittenUnixMS > 0:
 		at := time.UnixMilli(r.WrittenUnixMS)
-		written = fmt.Sprintf("written until %s, %s ago", at.UTC().Format(time.DateTime+" UTC"), s.Now().Sub(at).Round(time.Second))
+		written = fmt.Sprintf("last written at %s, %s ago", at.UTC().Format(time.DateTime+" UTC"),
+			s.Now().Sub(at).Round(time.Second))
 	}
 	return fmt.Sprintf("replica %d on %s (index %d, %s)", r.ID, state.AddressOf(r.NodeID), r.Applied, written)
 }

@@ -89,8 +89,9 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	}
 	if _, err := s.place(ctx, c); err != nil {
 		if fault.Of(err) == fault.TooFewNodes {
-			err = fmt.Errorf("%w; --replica_count asks for fewer replicas, as in -r 2, and `table replicas` raises the count afterwards. "+
-				"A node that has returned empty counts only after `node replace`", err)
+			err = fmt.Errorf("%w; use --replica_count to restore with fewer replicas, as in -r 2, and raise the count "+
+				"afterwards with `table replicas`. A node that has restarted with an empty directory only counts after `node "+
+				"replace`", err)
 		}
 		return p, fmt.Errorf("table %s: %w", r.name, err)
 	}
@@ -168,22 +169,25 @@ const archiveLag = 15 * time.Second
 // forwards, so no saved shard may be newer than from.UntilMS, and the archive must reach that far.
 func (s *Service) restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (reach plan.Reach, err error) {
 	if len(t.Shards) == 0 {
-		return reach, invalid("backup %s has no changes to go on with", from.Backup)
+		return reach, invalid("backup %s has no archived changes to replay", from.Backup)
 	}
 	for _, shard := range t.Shards {
 		if shard.UntilMS > from.UntilMS {
-			return reach, invalid("backup %s has changes up to %s: choose an older one", from.Backup, moment(shard.UntilMS))
+			return reach,
+				invalid("backup %s already contains changes up to %s: choose an older backup", from.Backup, moment(shard.UntilMS))
 		}
 	}
 	reach, err = s.Backups.Reach(ctx, at, from.URL, from.Backup, t, lastRead(from))
 	if err != nil || reach.UntilMS >= int64(from.UntilMS) {
 		return reach, err
 	}
-	err = fmt.Errorf("changes are archived up to %s, not to %s", moment(uint64(reach.UntilMS)), moment(from.UntilMS))
+	err = fmt.Errorf("changes are only archived up to %s, not up to %s", moment(uint64(reach.UntilMS)),
+		moment(from.UntilMS))
 	if reach.Gap != "" {
 		err = fmt.Errorf("%w; %s", err, reach.Gap)
 	} else if int64(from.UntilMS)-reach.UntilMS < archiveLag.Milliseconds() {
-		err = fmt.Errorf("%w; an archive follows its table within five seconds, so if that moment has just passed, repeat the command", err)
+		err = fmt.Errorf("%w; an archive can lag up to five seconds behind its table, so if the target time is very "+
+			"recent, repeat the command", err)
 	}
 	return reach, fault.Wrap(fault.Invalid, err)
 }
@@ -221,7 +225,7 @@ func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
 	}
 	for file, source := range r.modules {
 		if err := s.apply(ctx, &catalog.PutModule{File: file, Source: source, IfAbsent: true}); err != nil {
-			return fmt.Errorf("the table is being restored, but not the Lua module %s: %w", file, err)
+			return fmt.Errorf("the table is being restored, but the Lua module %s could not be restored: %w", file, err)
 		}
 	}
 	return nil

@@ -23,8 +23,8 @@ func (s *Service) checkRoom(before, after *catalog.State, differences []catalog.
 	for _, n := range after.Nodes() {
 		limit := cmp.Or(configured, s.Tracker.Usage(n.ID).MaxShards)
 		if limit > 0 && wanted[n.ID] > max(limit, had[n.ID]) {
-			return invalid("the node %s would hold %d shards, and its limit is %d%s: ask for fewer shards, add nodes, "+
-				"or raise the limit with `cluster settings shards_per_node N`",
+			return invalid("the node %s would hold %d shards, but its limit is %d%s: request fewer shards, add nodes, or "+
+				"raise the limit with `cluster settings shards_per_node N`",
 				n.RPCAddress, wanted[n.ID], limit, droppedNote(after, n.ID))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func Routable(state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := TableNamed(state, name)
 	if err == nil && t.Status != catalog.StatusAvailable {
-		return nil, fault.Errorf(fault.TableCreating, "table %q does not serve yet", name)
+		return nil, fault.Errorf(fault.TableCreating, "table %q is not available yet", name)
 	}
 	return t, err
 }

@@ -40,12 +40,12 @@ func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *c
 // checkSettings returns why a client may not give an existing table these settings.
 func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string) error {
 	if len(keys) == 0 || len(keys) != len(values) {
-		return errors.New("as many values as keys are needed, and at least one")
+		return errors.New("at least one key is required, and each key needs exactly one value")
 	}
 	for i, k := range keys {
 		switch k {
 		case setting.ModelName, setting.KeyOrderName, setting.PythonShardsName, setting.RestoredFrom:
-			return errors.New(k + " counts at the creation of a table only")
+			return errors.New(k + " can only be set when the table is created")
 		case setting.BulkLoadName:
 			return errors.New(k + " is set by `bulk_load start`")
 		case setting.DuplicateTo:
@@ -53,7 +53,7 @@ func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string
 				return err
 			}
 		case setting.Shards:
-			return errors.New(k + " counts at the creation of a table only; `shard.split` makes more shards")
+			return errors.New(k + " can only be set when the table is created; use `shard.split` to add shards")
 		}
 		if err := cmp.Or(setting.CheckNew(k, values[i]), checkForModel(state, t.Envs[setting.ModelName], k, values[i])); err != nil {
 			return err
@@ -65,10 +65,11 @@ func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string
 // checkNewSettings returns why a client may not create a table with these settings.
 func checkNewSettings(state *catalog.State, all map[string]string) error {
 	if all[setting.RestoredFrom] != "" {
-		return errors.New("a backup is restored by `backup restore`, which needs more rights")
+		return errors.New("to restore a backup, use `backup restore`, which requires additional rights")
 	}
 	if all["duplication.master_cluster"] != "" {
-		return errors.New("checkpoints are not fetched from Apache Pegasus: create the table, add_dup without -s, then copy_data --no_overwrite")
+		return errors.New("fetching checkpoints from Apache Pegasus is not supported: create the table, run add_dup " +
+			"without -s, then run copy_data --no_overwrite")
 	}
 	if err := setting.CheckAll(all); err != nil {
 		return err
@@ -141,9 +142,9 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
 	switch {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
-		return errors.New(k + " is for tables of the model ordered; add --model ordered")
+		return errors.New(k + " is only for tables of the model ordered; add --model ordered")
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
-		return fmt.Errorf("%s is for tables of the model records, and this one has the model %s", k, model)
+		return fmt.Errorf("%s is only for tables of the model records, but this table has the model %s", k, model)
 	case !featureOfSetting[k].In(state.Settings.ReleaseLevel):
 		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
 	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):

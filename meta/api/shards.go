@@ -76,7 +76,7 @@ func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error)
 			return t, int32(i), nil
 		}
 	}
-	return nil, 0, fault.Errorf(fault.NotFound, "%q is no shard, want TABLE.SHARD as shard.list shows it", name)
+	return nil, 0, fault.Errorf(fault.NotFound, "%q is not a shard: specify TABLE.SHARD as shown by shard.list", name)
 }
 
 // SplitShard records the request to split a shard at a slot, or in the middle if that is 0, and

@@ -37,7 +37,7 @@ func (s *Service) PlanSwap(ctx context.Context, state *catalog.State, names [2]s
 // the replica servers. The caller repeats it until none is unconfirmed.
 func (s *Service) SwapTables(ctx context.Context, names [2]string, token string) (ops.Swap, error) {
 	if token == "" {
-		return ops.Swap{}, invalid("a swap needs the token of its plan")
+		return ops.Swap{}, invalid("a swap requires the token from its plan")
 	}
 	swap, err := s.commitSwap(ctx, names, token)
 	if err != nil {
@@ -91,7 +91,7 @@ func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.
 	if token == "" {
 		c.IDs, c.Route = [2]int32{a.ID, b.ID}, a.Route().ID
 	} else if _, err := fmt.Sscanf(token, swapToken, &c.IDs[0], &c.IDs[1], &c.Route); err != nil || token != tokenOf(c) {
-		return nil, invalid("%q is not the token of a swap", token)
+		return nil, invalid("%q is not a valid swap token", token)
 	}
 	if c.Done(state) {
 		return c, nil
@@ -112,21 +112,23 @@ func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.
 
 // swappable returns why t cannot give its name to other.
 func swappable(t, other *catalog.Table) error {
-	const again = "end the duplication with `dup rm`, swap, and then duplicate into an empty table"
+	const again = "remove the duplication with `dup rm`, swap the tables, and then duplicate into an empty table"
 	for _, s := range setting.All {
 		switch ours, theirs := s.In(t.Envs), s.In(other.Envs); {
 		case s.OnSwap() == setting.MustMatch && ours != theirs:
-			return invalid("%s is %q in table %q and %q in table %q: the clients of one could not use the other", s.Name, ours, t.Name, theirs, other.Name)
+			return invalid("%s is %q in table %q but %q in table %q, so the clients of one table could not use the other",
+				s.Name, ours, t.Name, theirs, other.Name)
 		case s.OnSwap() == setting.MustBeUnset && ours != "" && ours != "[]":
 			return fault.Errorf(fault.WrongState, "table %q has the setting %s, and its duplicate would no longer match it: %s", t.Name, s.Name, again)
 		}
 	}
 	if v, _ := setting.Parse(t.Envs); v.Deny.Standby { // as the replica servers read it
-		return fault.Errorf(fault.WrongState, "table %q is a standby, and would no longer match the active side: swap there, "+
-			"or delete its %s if it stands by no more", t.Name, setting.DenyClients)
+		return fault.Errorf(fault.WrongState, "table %q is a standby and would no longer match the active side: swap "+
+			"the tables on the active cluster, or delete the setting %s if this table is no longer a standby", t.Name,
+			setting.DenyClients)
 	}
 	if LoadOf(t).Running() {
-		return fault.Errorf(fault.Busy, "table %q has a bulk load under way: wait for it, or cancel it", t.Name)
+		return fault.Errorf(fault.Busy, "table %q has a bulk load in progress: wait for it, or cancel it", t.Name)
 	}
 	return nil
 }

@@ -27,8 +27,9 @@ func describeSwap(state *catalog.State, c *catalog.SwapTables) ops.Swap {
 		n.services(t)
 		n.plans(state, t.Name)
 	}
-	n.add("grants stay with the names, and apply to the records that come with the swap")
-	n.add("neither table sends a duplication; one that is sent to either name goes on into its new records")
+	n.add("grants stay with the table names, and apply to the records that each name has after the swap")
+	n.add("neither table is the source of a duplication; a duplication into either name continues into that name's " +
+		"new records")
 	return ops.Swap{Names: c.Names, IDs: c.IDs, Token: tokenOf(c), Notes: n}
 }
 
@@ -47,7 +48,7 @@ func (n *swapNotes) settings(a, b *catalog.Table) {
 		n.add("settings that differ and move with the records: %s", strings.Join(names, ", "))
 	}
 	if a.ReplicaCount != b.ReplicaCount {
-		n.add("the replica counts differ, and move with the records; `table replicas` changes them")
+		n.add("the replica counts differ and move with the records; use `table replicas` to change them")
 	}
 }
 
@@ -58,24 +59,26 @@ func (n *swapNotes) clients(a, b *catalog.Table) {
 	case model == "bins":
 		n.add("an Aerospike transaction that is open during the swap may commit only its later writes: stop such clients first")
 	case a.PartitionCount != b.PartitionCount:
-		n.add("the partition counts differ, and move with the records; restart Pegasus's clients if their calls keep failing")
+		n.add("the partition counts differ and move with the records; restart Pegasus clients if their calls keep failing")
 	}
 }
 
 func (n *swapNotes) services(t *catalog.Table) {
 	v, _ := setting.Parse(t.Envs) // as the replica servers read it
 	if v.Redis.Database != "" {
-		n.add("Redis database %s stays with the name %s, also on open connections", v.Redis.Database, t.Name)
+		n.add("Redis database %s stays with the name %s, even for open connections", v.Redis.Database, t.Name)
 	}
 	if v.Deny.Reads || v.Deny.Writes {
-		n.add("%s goes on refusing requests until its %s is deleted", t.Name, setting.DenyClients)
+		n.add("%s continues to reject requests until its setting %s is deleted", t.Name, setting.DenyClients)
 	}
 	if v.Changes.Keep == 0 {
 		return
 	}
-	n.add("the change feed of %s stays on, but its cursors end: consumers start again with a copy, as embedded readers do by themselves", t.Name)
+	n.add("the change feed of %s stays enabled, but its cursors become invalid: consumers must start again from a "+
+		"full copy, which embedded readers do automatically", t.Name)
 	if v.Changes.Archive != "" {
-		n.add("%s is archived to the same place; a restore to a moment after the swap needs a backup of its new records, so make one now", t.Name)
+		n.add("%s is still archived to the same location; restoring to a time after the swap requires a backup of its "+
+			"new records, so make one now", t.Name)
 	}
 }
 
@@ -91,5 +94,6 @@ func (n *swapNotes) plans(state *catalog.State, table string) {
 		n.add("no repeating backup plan covers %s", table)
 		return
 	}
-	n.add("backup plans stay with the name %s, and back up its new records: %s", table, strings.Join(covering, ", "))
+	n.add("these backup plans stay with the name %s and will back up its new records: %s", table,
+		strings.Join(covering, ", "))
 }

@@ -134,7 +134,7 @@ func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *
 	changing := t.Envs[catalog.CountEnv] != ""
 	kept := changing && slices.ContainsFunc(t.Shards, func(p catalog.Shard) bool { return len(p.Replicas) >= int(count) })
 	if int(count) > len(s.candidates(state)) && count > t.ReplicaCount && !kept {
-		return fault.Errorf(fault.TooFewNodes, "there are fewer nodes alive than that")
+		return fault.Errorf(fault.TooFewNodes, "the replica count exceeds the number of available nodes")
 	}
 	set := &catalog.SetReplicaCount{Name: t.Name, Count: count}
 	_, err := s.changeTable(ctx, t.Name, t.ID, set)

@@ -58,13 +58,14 @@ func (s *Service) FinalizeUpgrade(ctx context.Context, state *catalog.State) (in
 	for _, b := range all {
 		switch {
 		case !b.Answers:
-			behind = append(behind, b.Address+" does not answer")
+			behind = append(behind, b.Address+" does not respond")
 		case b.Level < level:
-			behind = append(behind, fmt.Sprintf("%s knows only level %d", b.Address, b.Level))
+			behind = append(behind, fmt.Sprintf("%s only supports level %d", b.Address, b.Level))
 		}
 	}
 	if len(behind) > 0 {
-		return 0, fault.Errorf(fault.WrongState, "release level %d must wait: %s; start each with the new release, or remove it from the cluster", level, strings.Join(behind, ", "))
+		return 0, fault.Errorf(fault.WrongState, "cannot raise the release level to %d yet: %s; start each of these "+
+			"servers with the new release, or remove it from the cluster", level, strings.Join(behind, ", "))
 	}
 	return level, s.apply(ctx, &catalog.RaiseRelease{Level: level})
 }

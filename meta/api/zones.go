@@ -38,7 +38,7 @@ func (s *Service) Topology(state *catalog.State) ops.Topology {
 func checkLeaderZones(state *catalog.State, value string) error {
 	for _, zone := range setting.LeaderZonesOf(map[string]string{setting.LeaderZones: value}) {
 		if !slices.ContainsFunc(state.Nodes(), func(n *catalog.Node) bool { return n.Zone == zone }) {
-			return fmt.Errorf("%s names the zone %q, which no replica server has as its node.zone", setting.LeaderZones, zone)
+			return fmt.Errorf("%s contains the zone %q, but no replica server has that node.zone", setting.LeaderZones, zone)
 		}
 	}
 	return nil
