@@ -15,7 +15,7 @@ type Server struct {
 	Alive bool
 }
 
-// Servers lists the replica servers in the order of their addresses.
+// Servers lists the replica servers, sorted by address.
 func (s *Service) Servers(state *catalog.State) (all []Server) {
 	for _, n := range state.Nodes() {
 		if n.State != catalog.NodeReplaced {
@@ -25,7 +25,8 @@ func (s *Service) Servers(state *catalog.State) (all []Server) {
 	return all
 }
 
-// CountServers counts what Servers lists.
+// CountServers returns the number of live replica servers and their total number. Replaced nodes are not
+// counted.
 func (s *Service) CountServers(state *catalog.State) (alive, all int) {
 	for _, n := range s.Servers(state) {
 		if all++; n.Alive {
@@ -35,14 +36,15 @@ func (s *Service) CountServers(state *catalog.State) (alive, all int) {
 	return alive, all
 }
 
-// Nodes describes every node of the catalog with what it carries. It looks at all shards.
+// Nodes returns the status of every node in the catalog, including its replica and leader counts. It scans
+// all shards.
 func (s *Service) Nodes(state *catalog.State) []reconcile.NodeStatus {
 	return reconcile.Nodes(state, s.Tracker)
 }
 
-// Carried counts, by node, the shards that it leads and the replicas that it holds, leaving out
-// dropped tables. A leader counts until its successor is known, even if its node is dead, and
-// shards without any are counted under node 0.
+// Carried returns, for each node, the number of shards that it leads and the number of replicas that it
+// holds. Dropped tables are excluded. A leader is counted until its successor is known, even if its node is
+// dead. Shards without a leader are counted under node 0.
 func (s *Service) Carried(tables []*catalog.Table) (leads, held map[int64]int) {
 	leads, held = map[int64]int{}, map[int64]int{}
 	for _, t := range tables {
@@ -58,9 +60,9 @@ func (s *Service) Carried(tables []*catalog.Table) (leads, held map[int64]int) {
 	return leads, held
 }
 
-// FindNode finds a node by its rpc address or its id in hex.
+// FindNode finds a node by its RPC address or its hexadecimal id.
 //
-// Of several nodes with the same address, it prefers the one that has not been replaced.
+// If several nodes have the same address, it prefers the node that has not been replaced.
 func FindNode(state *catalog.State, name string) (*catalog.Node, error) {
 	var found *catalog.Node
 	for _, n := range state.Nodes() {
@@ -77,14 +79,15 @@ func FindNode(state *catalog.State, name string) (*catalog.Node, error) {
 	return found, nil
 }
 
-// SetNodeState drains, relieves or resumes a node, and does not wait for anything to move. The
-// reconciler does the moving, and DrainProgress reports it.
+// SetNodeState starts draining a node's replicas or only its leaders, or makes the node active again. It
+// returns without waiting: the reconciler moves the replicas and leaders, and DrainProgress reports the
+// progress.
 func (s *Service) SetNodeState(ctx context.Context, n *catalog.Node, to catalog.NodeState) error {
 	return s.apply(ctx, &catalog.SetNodeState{NodeID: n.ID, State: to})
 }
 
-// Stuck counts what should leave a node but has nowhere to go: the leaders of a relieved node, and
-// otherwise its replicas.
+// Stuck returns the number of items that should move off a node but have no possible target. For a relieved
+// node (one drained only of its leaders) these are leaders; for any other node they are replicas.
 func Stuck(n reconcile.NodeStatus) int {
 	if n.State == catalog.NodeRelieved {
 		return n.StuckLeaders
@@ -92,9 +95,9 @@ func Stuck(n reconcile.NodeStatus) int {
 	return n.Stuck
 }
 
-// DrainProgress sums a drain up in one word. It is "stuck" only when nothing that is left on the node
-// can move, so a script may stop waiting at any word but "moving". A relieved node is about to be
-// restarted, so it stays "moving" for as long as a shard cannot spare it yet.
+// DrainProgress summarises the state of a drain in one word. It returns "stuck" only when nothing that
+// remains on the node can move, so a script may stop waiting at any value other than "moving". A relieved
+// node is about to be restarted, so it stays "moving" as long as any shard still needs it for a quorum.
 func DrainProgress(n reconcile.NodeStatus) string {
 	switch {
 	case n.State == catalog.NodeActive:
@@ -112,12 +115,14 @@ func DrainProgress(n reconcile.NodeStatus) string {
 	return "moving"
 }
 
-// Predecessor is the node whose replicas are expected to come back at n's address, or nil.
+// Predecessor returns the node that previously had n's address and whose replicas are expected to come back,
+// or nil if there is none.
 func (s *Service) Predecessor(state *catalog.State, n *catalog.Node) *catalog.Node {
 	return reconcile.Predecessor(state, n, s.Knobs.With(state), s.Now().Unix())
 }
 
-// Unmounted says what is wrong with a server that starts empty where a node with replicas was.
+// Unmounted returns the message for a server that started with an empty directory at the address of the node
+// old, which holds replicas. The usual cause is an unmounted disk.
 func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 	return fmt.Sprintf("it started with an empty directory, but the previous node at this address, %016x, holds "+
 		"replicas: is its disk mounted? If the disk is lost, run `node replace %s` to rebuild the replicas here now; "+
@@ -125,8 +130,8 @@ func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 		s.Knobs.With(s.Group.State()).RepairDelay)
 }
 
-// ReplaceNode ends n's wait for a missing disk, and returns the node whose disk is given up. It
-// backdates that node's absence to 1970, so that any repair delay has passed.
+// ReplaceNode stops n from waiting for its predecessor's missing disk, and returns the predecessor. It
+// backdates the start of the predecessor's absence to 1970, so that any repair delay has expired.
 func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
 	old := s.Predecessor(state, n)
 	if old == nil {
@@ -135,8 +140,8 @@ func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *cata
 	return old, s.apply(ctx, &catalog.NoteAway{NodeID: old.ID, UnixSec: 1})
 }
 
-// ForgetNode removes a refused server from the tracker, or else a dead node from the catalog, and
-// returns its address. The catalog rejects that while the node is still assigned a replica.
+// ForgetNode removes a refused server from the tracker, or else a dead node from the catalog, and returns its
+// address. The catalog rejects the removal while a replica is still assigned to the node.
 func (s *Service) ForgetNode(ctx context.Context, state *catalog.State, name string) (addr string, err error) {
 	if refused, err := s.Tracker.ForgetRefusal(name); refused {
 		return name, fault.Wrap(fault.WrongState, err)

@@ -18,26 +18,27 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// confirmTimeout bounds the question to a node that is believed dead.
+// confirmTimeout is the timeout for a direct status call, which confirms that a node is dead or still holds a
+// replica.
 const confirmTimeout = 2 * time.Second
 
-// Recovery is what RecoverShards has done, or would do, with one shard.
+// Recovery describes what RecoverShards has done, or would do, to one shard.
 type Recovery struct {
 	Table *catalog.Table
 	Shard int32
 	Text  string // empty after an error
-	// Err says why the shard was left alone. If Allowed is set, nothing spoke against the recovery,
-	// but the attempt went wrong.
+	// Err explains why the shard was not recovered. If Allowed is set, the recovery passed all checks, but the
+	// attempt failed.
 	Err     error
 	Allowed bool
 }
 
-// RecoverShards restarts each matching shard that has lost its quorum as a new raft group based on
-// one surviving replica. Acknowledged writes that this replica lacks are lost, so unless really is
-// set it is a dry run.
+// RecoverShards restarts each matching shard that has lost its quorum as a new raft group based on one
+// surviving replica. Acknowledged writes that this replica lacks are lost, so unless really is set it is a
+// dry run.
 //
-// It leaves a shard alone if waiting could still save all data: if the shard has a leader or a
-// majority, or if the node of a missing replica answers. Shards with a leader are not listed.
+// It skips a shard if waiting could still save all data, that is, if the shard has a leader or a majority, or
+// if the node of a missing replica responds. Shards with a leader are omitted from the result.
 func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (all []Recovery, err error) {
 	if s.Tracker.Young() {
 		return nil, ErrYoung
@@ -66,8 +67,8 @@ func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match
 	return all, nil
 }
 
-// answering returns the nodes that the tracker considers dead but that answer a direct call, or other nodes. Their
-// replicas must not be given up.
+// answering returns the nodes that the tracker considers dead but that respond to a direct call or are
+// reachable from other nodes. Their replicas must not be removed.
 func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64]bool {
 	dead := slices.DeleteFunc(s.Servers(state), func(n Server) bool { return n.Alive })
 	out, cutOff := map[int64]bool{}, s.Tracker.Network(state).CutOff
@@ -79,8 +80,8 @@ func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64
 	return out
 }
 
-// passOver orders the replicas of a shard to skip a log entry that none of them can read. The raft
-// group and all other entries are kept.
+// passOver instructs the replicas of a shard to skip a log entry that none of them can read. The raft group
+// and all other entries are kept.
 func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, entry int64, why string, really bool) (string, error) {
 	if !really {
 		return fmt.Sprintf("would skip log entry %d, losing its writes, and keep all other entries: %s", entry, why), nil
@@ -93,9 +94,8 @@ func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, e
 	return fmt.Sprintf("skips log entry %d", entry), nil
 }
 
-// termOf asks a replica's node for its current term and adds the shard's TermBase. The terms of the
-// new group continue from this value, so it is fetched directly instead of being trusted from a
-// report.
+// termOf returns a replica's current term plus the shard's TermBase. The terms of the new group continue from
+// this value, so it is fetched directly from the node instead of from a possibly stale report.
 func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index int32, replica catalog.Replica) (int64, error) {
 	n := state.Node(replica.NodeID)
 	if n == nil {
@@ -113,7 +113,8 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 	return 0, fmt.Errorf("%s did not confirm that it holds replica %d", n.RPCAddress, replica.ID)
 }
 
-// reform makes best the base of a new raft group, or describes that if really is false.
+// reform creates a new raft group for a shard from the replica best. If really is false, it only describes
+// what it would do.
 func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, state.AddressOf(best.NodeID), best.Applied)
 	if !really {
@@ -136,10 +137,10 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 	return "is being rebuilt from " + from, nil
 }
 
-// survivor chooses the most advanced replica to re-form a shard from. Replicas in directories
-// restored from an old copy are candidates too, but do not count towards a majority; copies
-// describes them for the operator. A damaged replica that still runs is the last resort.
-// An error explains why the shard must not be re-formed now.
+// survivor chooses the most up-to-date replica from which to rebuild a shard. Replicas in directories that
+// were restored from an old copy are candidates too, but do not count towards a majority; copies describes
+// them for the operator. A damaged replica that is still running is the last resort. An error explains why
+// the shard must not be rebuilt now.
 func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
 	there, voters := 0, 0
 	for _, r := range v.Replicas {
@@ -176,7 +177,8 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 	return best, copies, nil
 }
 
-// bestDamaged returns the most advanced of the damaged replicas that still run, and how many of those vote.
+// bestDamaged returns the most up-to-date of the damaged replicas that are still running, and the number of
+// voters among them.
 func bestDamaged(v track.View) (best track.Replica, voters int) {
 	for _, r := range v.Replicas {
 		if !r.RunsDamaged() {
@@ -192,7 +194,8 @@ func bestDamaged(v track.View) (best track.Replica, voters int) {
 	return best, voters
 }
 
-// damageWarning returns what an operator must know about damaged replicas before recovering from best, or "".
+// damageWarning returns a warning about damaged replicas for an operator who is about to recover a shard from
+// best, or "" if none is needed.
 func damageWarning(state *catalog.State, v track.View, best track.Replica) string {
 	if best.RunsDamaged() {
 		return fmt.Sprintf("; warning: this replica is damaged (%s), so some of its records will remain unreadable, and "+
@@ -205,8 +208,8 @@ func damageWarning(state *catalog.State, v track.View, best track.Replica) strin
 	return ""
 }
 
-// unusable reports whether r is out of reach, cannot be opened, or is a new replica that has
-// received nothing yet. Forming a group from that last kind would give an empty shard.
+// unusable reports whether r is unreachable, cannot be opened, or is a new replica that has not received any
+// data yet. Rebuilding a shard from such a new replica would produce an empty shard.
 func unusable(r track.Replica) bool {
 	empty := !r.Voting && r.State == arion.ReplicaState_SERVING && r.Applied == 0
 	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED
@@ -222,11 +225,11 @@ func goesFurther(a, b track.Replica) bool {
 	return a.Applied > b.Applied || a.Applied == b.Applied && b.Outdated && !a.Outdated
 }
 
-// describeCopy tells how old an older copy of a replica is.
+// describeCopy describes the age of a replica whose directory was restored from an older copy.
 func (s *Service) describeCopy(state *catalog.State, r track.Replica) string {
 	written := "never written"
 	switch {
-	case r.Applied == 1: // no group has so short a log
+	case r.Applied == 1: // a real group's log is never this short
 		return fmt.Sprintf("replica %d on %s (its log is lost, so the age of its data is unknown)", r.ID,
 			state.AddressOf(r.NodeID))
 	case r.WrittenUnixMS > 0:

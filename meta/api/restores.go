@@ -18,20 +18,20 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Restore is a restore whose source has been checked. Nothing has been changed for it yet.
+// Restore is a prepared restore: its source has been validated, but nothing has been changed yet.
 type Restore struct {
 	Saved *backup.Table
 
 	at      store.Store
 	from    setting.Source
-	name    string            // of the new table
-	modules map[string]string // of the backup
-	reach   plan.Reach        // of the archive, if the restore has a target time
+	name    string            // name of the new table
+	modules map[string]string // Lua modules in the backup
+	reach   plan.Reach        // extent of the archive, if the restore has a target time
 }
 
-// PrepareRestore checks that the files of a saved table exist, and that the archive reaches the
-// requested moment. A restore that stalls is never abandoned automatically, so whatever can be known
-// is checked before the table is created.
+// PrepareRestore checks that the files of a backed-up table exist and that the archive extends to the
+// requested time. A stalled restore is never abandoned automatically, so as much as possible is checked
+// before the table is created.
 func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from setting.Source, name string) (*Restore, error) {
 	r, err := s.saved(ctx, from)
 	if err == nil {
@@ -53,8 +53,8 @@ func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from
 // scanPatience is how long ScanArchive waits for a result.
 const scanPatience = time.Second
 
-// ScanArchive searches the archive that a restore would read for gaps. If the result is Unscanned, the
-// search goes on in the background. PrepareRestore and PreviewRestore take into account how far it has got.
+// ScanArchive searches for gaps in the archive that a restore would read. If the result is marked Unscanned,
+// the search continues in the background. PrepareRestore and PreviewRestore take its progress into account.
 func (s *Service) ScanArchive(ctx context.Context, from setting.Source) (plan.Reach, error) {
 	r, err := s.saved(ctx, from)
 	if err != nil {
@@ -69,9 +69,9 @@ func (s *Service) ScanArchive(ctx context.Context, from setting.Source) (plan.Re
 	return reach, readError(err)
 }
 
-// StartRestore creates the table and returns its id, without waiting for its replicas to fetch their
-// files. While they do, the same call returns the same id. If replicas is 0, the saved count is used.
-// The Lua modules are restored in a second step, so the table may exist even after an error.
+// StartRestore creates the table and returns its id, without waiting for its replicas to fetch their files.
+// Repeating the call during the restore returns the same id. If replicas is 0, the replica count of the
+// backup is used. The Lua modules are restored in a second step, so the table may exist even after an error.
 func (s *Service) StartRestore(ctx context.Context, r *Restore, replicas int32) (id int32, err error) {
 	if id, err = s.make(ctx, s.restoreCommand(r.Saved, r.from, r.name, replicas)); err == nil {
 		err = s.restoreModules(ctx, r)
@@ -79,12 +79,12 @@ func (s *Service) StartRestore(ctx context.Context, r *Restore, replicas int32) 
 	return id, err
 }
 
-// PreviewRestore is the dry run of StartRestore. It verifies the placement, and tells how far the
-// table's archive goes.
+// PreviewRestore is the dry run of StartRestore. It checks that the replicas can be placed, and reports how
+// far the table's archive extends.
 func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *Restore, replicas int32) (p plan.Preview, err error) {
 	t, from := r.Saved, r.from
 	c, old := s.restoreCommand(t, from, r.name, replicas), state.TableNamed(r.name)
-	if err := c.Check(state).Err(); err != nil && old == nil { // a name that is taken is part of the preview
+	if err := c.Check(state).Err(); err != nil && old == nil { // a name conflict is reported in the preview
 		return p, err
 	}
 	if _, err := s.place(ctx, c); err != nil {
@@ -104,7 +104,8 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	}
 	if len(t.Shards) > 0 && from.UntilMS == 0 {
 		var gap error
-		if p.Reach, gap = s.Backups.Reach(ctx, r.at, from.URL, from.Backup, t, 0); gap != nil { // the backup itself is none the worse for it
+		// the backup itself is still usable
+		if p.Reach, gap = s.Backups.Reach(ctx, r.at, from.URL, from.Backup, t, 0); gap != nil {
 			p.Unread = !backup.IsDamage(gap)
 			p.Gap, p.Unarchived = gap.Error(), errors.Is(gap, backup.ErrNotArchived) && t.Envs[setting.ArchiveChanges] == ""
 		}
@@ -115,8 +116,8 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	return p, storeError(err)
 }
 
-// savedByPegasus describes a table of an Apache Pegasus backup, with its partition count rounded up
-// to a power of two. The result has no Shards, which is how callers tell it from an Arion backup.
+// savedByPegasus describes a table of an Apache Pegasus backup, with its partition count rounded up to a
+// power of two. The result has no Shards, which is how callers distinguish it from an Arion backup.
 func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*Restore, error) {
 	at, err := s.openUnencrypted(from.URL)
 	if err != nil {
@@ -129,15 +130,15 @@ func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*Res
 	if t.Partitions > catalog.MaxPartitions {
 		return nil, invalid("table %s of backup %s has %d partitions; a table can have at most %d", t.Name, from.Backup, t.Partitions, catalog.MaxPartitions)
 	}
-	partitions := int32(2) // the least there is
+	partitions := int32(2) // the minimum partition count
 	for partitions < t.Partitions {
 		partitions *= 2
 	}
 	return &Restore{Saved: &backup.Table{Name: t.Name, ID: t.ID, Partitions: partitions, Replicas: t.Replicas, Envs: t.Envs}, at: at}, nil
 }
 
-// saved reads the description of a table in a backup of Arion or of Pegasus, which the form of the
-// backup's id tells apart. Data files are not looked at.
+// saved reads the description of a table from an Arion or Pegasus backup; the format of the backup id
+// determines which. It does not read any data files.
 func (s *Service) saved(ctx context.Context, from setting.Source) (*Restore, error) {
 	if pegasus.Is(from.Backup) {
 		return s.savedByPegasus(ctx, from)
@@ -162,11 +163,11 @@ func (s *Service) manifest(ctx context.Context, url, id string) (*backup.Manifes
 	return m, at, storeError(err)
 }
 
-// archiveLag is generously more than a working archive is behind its table.
+// archiveLag is a generous upper bound on how far a healthy archive lags behind its table.
 const archiveLag = 15 * time.Second
 
-// restorable checks the target time of a point-in-time restore. Changes can only be replayed
-// forwards, so no saved shard may be newer than from.UntilMS, and the archive must reach that far.
+// restorable validates the target time of a point-in-time restore. Changes can only be replayed forwards, so
+// no shard in the backup may be newer than from.UntilMS, and the archive must extend to that time.
 func (s *Service) restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (reach plan.Reach, err error) {
 	if len(t.Shards) == 0 {
 		return reach, invalid("backup %s has no archived changes to replay", from.Backup)
@@ -206,7 +207,7 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	if c.Envs == nil {
 		c.Envs = map[string]string{}
 	}
-	delete(c.Envs, setting.DuplicateTo) // other clusters follow the old one
+	delete(c.Envs, setting.DuplicateTo) // the destinations belong to the original table
 	delete(c.Envs, setting.BulkLoadName)
 	dropUnreleased(c.Envs, s.Group.State().Settings.ReleaseLevel)
 	c.Envs[setting.RestoredFrom] = from.String()
@@ -216,9 +217,9 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	return c
 }
 
-// restoreModules adds the Lua modules of a backup, if the table is of the model that uses them.
-// Modules belong to the whole cluster, so one that exists is never replaced: other tables may depend
-// on it. Each is committed by itself, and after an error some may have been added.
+// restoreModules adds the Lua modules of a backup, if the table's model uses them. Modules belong to the
+// whole cluster and other tables may depend on them, so an existing module is never replaced. Each module is
+// committed separately, so after an error some may have been added.
 func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
 	if v, _ := setting.Parse(r.Saved.Envs); v.Model != setting.ModelBins {
 		return nil
@@ -231,9 +232,9 @@ func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
 	return nil
 }
 
-// RestoreUsers divides the users and roles of a backup by whether their names are free, and if add is
-// set creates those that are. Existing ones are never changed, so a right that was taken from one of
-// them does not come back.
+// RestoreUsers reports which users and roles of a backup have names that are still free and which do not. If
+// add is set, it creates the ones with free names. Existing users and roles are never changed, so a right
+// that was revoked from them is not granted again.
 func (s *Service) RestoreUsers(ctx context.Context, state *catalog.State, url, id string, add bool) (plan.Users, error) {
 	m, _, err := s.manifest(ctx, url, id)
 	if err != nil {

@@ -8,13 +8,15 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// checkRoom refuses a change that takes a node beyond its limit of shards. Repairs, moves and automatic splits do not
-// come here. The error is fault.Invalid, because clients take fault.LimitExceeded for a passing overload.
+// checkRoom rejects a change that would put a node over its shard limit. Repairs, moves and automatic splits
+// are not subject to this check. The error is fault.Invalid, because clients treat fault.LimitExceeded as a
+// temporary overload.
 func (s *Service) checkRoom(before, after *catalog.State, differences []catalog.Difference) error {
 	if !slices.ContainsFunc(differences, grows) {
 		return nil
 	}
-	// A new leader does not know the limits yet. A new table has waited for them while it was placed.
+	// A new leader has not received the nodes' limits yet. For a new table, placement has already waited for
+	// them.
 	if differences[0].Before != nil && s.Tracker.Awaited(after.Nodes()) {
 		return ErrYoung
 	}
@@ -37,8 +39,8 @@ func grows(d catalog.Difference) bool {
 		!slices.EqualFunc(d.Before.Shards, d.After.Shards, sameSplit)
 }
 
-// plannedReplicas counts the replicas of each node, as they will be once the requested splits and replicas exist.
-// Replicas without a node yet are taken to spread evenly.
+// plannedReplicas returns the number of replicas that each node will hold once all requested splits and
+// replicas exist. Replicas that have no node yet are assumed to be spread evenly.
 func plannedReplicas(state *catalog.State) map[int64]int {
 	held, unplaced := roomOfDropped(state), 0
 	for _, t := range state.Tables() {
@@ -64,8 +66,9 @@ func plannedReplicas(state *catalog.State) map[int64]int {
 	return held
 }
 
-// roomOfDropped returns for how many shards the dropped tables take room on each node. They stay open, so that repairs
-// and drains keep them whole for a recall. But they serve nobody, and an idle shard needs less than half of its room.
+// roomOfDropped returns how much of each node's shard limit is used by dropped tables. Their shards stay
+// open, so that repairs and drains keep them intact for a recall. They count half, because they serve no
+// requests and an idle shard needs less than half the resources.
 func roomOfDropped(state *catalog.State) map[int64]int {
 	room := map[int64]int{}
 	for _, t := range state.Tables() {
@@ -81,7 +84,8 @@ func roomOfDropped(state *catalog.State) map[int64]int {
 	return room
 }
 
-// droppedNote mentions the room of dropped tables, which `table list` does not show.
+// droppedNote returns a note on how much of the node's shard limit is used by dropped tables, which `table
+// list` does not show.
 func droppedNote(state *catalog.State, nodeID int64) string {
 	dropped := roomOfDropped(state)[nodeID]
 	if dropped == 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Routable returns the table of that name if clients may be routed to it.
+// Routable returns the named table if clients may be routed to it.
 func Routable(state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := TableNamed(state, name)
 	if err == nil && t.Status != catalog.StatusAvailable {
@@ -21,8 +21,8 @@ func Routable(state *catalog.State, name string) (*catalog.Table, error) {
 	return t, err
 }
 
-// AwaitRoutes is Routable for a client that asks where a table is. A new leader first waits until it
-// has asked the nodes, so that it does not send clients back to leaders that have been replaced.
+// AwaitRoutes is like Routable, but serves a client's routing query. A new meta leader first waits until it
+// has queried the nodes, so that it does not direct clients to former shard leaders.
 func (s *Service) AwaitRoutes(ctx context.Context, state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := Routable(state, name)
 	if err != nil {
@@ -37,16 +37,18 @@ func (s *Service) AwaitRoutes(ctx context.Context, state *catalog.State, name st
 	return t, nil
 }
 
-// Demanded returns the tables that clients wait for and of which replicas has one that is not open.
+// Demanded returns the tables that clients have recently requested routes for and that have an unopened
+// replica among replicas.
 func (s *Service) Demanded(replicas []*arion.ReplicaReport, now time.Time) []int32 {
 	return s.demand.among(replicas, now)
 }
 
-// demandLife is how long a question for routes counts. Clients that wait ask more often.
+// demandLife is how long a table stays in demand after a routing query. Waiting clients repeat their query
+// more often than this.
 const demandLife = 10 * time.Second
 
-// demand remembers which tables clients have asked for. A server with a thousand replicas
-// takes many seconds to open them, and begins with these.
+// demand records which tables clients have recently requested routes for. A server with a thousand replicas
+// takes many seconds to open them all, so it opens the replicas of these tables first.
 type demand struct {
 	mu    sync.Mutex
 	asked map[int32]time.Time
@@ -61,8 +63,8 @@ func (d *demand) note(table int32, now time.Time) {
 	d.asked[table] = now
 }
 
-// among returns, in ascending order, the tables in demand for which replicas has one that is not
-// open yet. It also forgets the demand that has expired.
+// among returns, in ascending order, the tables in demand that have an unopened replica among replicas. It
+// also removes expired entries.
 func (d *demand) among(replicas []*arion.ReplicaReport, now time.Time) (tables []int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

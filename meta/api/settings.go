@@ -16,12 +16,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Values are validated here and not by the catalog, whose commands must give the same result in
-// every build.
+// Setting values are validated here and not in the catalog, because catalog commands must give the same
+// result in every build.
 
-// UpdateSettings sets, deletes or clears settings of t, all or none, and returns the keys that it has
-// removed. It waits briefly for the table's nodes. Only keys that are set are validated, so that an
-// unknown one can still be deleted.
+// UpdateSettings atomically sets, deletes or clears settings of t, and returns the keys that it removed. It
+// waits briefly for the table's nodes to receive the change. Only keys that are being set are validated, so
+// that an unknown key can still be deleted.
 func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *catalog.Table, c catalog.UpdateEnvs) (removed []string, err error) {
 	if c.Op == catalog.EnvSet {
 		err = checkSettings(state, t, c.Keys, c.Values)
@@ -37,7 +37,7 @@ func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *c
 	return r.Keys, err
 }
 
-// checkSettings returns why a client may not give an existing table these settings.
+// checkSettings returns an error if a client may not set these settings on an existing table.
 func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string) error {
 	if len(keys) == 0 || len(keys) != len(values) {
 		return errors.New("at least one key is required, and each key needs exactly one value")
@@ -62,7 +62,7 @@ func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string
 	return nil
 }
 
-// checkNewSettings returns why a client may not create a table with these settings.
+// checkNewSettings returns an error if a client may not create a table with these settings.
 func checkNewSettings(state *catalog.State, all map[string]string) error {
 	if all[setting.RestoredFrom] != "" {
 		return errors.New("to restore a backup, use `backup restore`, which requires additional rights")
@@ -82,7 +82,7 @@ func checkNewSettings(state *catalog.State, all map[string]string) error {
 	return nil
 }
 
-// featureOfSetting has the settings that wait for a release level.
+// featureOfSetting maps each setting that requires a minimum release level to its feature.
 var featureOfSetting = map[string]release.Feature{
 	setting.RedisDatabase:     release.RedisDatabases,
 	setting.KeepOldValues:     release.ChangeDetails,
@@ -92,13 +92,14 @@ var featureOfSetting = map[string]release.Feature{
 	setting.ChargeWork:        release.ChargedWork,
 }
 
-// dropUnreleased deletes the settings that wait for a higher release level.
+// dropUnreleased deletes from envs the settings that require a release level above level.
 func dropUnreleased(envs map[string]string, level int32) {
 	maps.DeleteFunc(envs, func(name, _ string) bool { return !featureOfSetting[name].In(level) })
 }
 
-// checkRestorable refuses a saved table whose files some servers may be unable to open. Dropping the setting would leave
-// its indexes in the files, and the shards may have had an index that the setting lacked.
+// checkRestorable rejects a backed-up table whose index files some servers may be unable to open. Dropping
+// the index setting would not help: the indexes would remain in the files, and the shards may contain an
+// index that the setting does not list.
 func checkRestorable(t *backup.Table, level int32) error {
 	needed := max(levelOfIndexes(t.Envs[setting.RecordIndexesName]), levelOfBinIndexes(t.Envs[setting.IndexesName]))
 	for i := range t.Shards {
@@ -114,30 +115,30 @@ func checkRestorable(t *backup.Table, level int32) error {
 
 const upgradeAdvice = "upgrade all servers, and run `cluster finalize`"
 
-// levelOfIndexes returns the release level that a value of setting.RecordIndexesName needs.
+// levelOfIndexes returns the release level that a value of setting.RecordIndexesName requires.
 func levelOfIndexes(value string) int32 {
 	if value == "" {
 		return 0
 	}
 	level := release.Queries.Level()
-	all, _ := setting.ParseRecordIndexes(value) // package setting refuses an invalid value
+	all, _ := setting.ParseRecordIndexes(value) // package setting rejects invalid values
 	for _, x := range all {
 		level = max(level, expr.LevelOf(x.Fields.Paths))
 	}
 	return level
 }
 
-// levelOfBinIndexes returns the release level that a value of setting.IndexesName needs.
+// levelOfBinIndexes returns the release level that a value of setting.IndexesName requires.
 func levelOfBinIndexes(value string) (level int32) {
-	v, _ := setting.Parse(map[string]string{setting.IndexesName: value}) // package setting refuses an invalid value
+	v, _ := setting.Parse(map[string]string{setting.IndexesName: value}) // package setting rejects invalid values
 	for _, x := range v.Indexes {
 		level = max(level, x.ReleaseLevel())
 	}
 	return level
 }
 
-// checkForModel returns why a table of a model cannot have a setting. The catalog sees to it that the
-// number of a Redis database is free.
+// checkForModel returns an error if a table of the given model cannot have the setting k. It does not check
+// that a Redis database number is unused; the catalog does that.
 func checkForModel(state *catalog.State, model, k, value string) error {
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
 	switch {
@@ -154,7 +155,7 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 	case k == setting.LeaderZones:
 		return checkLeaderZones(state, value)
 	case k == setting.DuplicateTo:
-		v, _ := setting.Parse(map[string]string{setting.ModelName: model, k: value}) // an empty one keeps its default
+		v, _ := setting.Parse(map[string]string{setting.ModelName: model, k: value}) // an empty value keeps its default
 		for _, d := range v.Duplicates {
 			if err := d.Supports(v.Model); err != nil {
 				return err

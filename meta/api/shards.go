@@ -13,18 +13,19 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Shard is where a shard is served, as far as this server has heard.
+// Shard describes where a shard is served, according to the reports that this server has received.
 type Shard struct {
-	// Leader is the address of the leader of the newest known term, even if its node is dead, or "".
+	// Leader is the address of the leader in the highest known term, even if its node is dead. It is empty if
+	// no leader is known.
 	Leader        string
 	LeaderReplica catalog.Replica
-	Followers     []string // of the replicas that have caught up
-	Working       int      // replicas at work, the leader included
+	Followers     []string // addresses of the followers that have caught up
+	Working       int      // number of running replicas, including the leader
 	Term, Applied int64
 	SizeBytes     int64
 }
 
-// Shard describes shard index of t.
+// Shard describes the shard of t with the given index.
 func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Shard {
 	v := s.Tracker.Shard(t, index)
 	out := Shard{LeaderReplica: v.Leader, Working: living(v), Term: max(v.Term, t.Shards[index].Term, 1), Applied: v.Applied, SizeBytes: v.SizeBytes}
@@ -37,7 +38,7 @@ func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Sha
 	return out
 }
 
-// living counts the replicas at work.
+// living returns the number of running replicas: the caught-up followers, plus the leader if it is up.
 func living(v track.View) int {
 	n := len(v.Secondaries())
 	if v.LeaderUp {
@@ -46,12 +47,12 @@ func living(v track.View) int {
 	return n
 }
 
-// PartitionsIn returns how many partitions of t lie in slots.
+// PartitionsIn returns the number of partitions of t within the given slot range.
 func PartitionsIn(t *catalog.Table, slots key.Slots) uint32 {
 	return (slots.To - slots.From) / (key.SlotCount / uint32(t.PartitionCount))
 }
 
-// ShardCondition says what a shard is doing.
+// ShardCondition returns the current phase of a shard, and what blocks its progress, if anything.
 func (s *Service) ShardCondition(t *catalog.Table, shard int32) ops.ShardCondition {
 	switch p, view := &t.Shards[shard], s.Tracker.Shard(t, shard); {
 	case t.Unborn(shard):
@@ -66,8 +67,8 @@ func (s *Service) ShardCondition(t *catalog.Table, shard int32) ops.ShardConditi
 	return ops.ShardCondition{Phase: ops.ShardServing}
 }
 
-// FindShard returns the shard that an operator calls TABLE.SHARD, where TABLE is as for FindTable and
-// may itself contain dots.
+// FindShard looks up a shard by a name of the form TABLE.SHARD. TABLE is interpreted as in FindTable and may
+// itself contain dots.
 func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error) {
 	if at := strings.LastIndexByte(name, '.'); at > 0 {
 		t := tableByText(state, name[:at])
@@ -79,21 +80,20 @@ func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error)
 	return nil, 0, fault.Errorf(fault.NotFound, "%q is not a shard: specify TABLE.SHARD as shown by shard.list", name)
 }
 
-// SplitShard records the request to split a shard at a slot, or in the middle if that is 0, and
-// returns the slot. The reconciler performs the split later.
+// SplitShard records a request to split a shard at the slot at, or in the middle if at is 0, and returns the
+// chosen slot. The reconciler performs the split later.
 func (s *Service) SplitShard(ctx context.Context, t *catalog.Table, index int32, at uint16) (uint16, error) {
 	r, err := s.commitTableCommand(ctx, &catalog.SplitShard{TableID: t.ID, Shard: index, At: int32(at)})
 	return uint16(r.Value), err
 }
 
-// CancelSplit withdraws the request to split a shard, unless the split is decided already.
+// CancelSplit withdraws the request to split a shard, unless the split has already been committed.
 func (s *Service) CancelSplit(ctx context.Context, t *catalog.Table, index int32) error {
 	return s.apply(ctx, &catalog.CancelSplit{TableID: t.ID, Shard: index})
 }
 
-// Health counts the shards that have all their replicas (Full), a leader but too few replicas
-// (Partial), or no leader (Dead). Independently of these, Differing counts the shards whose replicas
-// disagree about their data.
+// Health counts the shards that have all their replicas (Full), a leader but too few replicas (Partial), or
+// no leader (Dead). Independently of these, Differing counts the shards whose replicas hold different data.
 type Health struct{ Full, Partial, Dead, Differing int }
 
 // Health classifies the shards of t or, if byPartition is set, its partitions.
@@ -130,11 +130,11 @@ func (s *Service) Troubles(state *catalog.State) ([]reconcile.Trouble, error) {
 // AbsentReplica is a replica on a node that is not alive.
 type AbsentReplica struct {
 	Node          *catalog.Node
-	Reported      bool // to this leader; Term and Applied are -1 otherwise
+	Reported      bool // whether it has reported to this leader; if not, Term and Applied are -1
 	Term, Applied int64
 }
 
-// AbsentReplicas lists the replicas that a shard waits for.
+// AbsentReplicas lists the replicas of a shard whose nodes are not alive.
 func (s *Service) AbsentReplicas(state *catalog.State, t *catalog.Table, index int32) (all []AbsentReplica) {
 	for _, r := range t.Shards[index].Replicas {
 		if n := state.Node(r.NodeID); n != nil && !s.Tracker.Alive(n.ID) {

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Needs lists the shards that would stop committing without node n, or without any one node if n is
-// nil. Those for which waiting helps come first. A new leader returns ErrYoung.
+// Needs lists the shards that would lose their quorum without node n, or without any single node if n is nil.
+// Shards for which this is temporary come first. A new leader returns ErrYoung.
 func (s *Service) Needs(state *catalog.State, n *catalog.Node) ([]ops.Need, error) {
 	if s.Tracker.Young() {
 		return nil, ErrYoung
@@ -28,8 +28,8 @@ func (s *Service) Needs(state *catalog.State, n *catalog.Node) ([]ops.Need, erro
 	return slices.Concat(passing, lasting), nil
 }
 
-// Progress lists the shards of available tables that do not commit, and then those with replicas that are
-// catching up. It is empty on a new leader, which has no history to judge them by.
+// Progress lists the shards of available tables that have stopped committing, followed by the shards with
+// lagging replicas. The result is empty on a new leader, which has not observed the shards for long enough.
 func (s *Service) Progress(state *catalog.State) []ops.Progress {
 	if s.Tracker.Young() {
 		return nil

@@ -13,15 +13,15 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// swapToken is the form of ops.Swap.Token: the IDs and the Route of the catalog's command.
+// swapToken is the format of ops.Swap.Token. It encodes the IDs and Route fields of the catalog command.
 const swapToken = "%d-%d-%d"
 
 func tokenOf(c *catalog.SwapTables) string {
 	return fmt.Sprintf(swapToken, c.IDs[0], c.IDs[1], c.Route)
 }
 
-// PlanSwap describes the swap of two tables, or returns why it would be refused. With a token it describes that
-// swap, which may have been made already.
+// PlanSwap describes the swap of two tables, or returns the reason why it would be rejected. Given a token,
+// it describes the swap with that token, which may already have been done.
 func (s *Service) PlanSwap(ctx context.Context, state *catalog.State, names [2]string, token string) (ops.Swap, error) {
 	c, err := swapCommand(state, names, token)
 	if err == nil {
@@ -33,8 +33,9 @@ func (s *Service) PlanSwap(ctx context.Context, state *catalog.State, names [2]s
 	return describeSwap(state, c), nil
 }
 
-// SwapTables makes the swap that PlanSwap has given the token, unless it is made already, and waits briefly for
-// the replica servers. The caller repeats it until none is unconfirmed.
+// SwapTables performs the swap identified by a token from PlanSwap, unless it has already been done, and
+// waits briefly for the replica servers to confirm it. The caller repeats the call until Unconfirmed is
+// empty.
 func (s *Service) SwapTables(ctx context.Context, names [2]string, token string) (ops.Swap, error) {
 	if token == "" {
 		return ops.Swap{}, invalid("a swap requires the token from its plan")
@@ -54,7 +55,8 @@ func (s *Service) SwapTables(ctx context.Context, names [2]string, token string)
 	}
 }
 
-// commitSwap decides in its turn, so that no setting changes between the checks and the commit.
+// commitSwap validates and commits a swap within commitInTurn, so that no setting can change between the
+// checks and the commit.
 func (s *Service) commitSwap(ctx context.Context, names [2]string, token string) (ops.Swap, error) {
 	var swap ops.Swap
 	_, err := s.commitInTurn(ctx, func(state *catalog.State) (catalog.Command, error) {
@@ -74,7 +76,8 @@ func (s *Service) commitSwap(ctx context.Context, names [2]string, token string)
 	return swap, nil
 }
 
-// swapCommand returns the checked command for a token, or without one for the tables that have the names now.
+// swapCommand builds and validates the swap command for a token. If token is empty, it uses the tables that
+// currently have the given names.
 func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.SwapTables, error) {
 	c := &catalog.SwapTables{Names: names}
 	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
@@ -110,7 +113,7 @@ func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.
 	return c, swappable(b, a)
 }
 
-// swappable returns why t cannot give its name to other.
+// swappable returns an error if the name of t cannot be given to other.
 func swappable(t, other *catalog.Table) error {
 	const again = "remove the duplication with `dup rm`, swap the tables, and then duplicate into an empty table"
 	for _, s := range setting.All {
@@ -122,7 +125,7 @@ func swappable(t, other *catalog.Table) error {
 			return fault.Errorf(fault.WrongState, "table %q has the setting %s, and its duplicate would no longer match it: %s", t.Name, s.Name, again)
 		}
 	}
-	if v, _ := setting.Parse(t.Envs); v.Deny.Standby { // as the replica servers read it
+	if v, _ := setting.Parse(t.Envs); v.Deny.Standby { // parsed the same way as on the replica servers
 		return fault.Errorf(fault.WrongState, "table %q is a standby and would no longer match the active side: swap "+
 			"the tables on the active cluster, or delete the setting %s if this table is no longer a standby", t.Name,
 			setting.DenyClients)
@@ -133,8 +136,9 @@ func swappable(t, other *catalog.Table) error {
 	return nil
 }
 
-// unconfirmed returns the addresses of the nodes that may serve one of the tables without knowing its latest version.
-// A node that seems dead may only be cut off from the meta servers, so it counts until its shards have live leaders.
+// unconfirmed returns the addresses of the nodes that may still be serving one of the tables with an outdated
+// version. A node that appears dead may only be cut off from the meta servers, so it is included until its
+// shards have live leaders.
 func (s *Service) unconfirmed(state *catalog.State, tables [2]int32) (addresses []string) {
 	for _, id := range tables {
 		t := state.Table(id)

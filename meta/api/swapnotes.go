@@ -12,12 +12,12 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// swapNotes collects what an operator has to know of a swap.
+// swapNotes collects the notes that describe the effects of a swap to the operator.
 type swapNotes []string
 
 func (n *swapNotes) add(format string, args ...any) { *n = append(*n, fmt.Sprintf(format, args...)) }
 
-// describeSwap gives the same description before and after the swap.
+// describeSwap describes the swap c. The result is the same before and after the swap is committed.
 func describeSwap(state *catalog.State, c *catalog.SwapTables) ops.Swap {
 	a, b := state.TableNamed(c.Names[0]), state.TableNamed(c.Names[1])
 	var n swapNotes
@@ -33,7 +33,8 @@ func describeSwap(state *catalog.State, c *catalog.SwapTables) ops.Swap {
 	return ops.Swap{Names: c.Names, IDs: c.IDs, Token: tokenOf(c), Notes: n}
 }
 
-// settings names those in which the tables differ. Values are left out, since a URL may hold credentials.
+// settings adds notes that list the settings in which the two tables differ. Values are omitted, since a URL
+// may contain credentials.
 func (n *swapNotes) settings(a, b *catalog.Table) {
 	differing := map[setting.SwapRule][]string{}
 	for _, s := range setting.All {
@@ -64,7 +65,7 @@ func (n *swapNotes) clients(a, b *catalog.Table) {
 }
 
 func (n *swapNotes) services(t *catalog.Table) {
-	v, _ := setting.Parse(t.Envs) // as the replica servers read it
+	v, _ := setting.Parse(t.Envs) // parsed the same way as on the replica servers
 	if v.Redis.Database != "" {
 		n.add("Redis database %s stays with the name %s, even for open connections", v.Redis.Database, t.Name)
 	}
@@ -85,7 +86,7 @@ func (n *swapNotes) services(t *catalog.Table) {
 func (n *swapNotes) plans(state *catalog.State, table string) {
 	var covering []string
 	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
-		p, err := plan.Parse(state.Plans()[name]) // one that cannot be read makes no backups
+		p, err := plan.Parse(state.Plans()[name]) // an unreadable plan makes no backups
 		if err == nil && p.Every > 0 && !p.Paused && (len(p.Tables) == 0 || slices.Contains(p.Tables, table)) {
 			covering = append(covering, name)
 		}

@@ -10,15 +10,17 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// A switch denies the writes of a table, and lifts the denial if it cannot go on. With meta.protect_controls, an owner
-// could take the first step but not the second. So the leader remembers who has set such a denial, and lets that user
-// lift it. Setting the denial once more makes it final, as the end of a switch does. A new leader knows of none.
+// A switchover to another cluster first denies writes to the table, and lifts the denial if it has to abort.
+// With meta.protect_controls, the table's owner would be allowed to set the denial but not to lift it. The
+// leader therefore records which user set such a denial, and lets that user lift it. Setting the denial a
+// second time, as the last step of a switchover does, makes it final. These records are lost when the leader
+// changes.
 
-// switcher is the user whose switch has set a denial.
+// A switcher identifies the user whose switchover has denied writes to a table.
 type switcher struct {
 	user   string
 	number uint64 // see acl.NumberOf
-	term   uint64 // of this leader, which does not see what others are asked to do
+	term   uint64 // this leader's term; requests to other leaders are not seen here
 }
 
 func (s *Service) switcherOf(ctx context.Context) switcher {
@@ -28,7 +30,8 @@ func (s *Service) switcherOf(ctx context.Context) switcher {
 	return who
 }
 
-// noteSwitch follows a command that may have been committed. It must be called within the turn.
+// noteSwitch updates s.switchers after a command that was, or may have been, committed. The caller must hold
+// s.turn.
 func (s *Service) noteSwitch(ctx context.Context, c catalog.Command, d catalog.Difference) {
 	update, isUpdate := c.(*catalog.UpdateEnvs)
 	named := isUpdate && slices.Contains(update.Keys, setting.DenyClients)
@@ -42,7 +45,7 @@ func (s *Service) noteSwitch(ctx context.Context, c catalog.Command, d catalog.D
 	}
 }
 
-// ownsDenial reports whether the caller's unfinished switch has set the denial of a table.
+// ownsDenial reports whether writes to the table were denied by the caller's own unfinished switchover.
 func (s *Service) ownsDenial(ctx context.Context, table int32) bool {
 	who, switching := s.switchers[table]
 	return switching && who == s.switcherOf(ctx)

@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// TableNamed returns the table of that name that is not dropped.
+// TableNamed returns the table with the given name, ignoring dropped tables.
 func TableNamed(state *catalog.State, name string) (*catalog.Table, error) {
 	if t := state.TableNamed(name); t != nil {
 		return t, nil
@@ -18,7 +18,7 @@ func TableNamed(state *catalog.State, name string) (*catalog.Table, error) {
 	return nil, noTable(name)
 }
 
-// AvailableTable is TableNamed for a table that has to serve.
+// AvailableTable is like TableNamed, but also fails if the table is not available.
 func AvailableTable(state *catalog.State, name string) (*catalog.Table, error) {
 	t, err := TableNamed(state, name)
 	if err == nil && t.Status != catalog.StatusAvailable {
@@ -31,7 +31,7 @@ func noTable(name string) error {
 	return fault.Errorf(fault.NoTable, "table \"%s\" does not exist", name)
 }
 
-// TableKnownAs finds a table by any id that routing replies have carried for it; see catalog.Route.
+// TableKnownAs finds a table by any id that it has had in routing replies; see catalog.Route.
 func TableKnownAs(state *catalog.State, id int32) *catalog.Table {
 	for _, t := range state.Tables() {
 		if t.KnownAs(id) {
@@ -41,7 +41,7 @@ func TableKnownAs(state *catalog.State, id int32) *catalog.Table {
 	return nil
 }
 
-// OwnID returns the first id of the table that has this one; an unknown id stays as it is.
+// OwnID maps any id of a table to the table's original id. An unknown id is returned unchanged.
 func OwnID(state *catalog.State, id int32) int32 {
 	if state.Table(id) != nil {
 		return id
@@ -52,8 +52,8 @@ func OwnID(state *catalog.State, id int32) int32 {
 	return id
 }
 
-// FindTable returns the table that an operator means. It tries the names of live tables, then ids,
-// then the names of dropped tables, of which the one created last wins.
+// FindTable looks up a table from an operator's input. It tries the names of live tables, then ids, and then
+// the names of dropped tables, where it prefers the most recently created table.
 func FindTable(state *catalog.State, text string) (*catalog.Table, error) {
 	if t := tableByText(state, text); t != nil {
 		return t, nil
@@ -76,12 +76,12 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 	return nil
 }
 
-// DropTable drops a table, which stays recallable for reserveSec or, if that is not positive, for
-// meta.drop_reserve. Unless id is 0, the table of that name must have this id.
+// DropTable drops a table, which can be recalled for reserveSec seconds or, if that is not positive, for
+// meta.drop_reserve. Unless id is 0, the named table must have this id.
 //
-// Some clients repeat a request on the other meta servers after a second, so concurrent drops of one
-// name share a result; the repetition would fail with "no such table". A request that finds a table
-// under the name after that drop was committed is no repetition, and gets a turn of its own.
+// Some clients resend a request to the other meta servers after one second, and the duplicate would fail with
+// "no such table". Concurrent drops of the same name therefore share one result. A request that finds a table
+// with that name after the shared drop was committed is not a duplicate, and is executed separately.
 func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveSec int64, ifExists bool) error {
 	if reserveSec <= 0 {
 		reserveSec = int64(s.Reserve.Seconds())
@@ -103,8 +103,8 @@ func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveS
 	}
 }
 
-// RecallTable brings a dropped table back and waits until it is available. A timeout does not cancel
-// the recall. The result describes the table as it was when the recall began.
+// RecallTable brings back a dropped table and waits until it is available. A timeout does not cancel the
+// recall. The result describes the table as it was at the start of the recall.
 func (s *Service) RecallTable(ctx context.Context, id int32, newName string) (*catalog.Table, error) {
 	r, err := s.commitTableCommand(ctx, &catalog.RecallTable{TableID: id, NewName: newName})
 	if err != nil {
@@ -114,22 +114,22 @@ func (s *Service) RecallTable(ctx context.Context, id int32, newName string) (*c
 	return t, s.awaitAvailable(ctx, r.TableID)
 }
 
-// RenameTable gives a table another name.
+// RenameTable renames a table, and waits briefly for its nodes to receive the change.
 func (s *Service) RenameTable(ctx context.Context, oldName, newName string) error {
 	_, err := s.changeTable(ctx, oldName, 0, &catalog.RenameTable{OldName: oldName, NewName: newName})
 	return err
 }
 
-// DoublePartitions gives a table count partitions, which must be twice as many as it has. Only the
-// routing table changes, so it completes at once. Data is divided by SplitShard instead.
+// DoublePartitions sets a table's partition count to count, which must be twice the current count. Only the
+// routing table changes, so it completes immediately. To divide the data, use SplitShard.
 func (s *Service) DoublePartitions(ctx context.Context, name string, count int32) error {
 	_, err := s.changeTable(ctx, name, 0, &catalog.DoublePartitions{Name: name, Count: count})
 	return err
 }
 
-// SetReplicaCount changes the desired number of replicas per shard. It does not wait for the
-// reconciler to adjust the shards; the table carries catalog.CountEnv until that is done. A change that
-// is under way is replaced, so one that cannot be completed can be taken back.
+// SetReplicaCount changes the desired number of replicas per shard. It does not wait for the reconciler to
+// adjust the shards; the table has the setting catalog.CountEnv until that is done. A change that is still in
+// progress is replaced, so that a change that cannot complete can be reverted.
 func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *catalog.Table, count int32) error {
 	changing := t.Envs[catalog.CountEnv] != ""
 	kept := changing && slices.ContainsFunc(t.Shards, func(p catalog.Shard) bool { return len(p.Replicas) >= int(count) })
@@ -144,8 +144,8 @@ func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *
 	if count == t.ReplicaCount {
 		return nil
 	}
-	// The catalog has no other objection. The reconciler goes by the count alone, so nothing is lost if
-	// only the first of these two commands commits.
+	// The pending change is the only reason for the rejection. The reconciler looks only at the count, so it is
+	// harmless if only the first of these two commands commits.
 	if err := s.apply(ctx, &catalog.ReplicaCountDone{TableID: t.ID}); err != nil && fault.Of(err) != fault.WrongState {
 		return err
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// keepWhole returns from with the order to keep transactions whole, if the cluster knows it and the
-// backup is one of Arion.
-// name is that of the new table: if its restore is under way, a repeated request has to come to the
-// same source although the archive has grown.
+// keepWhole returns from with the options that make the restore keep transactions atomic, provided that the
+// release level supports them and the backup was made by Arion. name is the name of the new table. If that
+// table is already being restored, a repeated request must produce the same source, even though the archive
+// has grown since.
 func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from setting.Source, name string) setting.Source {
 	from.Whole = len(t.Shards) > 0 && release.WholeRestores.In(state.Settings.ReleaseLevel)
 	if from.Whole {
@@ -29,7 +29,7 @@ func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from set
 		return from
 	}
 	if old := state.TableNamed(name); old != nil && old.Status == catalog.StatusCreating {
-		values, _ := setting.Parse(old.Envs) // they were checked when it was created
+		values, _ := setting.Parse(old.Envs) // validated when the table was created
 		if from.HorizonMS, from.AwaitRepeats = values.Source.HorizonMS, values.Source.AwaitRepeats; from == values.Source {
 			return from
 		}
@@ -48,13 +48,14 @@ func lastRead(from setting.Source) uint64 {
 }
 
 const (
-	// incompleteTimeout bounds the search of a preview. The replica servers take what time they need.
+	// incompleteTimeout limits how long a preview searches for incomplete transactions. During the actual
+	// restore, the replica servers have no such limit.
 	incompleteTimeout = 2 * time.Second
-	// maxNamedRecords is how many records a preview names.
+	// maxNamedRecords is the maximum number of records that a preview lists.
 	maxNamedRecords = 20
 )
 
-// incomplete tells which transactions a restore would leave out.
+// incomplete reports which transactions a restore would omit because they are incomplete.
 func incomplete(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (*plan.Incomplete, error) {
 	search, cancel := context.WithTimeout(ctx, incompleteTimeout)
 	defer cancel()

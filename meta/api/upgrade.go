@@ -12,20 +12,20 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// buildTimeout bounds the question to a meta server which release it runs.
+// buildTimeout is the timeout for querying a meta server's release.
 const buildTimeout = time.Second
 
-// Build is the release that one server runs. Level is the highest release level that it supports.
-// For a meta server that does not answer, Version and Level are unknown and left zero.
+// Build describes the release that one server runs. Level is the highest release level that it supports. For
+// a meta server that does not respond, Version and Level are unknown and left at zero.
 type Build struct {
 	Address, Role, Version string
 	Level                  int32
 	Answers                bool
 }
 
-// Builds lists every server that an upgrade has to include. Replica servers register their build in
-// the catalog, but meta servers are asked. Their list joins raft's voters with the catalog's
-// members, since a founder may not be recorded yet and a joining server does not vote yet.
+// Builds lists every server that an upgrade has to include. Replica servers register their build in the
+// catalog, whereas meta servers are queried. The meta servers are the union of raft's voters and the
+// catalog's members, since a founding member may not be recorded yet and a joining server is not a voter yet.
 func (s *Service) Builds(ctx context.Context, state *catalog.State) (all []Build) {
 	ids := slices.AppendSeq(s.Group.Members(), maps.Keys(state.LiveMetas()))
 	slices.Sort(ids)
@@ -43,8 +43,8 @@ func (s *Service) Builds(ctx context.Context, state *catalog.State) (all []Build
 	return all
 }
 
-// FinalizeUpgrade raises the cluster's release level to the highest that any server supports, and
-// returns the level in force. Every server must be up and support it. This is irreversible: older
+// FinalizeUpgrade raises the cluster's release level to the highest level that any server supports, and
+// returns the resulting level. Every server must be up and support that level. This is irreversible: older
 // builds can no longer register afterwards.
 func (s *Service) FinalizeUpgrade(ctx context.Context, state *catalog.State) (int32, error) {
 	all, level := s.Builds(ctx, state), state.Settings.ReleaseLevel

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Topology describes the zones, the links between them, and the nodes that are slow or short of processors.
+// Topology describes the zones, the links between them, and the nodes that are slow or short of CPU.
 func (s *Service) Topology(state *catalog.State) ops.Topology {
 	network := s.Tracker.Network(state)
 	out := ops.Topology{Indispensable: reconcile.Indispensable(state)}
@@ -34,7 +34,7 @@ func (s *Service) Topology(state *catalog.State) ops.Topology {
 	return out
 }
 
-// checkLeaderZones refuses a zone without a replica server, which is most likely misspelt.
+// checkLeaderZones rejects a zone that has no replica server, since its name is most likely misspelt.
 func checkLeaderZones(state *catalog.State, value string) error {
 	for _, zone := range setting.LeaderZonesOf(map[string]string{setting.LeaderZones: value}) {
 		if !slices.ContainsFunc(state.Nodes(), func(n *catalog.Node) bool { return n.Zone == zone }) {
@@ -44,7 +44,7 @@ func checkLeaderZones(state *catalog.State, value string) error {
 	return nil
 }
 
-// LeavesTooFewZones reports whether draining a node empties its zone, so that fewer than three remain.
+// LeavesTooFewZones reports whether draining a node would empty its zone and leave fewer than three zones.
 func LeavesTooFewZones(state *catalog.State, drained *catalog.Node) bool {
 	left := map[string]bool{}
 	for _, n := range state.Nodes() {
