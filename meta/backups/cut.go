@@ -149,7 +149,7 @@ func (c *cut) assemble() error {
 	c.t.Shards, c.t.Cut = nil, &backup.Cut{Locks: map[uint64][][]byte{}}
 	for i, part := range c.parts {
 		if part.held.Slots != part.released.Slots || part.held.Slots != part.saved.Slots {
-			return fmt.Errorf("shard %d was split meanwhile", i) // nobody has held the commits of the new one
+			return fmt.Errorf("shard %d was split during the backup", i) // nobody has held the commits of the new one
 		}
 		c.t.Shards = append(c.t.Shards, *part.saved)
 		c.t.Cut.Committed = append(c.t.Cut.Committed, part.held.Committed...)

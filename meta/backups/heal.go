@@ -69,7 +69,7 @@ func (h *healer) check(ctx context.Context, state *catalog.State, p plan.Plan) (
 		gap, err := h.findGap(ctx, at, saved{p.To, p.Last.ID, t.Number})
 		if gap != "" {
 			h.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).WithField("gap", gap).
-				Warn("the archive has a gap, so the plan makes an extra backup")
+				Warn("the archive has a gap; starting an extra backup")
 			h.pause = min(max(2*h.pause, extraPause), maxHealPause)
 			return h.k.change(ctx, p, p.BeginExtra(h.k.o.Now()))
 		}

@@ -98,7 +98,8 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (_ *backup.Ma
 	}
 	m.Catalog, err = k.ensureCatalog(ctx, at, p.To)
 	if err != nil {
-		r.warning = "its catalog could not be written, so a restore may not know of renamed or swapped tables: " +
+		r.warning = "the catalog could not be written to the backup location, so a restore may not recognise renamed or " +
+			"swapped tables: " +
 			err.Error()
 	}
 	return m, m.Write(ctx, at)
@@ -114,7 +115,7 @@ func (k *Scheduler) ensureCatalog(ctx context.Context, at store.Store, url strin
 }
 
 // errDropped: the table is gone.
-var errDropped = errors.New("it was dropped meanwhile")
+var errDropped = errors.New("it was dropped during the backup")
 
 // home identifies a shard across backups.
 type home struct {
@@ -208,12 +209,12 @@ func covered(t *backup.Table) error {
 			s.Slots.To = min(s.Slots.To, t.Shards[i+1].Slots.From)
 		}
 		if s.Slots.From != next {
-			return fmt.Errorf("no shard had slot %d", next)
+			return fmt.Errorf("no shard covers slot %d", next)
 		}
 		next = s.Slots.To
 	}
 	if next != key.SlotCount {
-		return fmt.Errorf("no shard had slot %d", next)
+		return fmt.Errorf("no shard covers slot %d", next)
 	}
 	return nil
 }
@@ -407,11 +408,12 @@ func (k *Scheduler) probeAll(ctx context.Context, at store.Store, url string, no
 	if first == nil || errors.Is(first, errOwnRequest) {
 		return first
 	}
-	advice := "every server needs credentials for it"
+	advice := "every server needs credentials for this location"
 	if store.Directory(at) != "" {
 		advice = "backup.dir must be the same mounted directory on every server"
 	}
-	return fmt.Errorf("the leading meta server and %s do not share %s (%s): %w", strings.Join(apart, ", "), url, advice, first)
+	return fmt.Errorf("the meta leader and %s do not share access to %s (%s): %w", strings.Join(apart, ", "), url,
+		advice, first)
 }
 
 // probe writes a file to the store and has a node remove it, which shows that both see the same
@@ -435,7 +437,7 @@ func (k *Scheduler) probe(ctx context.Context, at store.Store, url, node string)
 		return errors.Join(err, at.Remove(ctx, name))
 	}
 	if left, err := at.Has(ctx, name); err != nil || left {
-		return cmp.Or(ownRequest(err), errors.New("what the server removed is still there"))
+		return cmp.Or(ownRequest(err), errors.New("a test file that the server deleted is still visible"))
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (u *usedDirs) write(home string) error {
 	return durable.ReplaceFile(filepath.Join(home, usedFile), text)
 }
 
-var errMarkGone = fmt.Errorf("has held backups, and its file %q is gone", store.Mark)
+var errMarkGone = fmt.Errorf("has held backups before, but its file %q is missing", store.Mark)
 
 // checkUnmarked decides on a store that has no mark. It fails if that is a directory which has held backups.
 func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at store.Store) error {
