@@ -8,15 +8,16 @@ import (
 	"github.com/arionkv/arion/internal/tasks"
 )
 
-// chores runs the work that plans need between their backups, while this server leads. Each kind of work has a
-// goroutine for each plan, so that a slow place or a long backup holds up nothing else. It belongs to Run.
+// chores runs the background work that plans need between backups, while this server is the leader. There is
+// one goroutine per plan and kind of work, so that a slow store or a long backup delays nothing else. Only
+// Run uses it.
 type chores struct {
 	k       *Scheduler
 	tasks   *tasks.Set
 	running map[chore]context.CancelFunc
 }
 
-// chore identifies a goroutine.
+// chore is the key of one background goroutine.
 type chore struct {
 	kind      *tasks.Kind
 	plan, url string
@@ -26,7 +27,7 @@ func newChores(k *Scheduler) *chores {
 	return &chores{k: k, tasks: tasks.NewSet(k.o.Tasks), running: map[chore]context.CancelFunc{}}
 }
 
-// update starts the goroutines that the plans need, and stops the others.
+// update starts the goroutines that the current plans need, and stops those that are no longer needed.
 func (c *chores) update(ctx context.Context, work *sync.WaitGroup) {
 	var plans []plan.Plan
 	if c.k.o.Group.IsLeader() {

@@ -17,34 +17,36 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// A table that can have transactions is copied from checkpoints that are all taken while none
-// commits; see docs/design/0049-transactions-on-records.md. A checkpoint cannot be taken again later, so
-// when one shard fails, the table begins anew. The files that were uploaded are not sent again.
+// A table that can have transactions is backed up from a consistent cut: a set of checkpoints that are all
+// taken while transaction commits are paused; see docs/design/0049-transactions-on-records.md. A checkpoint
+// of the same cut cannot be taken later, so if one shard fails, the backup of the table starts again. Files
+// that were already uploaded are not sent again.
 
-// needsCut reports whether a table can have transactions, and all servers know how to keep them whole.
+// needsCut reports whether t must be backed up from a consistent cut. That is the case if the table can have
+// transactions and the release level supports restoring them atomically.
 func needsCut(state *catalog.State, t *backup.Table) bool {
 	return release.WholeRestores.In(state.Settings.ReleaseLevel) && t.HasTransactions()
 }
 
-// cut is one attempt at copying a table.
+// A cut is one attempt to back up a table from a consistent set of checkpoints.
 type cut struct {
 	k     *Scheduler
 	p     plan.Plan
 	t     *backup.Table
 	id    int64
-	parts []cutPart // by shard
+	parts []cutPart // indexed by shard
 }
 
-// cutPart is a shard's part in a cut.
+// cutPart is the state of one shard in a cut.
 type cutPart struct {
-	node, leader   string // the one that is copied, and the one that holds the commits
-	index          int64  // that the checkpoint must include
+	node, leader   string // the node to copy from, and the leader that pauses commits
+	index          int64  // log index that the checkpoint must include
 	held, released backup.Held
 	saved          *backup.Shard
-	failures       map[string]int // by node, in all attempts
+	failures       map[string]int // failures per node, over all attempts
 }
 
-// wholeTable is table for one that needs a cut.
+// wholeTable backs up a table that needs a consistent cut. It is the counterpart of the method table.
 func (k *Scheduler) wholeTable(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) (err error) {
 	c := &cut{k: k, p: p, t: t}
 	for range maxTries {
@@ -96,8 +98,8 @@ func (c *cut) attempt(ctx context.Context, r *run, homes map[home]string) error 
 	return c.assemble()
 }
 
-// prepare chooses the replica of a shard and has it flush, so that the checkpoint during the hold
-// has little to write.
+// prepare chooses the replica from which to copy a shard and makes it flush, so that the checkpoint has
+// little to write while commits are paused.
 func (c *cut) prepare(ctx context.Context, number int32, part *cutPart, before string) (err error) {
 	if part.node, part.index, err = c.k.choose(ctx, c.t.ID, number, before, part.failures); err != nil {
 		return err
@@ -116,16 +118,17 @@ func (c *cut) prepare(ctx context.Context, number int32, part *cutPart, before s
 	return nil
 }
 
-// pin has all checkpoints taken while all leaders hold their commits. Whatever fails, every leader
-// is asked to release them.
+// pin takes the checkpoints of all shards while all shard leaders pause transaction commits. Every leader is
+// asked to resume commits afterwards, even after an error.
 func (c *cut) pin(ctx context.Context) error {
 	err := c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
 		return c.askLeader(ctx, number, backup.StepHold, &part.held)
 	})
 	if err == nil {
 		err = c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
-			// A monitor may have been closed just before its shard listed the committed ones, and after another
-			// shard was held. The checkpoint must have that transaction's roll, so the index is asked for only now.
+			// A transaction's monitor may have been closed just before its shard listed the committed transactions,
+			// but after another shard had paused. The checkpoint must include the roll of that transaction, so the
+			// index is requested only now that all shards have paused.
 			resp, err := c.k.ask(ctx, part.leader, &arion.BackupRequest{TableID: c.t.ID, Shard: number})
 			if err != nil {
 				return fmt.Errorf("leader %s: %w", part.leader, err)
@@ -144,12 +147,12 @@ func (c *cut) pin(ctx context.Context) error {
 	return released
 }
 
-// assemble puts the copies and the transactions of all shards into the table.
+// assemble records the copied shards and their transaction state in the table's manifest entry.
 func (c *cut) assemble() error {
 	c.t.Shards, c.t.Cut = nil, &backup.Cut{Locks: map[uint64][][]byte{}}
 	for i, part := range c.parts {
 		if part.held.Slots != part.released.Slots || part.held.Slots != part.saved.Slots {
-			return fmt.Errorf("shard %d was split during the backup", i) // nobody has held the commits of the new one
+			return fmt.Errorf("shard %d was split during the backup", i) // commits were not paused on the new shard
 		}
 		c.t.Shards = append(c.t.Shards, *part.saved)
 		c.t.Cut.Committed = append(c.t.Cut.Committed, part.held.Committed...)
@@ -175,7 +178,8 @@ func (c *cut) askLeader(ctx context.Context, number int32, step string, answer *
 	return json.Unmarshal(resp.Manifest, answer)
 }
 
-// failed counts an error against the copied node, unless the attempt had ended already.
+// failed counts err as a failure of the node being copied, unless the attempt was already cancelled. It
+// returns err with the node's address added.
 func (p *cutPart) failed(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
@@ -186,8 +190,8 @@ func (p *cutPart) failed(ctx context.Context, err error) error {
 	return fmt.Errorf("on %s: %w", p.node, err)
 }
 
-// each runs a step for all shards at once. The first error cancels the others, and is returned when
-// all have ended.
+// each runs step for all shards in parallel. The first error cancels the other steps, and is returned once
+// all of them have finished.
 func (c *cut) each(ctx context.Context, step func(context.Context, int32, *cutPart) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

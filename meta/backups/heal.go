@@ -16,22 +16,25 @@ import (
 )
 
 const (
-	// gapCheckEvery is the pause between two searches for gaps. Each goes on where the last one has ended.
+	// gapCheckEvery is the interval between searches for gaps in an archive. Each search resumes where the
+	// previous one stopped.
 	gapCheckEvery = 30 * time.Second
-	// rescanEvery is how often the search begins at the backup again, since pages can be lost later.
+	// rescanEvery is how often the search restarts from the backup, since pages that were already checked can
+	// be lost later.
 	rescanEvery = time.Hour
-	// maxHealPause bounds the pause between extra backups, which doubles while gaps keep appearing.
+	// maxHealPause is the maximum delay between extra backups. The delay doubles while gaps keep appearing.
 	maxHealPause = time.Hour
 )
 
-// healer has a repeating plan make an extra backup when an archive has a gap after its last one. No restore can cross
-// a gap, so the later changes would be useless until the next regular backup.
+// A healer starts an extra backup for a repeating plan when the archive has a gap after the plan's last
+// backup. A restore cannot cross a gap, so the changes after it would otherwise be useless until the next
+// regular backup.
 type healer struct {
 	k     *Scheduler
-	pause time.Duration // from the beginning of the last backup to an extra one
+	pause time.Duration // minimum time from the start of the last backup to an extra backup
 
 	progress map[saved]*backup.ScanProgress
-	began    time.Time // of progress
+	began    time.Time // when progress was last reset
 }
 
 func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
@@ -41,7 +44,8 @@ func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
 		if !p.Extra {
 			h.pause = 0
 		}
-		if err != nil || !mayBeginExtra(state, p, h.k.o.Now(), max(h.pause, time.Second)) { // ids count seconds
+		// backup ids have a resolution of one second
+		if err != nil || !mayBeginExtra(state, p, h.k.o.Now(), max(h.pause, time.Second)) {
 			task.Idle()
 			continue
 		}
@@ -50,7 +54,8 @@ func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
 	}
 }
 
-// check searches the archives in the place of p, and begins a backup at the first gap.
+// check searches the archives at p's backup location for gaps, and starts an extra backup at the first gap
+// that it finds.
 func (h *healer) check(ctx context.Context, state *catalog.State, p plan.Plan) (failure error) {
 	defer panics.Contain("archive check", func() { failure = panics.ErrInternal })
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
@@ -78,7 +83,7 @@ func (h *healer) check(ctx context.Context, state *catalog.State, p plan.Plan) (
 	return failure
 }
 
-// findGap describes a gap in the archive that follows a table of a backup, or returns "".
+// findGap returns a description of a gap in a table's archive after the given backup, or "" if there is none.
 func (h *healer) findGap(ctx context.Context, at store.Store, from saved) (string, error) {
 	m, err := h.k.manifest(ctx, at, from.url, from.id)
 	if err != nil {
@@ -86,7 +91,7 @@ func (h *healer) findGap(ctx context.Context, at store.Store, from saved) (strin
 	}
 	t := m.Numbered(from.table)
 	if t == nil {
-		return "", nil // watcher.catchUp backs it up
+		return "", nil // watcher.catchUp will back up this table
 	}
 	if h.progress[from] == nil {
 		h.progress[from] = new(backup.ScanProgress)
@@ -96,7 +101,7 @@ func (h *healer) findGap(ctx context.Context, at store.Store, from saved) (strin
 	case backup.IsGap(err):
 		return err.Error(), nil
 	case errors.Is(err, backup.ErrNotArchived):
-		return "", nil // a shard has not begun to archive, which no backup would change
+		return "", nil // a shard has not started archiving yet; a backup would not help
 	}
 	return reach.Gap, err
 }

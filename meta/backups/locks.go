@@ -8,24 +8,27 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// placeLocks keep backups and garbage collection apart in each place, because a new backup may reuse files that no
-// manifest names. A collection that waits holds up no backup. The zero value is ready.
+// placeLocks prevents backups and garbage collection from running concurrently at the same backup location,
+// because a new backup may reuse files that no manifest references yet. A waiting collection does not block
+// backups. The zero value is ready to use.
 type placeLocks struct {
 	mu   sync.Mutex
-	held map[string]lockMode // by each of store.Identities, the sum over the holders
+	held map[string]lockMode // sum of the holders' modes, keyed by each name from store.Identities
 }
 
 type lockMode int
 
 const (
-	shared    lockMode = 1  // for a backup
-	exclusive lockMode = -1 // for a collection
+	shared    lockMode = 1  // held by a backup
+	exclusive lockMode = -1 // held by a garbage collection
 )
 
-// lockPoll is shorter than the pause between two backups of a plan, which is at least a round.
+// lockPoll is the interval between attempts to take a lock. It is shorter than the gap between two backups of
+// a plan, which is at least one scheduler round.
 const lockPoll = round / 4
 
-// lock waits for the lock of a place that has been claimed, until ctx ends.
+// lock waits until it has locked the backup location or ctx is done. The location must already have been
+// claimed by this cluster.
 func (l *placeLocks) lock(ctx context.Context, at store.Store, mode lockMode) (unlock func(), err error) {
 	names, err := store.Identities(ctx, at)
 	if err != nil {

@@ -16,28 +16,32 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// An empty mount point looks like a new location, and if all servers share a machine, they all see it.
-// So every meta server remembers the directories that have held backups, and claims none of them again.
+// If the backup volume is not mounted, its empty mount point looks like a new backup location. When all
+// servers run on one machine, they even see the same empty directory. Every meta server therefore records the
+// directories that have held backups, and never claims one of them as new.
 
 const (
-	// usedFile, in the meta server's directory, is a JSON array of those directories, the newest last.
+	// usedFile is a file in the meta server's directory. It contains a JSON array of the directories that have
+	// held backups, newest last.
 	usedFile = "backup-dirs.json"
-	// maxUsed bounds that list. The directories of present plans are always added again.
+	// maxUsed is the maximum number of directories in usedFile. The directories of existing plans are always
+	// added back.
 	maxUsed = 1024
-	// startOver is the file by which an operator says that a directory was emptied on purpose.
+	// startOver is the name of the file that an operator creates to confirm that a backup directory was emptied
+	// on purpose.
 	startOver = "start-over"
 )
 
-// usedDirs is the content of usedFile.
+// usedDirs caches the contents of usedFile.
 type usedDirs struct {
 	mu     sync.Mutex
 	loaded bool
 	dirs   []string
-	seen   *catalog.State // whose plans have been added
+	seen   *catalog.State // the last state whose plans were added
 }
 
-// usedDirsIn returns the directories that have held backups, including those of the plans in state. Plans
-// can be replaced and cancelled, so every meta server calls this regularly.
+// usedDirsIn returns the directories that have held backups, after adding those of the plans in state. Plans
+// can be replaced or cancelled at any time, so every meta server calls this regularly.
 func (k *Scheduler) usedDirsIn(state *catalog.State) []string {
 	u := &k.usedDirs
 	u.mu.Lock()
@@ -93,7 +97,8 @@ func (u *usedDirs) write(home string) error {
 
 var errMarkGone = fmt.Errorf("has held backups before, but its file %q is missing", store.Mark)
 
-// checkUnmarked decides on a store that has no mark. It fails if that is a directory which has held backups.
+// checkUnmarked checks whether a store without a marker file may be used as a new location. It fails if the
+// store is a directory that has held backups before, unless the startOver file exists.
 func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at store.Store) error {
 	dir := store.Directory(at)
 	if !slices.Contains(k.usedDirsIn(state), dir) {
