@@ -33,7 +33,8 @@ func TestJobs(t *testing.T) {
 		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: ok(), HintMsg: "succeed"}, 0, []string{"started"}},
 		{"compact status temp -o json", "QUERY_MANUAL_COMPACT_STATUS", &admin.QueryAppManualCompactResponse{Err: ok(), Progress: &progress}, 0, []string{`"percent":40`}},
 		{"compact status temp", "QUERY_MANUAL_COMPACT_STATUS", &admin.QueryAppManualCompactResponse{Err: refused("ERR_INVALID_STATE")}, 0, []string{"no compaction", "automatic ones"}},
-		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: refused("ERR_SERVICE_NOT_ACTIVE")}, 1, []string{"ERR_SERVICE_NOT_ACTIVE", "does not offer it"}},
+		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: refused(
+			"ERR_SERVICE_NOT_ACTIVE")}, 1, []string{"ERR_SERVICE_NOT_ACTIVE", "does not support"}},
 		{"detect_hotkey -a 1 -p 0 -c start", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok()}, 0, []string{"ask with: detect_hotkey -a 1 -p 0"}},
 		{"detect_hotkey -a 1 -p 0 -c query -o json", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok(), HotkeyResult_: &key}, 0, []string{`"hot_key":"user1"`}},
 		{"detect_hotkey -a 1 -p 0 -c query", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: refused("ERR_BUSY"), ErrHint: &hint}, command.ExitBusy, []string{hint}},
