@@ -23,17 +23,17 @@ type sharedFlag struct {
 var commonFlags = []sharedFlag{
 	{"output", "o", "table, wide, vertical, json, jsonl, csv, yaml or raw", true},
 	{"quiet", "q", "no footer", false},
-	{"timeout", "", "longest time of the command, such as 10s", true},
-	{"table", "", "table to work on instead of the one in use", true},
+	{"timeout", "", "timeout for the command, such as 10s", true},
+	{"table", "", "table to use instead of the current one", true},
 	{"hex", "", "print keys and values as hex:…", false},
 	{"b64", "", "print keys and values as b64:…", false},
 	{"escape_all", "", "print every byte as \\xHH", false},
-	{"raw", "", "print keys and values as they are, except to a terminal", false},
+	{"raw", "", "print keys and values unescaped, except to a terminal", false},
 	{"bytes", "", "print sizes in bytes, without units", false},
-	{"trace", "", "log routing, connections, attempts and answers to standard error", false},
+	{"trace", "", "log routing, connections, attempts and replies to standard error", false},
 	{"columns", "", "columns to show, separated by commas; value.NAME is a member of a JSON value", true},
-	{"sort", "", "column to sort by; -column from high to low", true},
-	{"like", "", "rows with a cell that matches a regular expression", true},
+	{"sort", "", "column to sort by; -column for descending order", true},
+	{"like", "", "show only rows with a cell that matches this regular expression", true},
 }
 
 // commonMark is the annotation that identifies a common flag. A verb may define a flag of the same
@@ -46,7 +46,7 @@ func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 		DryRunFlag(flags)
 	}
 	if v.AnyReplica {
-		flags.String("max_age", "", "let the nearest replica answer if its data is at most this old, such as 5s")
+		flags.String("max_age", "", "let the nearest replica serve the read if its data is at most this old, such as 5s")
 	}
 	for _, f := range commonFlags {
 		if flags.Lookup(f.name) != nil {

@@ -166,7 +166,8 @@ func Overridden(what string) string {
 func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
 	text := c.Optional(n, c.FlagText(flag))
 	if c.Flags.Changed(flag) && text != c.FlagText(flag) {
-		return "", Usagef(fmt.Sprintf("--%s %s stands for the argument that is given as %s; leave out one of them", flag, Quoted(c.FlagText(flag)), Quoted(text)))
+		return "", Usagef(fmt.Sprintf("--%s %s conflicts with the argument %s; leave out one of them", flag,
+			Quoted(c.FlagText(flag)), Quoted(text)))
 	}
 	return text, nil
 }

@@ -27,14 +27,15 @@ var habits = []struct{ pattern, try string }{
 	{`^drop index `, "index drop <table> <index>"},
 	{`^table create [^-]*\(`, "a table has no declared columns: table create <table>"},
 	{`^create user \S+ (with|password|identified) `, "user passwd <user> creates a user, and asks for the password"},
-	{`^(multi_)?set .* \{ ?\w+: `, `JSON has its names in double quotes, as in {"status": "open"}`},
+	{`^(multi_)?set .* \{ ?\w+: `, `JSON member names need double quotes, as in {"status": "open"}`},
 	{` \| (less|more)$`, "the shell has no pipes; pager on shows long results in a pager"},
 	{`^select .*\\gx?$`, "-o vertical prints a line for each column"},
 	{`^update (\S+ )*(set|where)( [^-]|$)`, `update <table> set status = "paid" where id = 7, with any flags at the end`},
 	{`^update [^-]\S*$`, `write update <table> set … on one line, or update <hash_key> <sort_key> --set …`},
 	{`^del(ete)? (\S+ )*(from|where)( [^-]|$)`, `delete from <table> where status = "spam", with any flags at the end`},
 	{`^del .*--where`, `delete <table> --where 'status = "spam"'`},
-	{`^delete( [^-]\S*)*$`, "del deletes one record, delete --where those that pass a filter, and clear_data all"},
+	{`^delete( [^-]\S*)*$`,
+		"del deletes one record, delete --where deletes the records that match a filter, and clear_data deletes all"},
 }
 
 func adviseOnHabit(words []string) string {

@@ -16,7 +16,7 @@ import (
 // HelpVerb returns the help command.
 func HelpVerb() Verb {
 	return Verb{
-		Use: "help [command]", Short: "list the topics or the commands of one, or explain a command",
+		Use: "help [command]", Short: "list the help topics or a topic's commands, or explain a command",
 		Example: "help\nhelp records\nhelp full_scan\nhelp all",
 		Max:     Unlimited, Run: runHelp,
 	}

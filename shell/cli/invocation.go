@@ -224,11 +224,12 @@ func (c *Run) Bytes(n int) ([]byte, error) { return c.Decode(c.Args[n]) }
 // a remote session, where it would expose the server's files.
 func (c *Run) Decode(arg string) ([]byte, error) {
 	if c.Session.Allow != nil && strings.HasPrefix(arg, "file:") {
-		return nil, Usagef("file: names a file of the server's machine; write the bytes themselves, or quote it when it is meant as it stands")
+		return nil, Usagef("file: is not available here, because it would read a file on the server; enter the bytes " +
+			"directly, or quote the argument to use it literally")
 	}
 	b, err := parse.Bytes(arg, c.Session.Stdin)
 	if err != nil {
-		return nil, &UsageError{Text: err.Error(), Try: "quote it when it is meant as it stands"}
+		return nil, &UsageError{Text: err.Error(), Try: "quote the argument to use it literally"}
 	}
 	return b, nil
 }

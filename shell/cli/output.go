@@ -97,7 +97,7 @@ func (h *heldResult) writeResult(text []byte) (int, error) {
 	case h.released:
 		return h.direct.Out.Write(text)
 	case h.result.Len()+len(text) > maxPaged:
-		return 0, fmt.Errorf("the pager takes at most %d MB; use --limit or output_file", maxPaged>>20)
+		return 0, fmt.Errorf("the result exceeds the pager's limit of %d MB; use --limit or output_file", maxPaged>>20)
 	}
 	return h.result.Write(text)
 }

@@ -40,7 +40,7 @@ func (e *StoppedScan) advise(f render.Failure) render.Failure {
 	if !worthResuming(f.Exit) {
 		return f
 	}
-	f.Try = "the same with --cursor " + e.shownCursor() // a cursor lacks the filters on values
+	f.Try = "repeat the command with --cursor " + e.shownCursor() // a cursor lacks the filters on values
 	return f
 }
 
@@ -93,7 +93,7 @@ func (e *Partial) advise(f render.Failure) render.Failure {
 	}
 	f.Cause = note
 	if e.Path != "" && worthResuming(f.Exit) {
-		f.Try = "the same with --resume " + e.Path
+		f.Try = "repeat the command with --resume " + e.Path
 	}
 	if f.Exit == ExitUsage && e.Records > 0 { // that status promises that nothing was sent
 		f.Exit = ExitFailed
