@@ -9,18 +9,21 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Values of different types are never equal, and have no order. So zip != 10115 holds for every record if the zip
-// codes are texts.
+// Values of different types are never equal and have no order, so zip != 10115 matches every record if the
+// zip codes are stored as strings. The checks in this file look for such type mismatches.
 
-// testsOfTypes have a filter for each type of operand, which finds the records with that type at a path.
+// testsOfTypes maps each operand type to the format of a filter that matches the records with a value of that
+// type at a path.
 var testsOfTypes = map[string]string{
 	"text": `%s >= ""`, "number": "%[1]s >= 0 or %[1]s < 0", "boolean": "%s in (true, false)",
 }
 
-// negatedTypes looks for tests that hold only because their operands have another type than their field.
+// negatedTypes looks for negated conditions that are true only because the operand's type differs from the
+// field's type.
 func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 	for _, term := range f.terms() {
-		if !term.Negated || len(term.Operands) == 0 || term.Path == "$value" { // which takes its operand's type
+		// $value is interpreted according to the operand's type
+		if !term.Negated || len(term.Operands) == 0 || term.Path == "$value" {
 			continue
 		}
 		operand := decoded(term.Operands[0])
@@ -40,14 +43,15 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 		if fix := fixOfType(term, operand, stored); fix != "" {
 			d.fix = fix
 			mayConvert := sets(updated, term.Path)
-			mayTestType := operand == 0.0 // as in not (age >= 0), which finds what is no number
+			mayTestType := operand == 0.0 // for example, not (age >= 0) is a way to find non-numbers
 			d.stops = !mayConvert && !mayTestType
 		}
 		f.note(d)
 	}
 }
 
-// suitsOperands reports whether the values at a path could be meant by the operands of a test.
+// suitsOperands reports whether the values stored at path have a type that the operands of term could be
+// meant to match.
 func (f *filterCheck) suitsOperands(ctx context.Context, path string, term expr.Term) bool {
 	if len(term.Operands) == 0 {
 		return true
@@ -59,7 +63,8 @@ func (f *filterCheck) suitsOperands(ctx context.Context, path string, term expr.
 	})
 }
 
-// fixOfType returns advice if only quotes or an array set the operand apart from a stored value's type, or else "".
+// fixOfType returns advice if adding or removing quotes, or adding [*] to the path, would make the operand's
+// type match a stored value. Otherwise it returns "".
 func fixOfType(term expr.Term, operand any, stored []any) string {
 	if text, ok := operand.(string); ok && hasType(stored, typeOf(decoded([]byte(text)))) {
 		return "write " + text + " without quotes (a parameter needs --args for that)"
@@ -75,13 +80,13 @@ func fixOfType(term expr.Term, operand any, stored []any) string {
 	return ""
 }
 
-// decoded returns nil for anything but JSON.
+// decoded returns the decoded JSON value, or nil if text is not valid JSON.
 func decoded(text []byte) (value any) {
 	_ = json.Unmarshal(text, &value)
 	return value
 }
 
-// typeOf returns the key of a decoded value in testsOfTypes, or "".
+// typeOf returns the type name of a decoded JSON value as used in testsOfTypes, or "" for any other type.
 func typeOf(value any) string {
 	switch value.(type) {
 	case string:

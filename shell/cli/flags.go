@@ -18,8 +18,8 @@ type sharedFlag struct {
 	value              bool // takes a value
 }
 
-// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
-// shorthand if that letter is taken, and is omitted if its name is.
+// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its shorthand
+// if the verb uses that letter, and is omitted if the verb uses its name.
 var commonFlags = []sharedFlag{
 	{"output", "o", "table, wide, vertical, json, jsonl, csv, yaml or raw", true},
 	{"quiet", "q", "no footer", false},
@@ -65,20 +65,20 @@ func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 	}
 }
 
-// override applies the common flags to the session for one invocation. The
-// function it gives puts everything back.
+// override applies the common flags to the session for the duration of one invocation. It returns a function
+// that restores the previous settings.
 //
-// That function is valid, and must be called, even if there is an error.
+// The caller must call that function even if override returns an error.
 func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) {
 	s := i.Session
 	printer, table, timeout, connected := s.Printer, s.Table, s.Timeout, s.Client != nil
 	tableText, hasTable := commonFlag(flags, "table")
 	timeoutText, hasTimeout := commonFlag(flags, "timeout")
-	if f := flags.Lookup("timeout_ms"); f != nil && f.Changed { // its name in the scans of the Pegasus shell
+	if f := flags.Lookup("timeout_ms"); f != nil && f.Changed { // the Pegasus shell's scans use this name
 		timeoutText, hasTimeout = parse.Text(f.Value.String()), true
 	}
 	traced := commonSwitch(flags, "trace")
-	restore = func() { // only what a flag has changed: use and cc change the session for good
+	restore = func() { // restore only what a flag changed, because use and cc change the session permanently
 		s.Printer = printer
 		if hasTable {
 			s.Table = table
@@ -86,7 +86,7 @@ func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 		if hasTimeout {
 			s.Timeout = timeout
 			if !connected {
-				s.Close() // a client keeps the timeout with which it was opened
+				s.Close() // a client opened by this command would keep the temporary timeout
 			}
 		}
 		if traced {
@@ -110,7 +110,8 @@ func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 	return restore, err
 }
 
-// commonFlag is the value of a common flag, if it was given and the verb has not taken its name.
+// commonFlag returns the value of a common flag and whether the user gave it. given is false if the verb
+// defines its own flag of that name.
 func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
 	f := flags.Lookup(name)
 	_, common := f.Annotations[commonMark]
@@ -125,9 +126,9 @@ func commonSwitch(flags *pflag.FlagSet, name string) bool {
 	return given && text == "true"
 }
 
-// applyOutputFlags changes p, a copy of the session's printer. If several byte forms are given,
-// --escape_all wins over --b64, and that over --hex. Column names cannot be checked yet, because a
-// verb declares its columns only when it opens its result.
+// applyOutputFlags applies the output flags to p, a copy of the session's printer. If several byte encodings
+// are given, --escape_all overrides --b64, which overrides --hex. Column names cannot be validated yet,
+// because a verb declares its columns only when it opens its result.
 func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	if text, ok := commonFlag(flags, "output"); ok {
 		if p.Format, err = render.ParseFormat(text); err != nil {
@@ -137,7 +138,7 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	if on, _ := flags.GetBool("json"); on {
 		p.Format = render.JSON
 	}
-	if commonSwitch(flags, "raw") && p.Screen == nil { // a terminal obeys control bytes
+	if commonSwitch(flags, "raw") && p.Screen == nil { // a terminal would interpret control bytes
 		p.Bytes = render.Raw
 	}
 	for _, form := range []render.ByteForm{render.Hex, render.Base64, render.EscapeAll} {
@@ -162,8 +163,8 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	return nil
 }
 
-// ParseDuration reads 500ms, 2s, 1m; a plain number is milliseconds, as the
-// Pegasus shell has them. It refuses zero.
+// ParseDuration parses a duration such as 500ms, 2s or 1m. A plain number means milliseconds, as in the
+// Pegasus shell. Zero is rejected.
 func ParseDuration(text string) (time.Duration, error) {
 	d, err := parseDurationOrZero(text)
 	if err == nil && d == 0 {
@@ -183,7 +184,8 @@ func parseDurationOrZero(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// RefuseEmpty refuses flags that were given without a value, as by a variable that is not set.
+// RefuseEmpty returns a usage error if any of the flags was given an empty value, which usually comes from an
+// unset variable.
 func (c *Run) RefuseEmpty(flags ...string) error {
 	for _, name := range flags {
 		if c.Flags.Changed(name) && c.FlagText(name) == "" {
@@ -193,10 +195,11 @@ func (c *Run) RefuseEmpty(flags ...string) error {
 	return nil
 }
 
-// JSONFlag adds -j, which the Pegasus shell has for JSON output.
+// JSONFlag adds -j, the Pegasus shell's flag for JSON output.
 func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
 
-// Matcher returns the test of a filter that the shell applies itself, by its name in flags, or nil for an unknown name.
+// Matcher returns a function that matches bytes against pattern in the shell. kind is the match type as
+// written in flags: exact, anywhere, prefix or postfix. It returns nil for any other kind.
 func Matcher(kind string, pattern []byte) func([]byte) bool {
 	if kind == "exact" {
 		return func(b []byte) bool { return bytes.Equal(b, pattern) }

@@ -15,16 +15,17 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// This file has the rules by which all verbs read their flags: one name for one thing, and no value dropped in silence.
+// This file contains the flag parsing rules that all verbs share: the same option has the same name
+// everywhere, and no value is silently ignored.
 
-// standardNames are what flags are called everywhere, by the name and type that they have in some verbs, mostly from
-// the Pegasus tools. Such a verb takes both names.
+// standardNames maps the name and type of a verb-specific flag, usually inherited from the Pegasus tools, to
+// the standard name of that option. Verbs with such a flag accept both names.
 var standardNames = map[string]string{
 	"max_count int": "limit", "count int": "limit", "set_value_ttl_seconds string": "ttl", "reserve_seconds int64": "reserve",
 	"partition_count int": "partitions", "new_partition_count int": "partitions", "replica_count int": "replicas",
 }
 
-// aliasMark is the annotation of a flag that stands for the one that it names.
+// aliasMark is the annotation key of an alias flag. Its value is the name of the real flag.
 const aliasMark = "alias"
 
 func addStandardNames(flags *pflag.FlagSet) {
@@ -40,30 +41,33 @@ func addStandardNames(flags *pflag.FlagSet) {
 	}
 }
 
-// listFlags take a list with commas. If one is repeated, its lists are joined.
+// listFlags are the flags that take a comma-separated list. If such a flag is repeated, the lists are
+// concatenated.
 var listFlags = []string{"envs", "columns", "node_list"}
 
-// operandFlags say which records are read, tested, written or granted. Whoever repeats one means both values, so going on
-// with one of them would give a wrong result.
+// operandFlags matches the flags that determine which records are read, tested, written or granted. A user
+// who repeats such a flag intends both values, so using only one of them would give a wrong result.
 var operandFlags = regexp.MustCompile(`^(check_\w+|set_sort_key|set_value|part|set|where|if|remove|append|add|args|hash_key)$`)
 
-// filterFlags choose records. Scripts override their own defaults for them, so the last counts; but see widens.
+// filterFlags matches the flags that filter records. Scripts repeat these flags to override their own
+// defaults, so the last value wins. See widens for an exception.
 var filterFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|match)$`)
 
-// outranked lists flags that have no effect beside another, which is named first.
+// outranked lists pairs of flags in which the first overrides the second.
 var outranked = [][2]string{
 	{"json", "output"}, {"timeout_ms", "timeout"}, {"key_column", "hash_key_column"},
 	{"escape_all", "b64"}, {"escape_all", "hex"}, {"escape_all", "raw"}, {"b64", "hex"}, {"b64", "raw"}, {"hex", "raw"},
 }
 
-// givenFlag is a flag with each value that the command line has for it.
+// givenFlag is a flag together with all the values that the command line gives for it.
 type givenFlag struct {
 	*pflag.Flag
-	typed string // its name on the command line, which may be an alias
+	typed string // the name as typed, which may be an alias
 	args  []string
 }
 
-// parseFlags sets the flags that args give, also those before a mistake.
+// parseFlags parses args into flags, and returns warnings about repeated or overridden flags. If there is an
+// error, the flags that precede it are still set.
 func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []string, err error) {
 	warnings, missingValue := checkMissingValues(flags, args)
 	var given []givenFlag
@@ -97,7 +101,8 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []s
 	return warnings, cmp.Or(missingValue, err)
 }
 
-// yieldFormat serves the verbs in which -o is an operand. Of two values, the one that names an output format is taken as that.
+// yieldFormat handles verbs that use -o for a flag of their own. If -o is given twice and one value is the
+// name of an output format, that value is applied to --output.
 func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 	if g.Shorthand != "o" || g.Name == "output" || len(g.args) != 2 {
 		return nil
@@ -114,8 +119,9 @@ func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 	return flags.Set("output", format)
 }
 
-// merge decides what a repeated flag means. Unless it is a list or an operand, the last value counts, since scripts
-// override their own defaults in that way.
+// merge resolves a flag that was given more than once. Lists are concatenated, and a repeated operand is an
+// error. For other flags the last value wins, with a warning, because scripts repeat flags to override their
+// own defaults.
 func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	texts := slices.Compact(Mapped(g.args, parse.Text))
 	isOperand := operandFlags.MatchString(g.Name) || deletes && filterFlags.MatchString(g.Name) && widens(g.Name, texts)
@@ -133,8 +139,8 @@ func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	return warning, nil
 }
 
-// widens reports whether the values of a repeated filter can be meant to hold together, while the last one alone
-// selects more. A verb that deletes refuses that.
+// widens reports whether the values of a repeated filter flag could be meant to apply together, so that using
+// only the last one would select more records. Verbs that delete reject such a repetition.
 func widens(flag string, values []string) bool {
 	last := values[len(values)-1]
 	return slices.ContainsFunc(values, func(earlier string) bool {
@@ -150,19 +156,22 @@ func widens(flag string, values []string) bool {
 	})
 }
 
-// repeatsItem reports whether lists with commas have an item in common, and so were not meant to be joined.
+// repeatsItem reports whether an item occurs more than once in the comma-separated lists, which suggests that
+// they were not meant to be concatenated.
 func repeatsItem(lists []string) bool {
 	items := render.SplitColumns(strings.Join(lists, ","))
 	slices.Sort(items)
 	return len(slices.Compact(items)) < len(items)
 }
 
-// Overridden is the warning about something that was given several values. It does not show them, as they may be secrets.
+// Overridden returns the warning for an option that was given more than once. The warning omits the values,
+// because they may be secrets.
 func Overridden(what string) string {
 	return what + " is given more than once, and only the last value counts"
 }
 
-// ArgumentOrFlag returns argument n, or else the flag that stands for it or its default. Two different values are refused.
+// ArgumentOrFlag returns argument n or, if it is absent, the value of the equivalent flag, which may be the
+// flag's default. It returns a usage error if the argument and the flag are both given and differ.
 func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
 	text := c.Optional(n, c.FlagText(flag))
 	if c.Flags.Changed(flag) && text != c.FlagText(flag) {
@@ -172,7 +181,8 @@ func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
 	return text, nil
 }
 
-// withoutUnits rewrites a duration to what the flag's own parser takes.
+// withoutUnits converts a duration such as 7d to the form that flag f can parse, for example a number of
+// seconds. Other text is returned unchanged.
 func withoutUnits(f *pflag.Flag, text string) string {
 	switch d, err := duration.Parse(text); {
 	case err != nil:
@@ -186,7 +196,8 @@ func withoutUnits(f *pflag.Flag, text string) string {
 	return text
 }
 
-// adviseOnFlag suggests flags that resemble an unknown one. It returns "" if there are none, and for other errors.
+// adviseOnFlag suggests similar flag names for an unknown-flag error. It returns "" if no name is similar or
+// if err is a different error.
 func adviseOnFlag(flags *pflag.FlagSet, err error) string {
 	typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
 	if near := Nearest([]string{typed}, flagNames(flags)); unknown && len(near) > 0 {
@@ -195,8 +206,8 @@ func adviseOnFlag(flags *pflag.FlagSet, err error) string {
 	return ""
 }
 
-// adoptTable lets --table stand for the argument of a verb that has an optional table as its first. A verb that requires
-// the argument gets no such help: in "table drop $UNSET" the mistake must remain one.
+// adoptTable uses --table as the first argument of a verb whose first argument is an optional table name.
+// This does not apply to verbs that require the argument, because "table drop $UNSET" must remain an error.
 func (c *Run) adoptTable(v *Verb) {
 	table, given := commonFlag(c.Flags, "table")
 	switch first := placeholder(v, 0); {
@@ -205,12 +216,13 @@ func (c *Run) adoptTable(v *Verb) {
 		c.NamesTable(c.Text(0))
 	case c.Flags.Changed("table_name"), c.Flags.Changed("app_name"):
 		c.NamesTable(c.FlagText("table_name") + c.FlagText("app_name")) // no verb has both
-	case v.Name() != "use": // which would have no lasting effect
+	case v.Name() != "use": // use would have no lasting effect, because --table is undone afterwards
 		c.Args = []string{c.TableInUse()}
 	}
 }
 
-// NamesTable warns if --table is not the table that the command itself names, perhaps with a shard.
+// NamesTable warns that --table is ignored if it differs from named, the table given in the command's own
+// arguments. named may have a shard suffix.
 func (c *Run) NamesTable(named string) {
 	table := c.TableInUse()
 	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
@@ -218,19 +230,20 @@ func (c *Run) NamesTable(named string) {
 	}
 }
 
-// UseTable makes a table the current one until the returned function is called.
+// UseTable makes table the current table until the returned function is called.
 func (s *Session) UseTable(table string) (restore func()) {
 	used := s.Table
 	s.Table = table
 	return func() { s.Table = used }
 }
 
-// Choices lists the words that a flag takes, for completion.
+// Choices records the valid values of a flag for completion.
 func Choices(f *pflag.FlagSet, name string, words ...string) {
 	f.Lookup(name).Annotations = map[string][]string{ValuesMark: words}
 }
 
-// DryRunFlag adds --dry-run to a verb that is not marked with Changes. The verb passes its plan to Run.Proceed.
+// DryRunFlag adds --dry-run to a verb that does not set Verb.Changes. The verb must pass its plan to
+// Run.Proceed.
 func DryRunFlag(f *pflag.FlagSet) {
 	f.Bool("dry_run", false, "show what would be done, and change nothing")
 }

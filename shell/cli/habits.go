@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// This file helps with habits from SQL that begin like a command of the shell.
+// This file handles SQL statements that users type out of habit and that start like a shell command.
 
 // reorder turns "create table NAME" into "table create NAME", and likewise for drop.
 func reorder(words []parse.Word) []parse.Word {
@@ -21,7 +21,8 @@ func reorder(words []parse.Word) []parse.Word {
 	return append([]parse.Word{words[1], words[0]}, words[2:]...)
 }
 
-// habits give the advice for a usage error, by a pattern of the command line. The first that matches counts.
+// habits maps patterns of mistyped command lines to the advice shown with the usage error. The first match is
+// used.
 var habits = []struct{ pattern, try string }{
 	{`^create (unique )?index `, "index create <table> <name> <path> [path ...]"},
 	{`^drop index `, "index drop <table> <index>"},
@@ -39,7 +40,7 @@ var habits = []struct{ pattern, try string }{
 }
 
 func adviseOnHabit(words []string) string {
-	if changeStatementIn(words) != "" { // its errors have advice of their own
+	if changeStatementIn(words) != "" { // errors in update and delete statements have their own advice
 		return ""
 	}
 	line := strings.ToLower(strings.Join(words, " "))
@@ -51,8 +52,8 @@ func adviseOnHabit(words []string) string {
 	return ""
 }
 
-// HintAtTable follows an empty result for the hash key in the first argument. If a table has that name, it tells a
-// person the command that reads the whole table.
+// HintAtTable prints a hint if the first argument, which was used as a hash key, is also the name of a table.
+// The hint shows how to read that table with command. Call it after an empty result.
 func (c *Run) HintAtTable(ctx context.Context, command string) {
 	if p := c.Session.Printer; len(c.Args) == 0 || p.Quiet || !p.People() {
 		return

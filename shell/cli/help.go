@@ -26,16 +26,16 @@ const bytesHelp = `Keys and values: bare, "with \x00 escapes", 'literal', hex:00
 (On a command line, your own shell handles quotes and escapes, so write other bytes as hex: or b64:.
 Put untrusted input after --literal, as in: arion set k s --literal "$INPUT")`
 
-// takesBytes tells the verbs that work on keys or values.
+// takesBytes reports whether the verb takes keys or values as arguments.
 func (v *Verb) takesBytes() bool {
 	return strings.Contains(v.Use+v.Details, "_key>") || strings.Contains(v.Use, "[hash_key]")
 }
 
-// exitHelp is the same for all verbs: the statuses are a property of the outcome.
+// exitHelp lists the exit statuses, which are the same for all verbs.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found or not met, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-// runHelp explains a verb, lists the verbs of a noun, topic or term, or lists the topics. Everything comes
-// from the registry, so it works while the cluster is down.
+// runHelp implements the help command. It explains a verb, lists the verbs for a noun, topic or term, or
+// lists the topics. All text comes from the registry, so help works while the cluster is down.
 func runHelp(ctx context.Context, c *Run) error {
 	words := c.Texts(0)
 	out := c.Session.Printer.Out
@@ -63,7 +63,8 @@ func runHelp(ctx context.Context, c *Run) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// helpRows gives the help as data: all verbs, those of a topic, noun or term, or one.
+// helpRows returns the help as rows for machine-readable output. It covers all verbs, the verbs for a topic,
+// noun or term, or a single verb.
 func (c *Run) helpRows(words []string) error {
 	groups := Groups()
 	if ofTopic := groupsOfTopic(words); ofTopic != nil {
@@ -90,7 +91,8 @@ func (c *Run) helpRows(words []string) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// listVerbs prints name and sentence of each verb of groups, or of those of a noun.
+// listVerbs prints the name and summary of each verb in groups. If noun is not empty, it prints only the
+// verbs whose name starts with that word.
 func listVerbs(out io.Writer, groups []Group, noun string) {
 	for _, g := range groups {
 		var lines []string
@@ -105,8 +107,8 @@ func listVerbs(out io.Writer, groups []Group, noun string) {
 	}
 }
 
-// explain prints the help of one verb. Its own flags are described in full, and the common ones
-// only named.
+// explain prints the help for one verb. It describes the verb's own flags in full, and lists the common flags
+// by name only.
 func (i *Invocation) explain(v *Verb) {
 	out := i.Session.Printer.Out
 	_, _ = fmt.Fprintf(out, "usage: %s\n  %s\n", v.Use, v.Short)
@@ -166,7 +168,7 @@ func helpOf(words []parse.Word) (asked []parse.Word, texts []string) {
 	return asked, parse.Texts(asked)
 }
 
-// wantsHelp tells whether the words after a name ask for help by --help.
+// wantsHelp reports whether words contain an unquoted --help.
 func wantsHelp(words []parse.Word) bool {
 	return slices.ContainsFunc(words, func(w parse.Word) bool { return !w.Literal && w.Text == "--help" })
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// indexNames returns the names of the indexes of each table of model records.
+// indexNames returns the names of the secondary indexes, by table name.
 func indexNames(tables []admin.Table) map[string][]string {
 	names := map[string][]string{}
 	for _, t := range tables {
-		all, _ := t.Indexes() // completion has nobody to tell
+		all, _ := t.Indexes() // completion ignores errors
 		for _, x := range all {
 			names[t.Name] = append(names[t.Name], x.Name)
 		}
@@ -20,7 +20,7 @@ func indexNames(tables []admin.Table) map[string][]string {
 	return names
 }
 
-// tableOf returns the table that the words after a verb are about.
+// tableOf returns the table that a partly typed command refers to. words are the words after the verb.
 func (s *Session) tableOf(v *Verb, flags *pflag.FlagSet, words []string) string {
 	args := positionalWords(flags, words)
 	if len(args) > 0 && placeholder(v, 0) == "table" || len(args) == 1 && v.Name() == "update" {

@@ -22,56 +22,58 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Invocation is one run of one command, from the words to the exit status. It exists before the
-// Verb is known, so that an unknown command is reported like any other error.
+// Invocation is a single execution of a command, from parsing to the exit status. It is created before the
+// Verb is looked up, so that an unknown command is reported like any other error.
 type Invocation struct {
 	Session *Session
 	// Verb is the canonical name, or the first word if no verb has that name.
 	Verb   string
-	Called string // the name it was called by, which may be another
+	Called string // the name that the user typed, which may be an alias
 	typed  []string
 	begin  time.Time
-	// Result is nil until the verb has declared its columns. There is at most one, so that -o json
-	// prints a single object even if the verb fails after some rows.
+	// Result is nil until the verb has declared its columns. An invocation has at most one result, so that -o
+	// json prints a single object even if the verb fails after some rows.
 	Result render.Result
-	// rowErr is the first write error of row, which done reports.
+	// rowErr is the first write error in Row. Done returns it.
 	rowErr error
-	// Exit is the status if the verb returns no error. It is not 0 after a negative answer, or
-	// after an import with rejects.
+	// Exit is the exit status if the verb returns no error. It is non-zero after a negative answer such as "not
+	// found", or after an import that rejected rows.
 	Exit int
-	// Position is what the verb has passed to OfferMore, if this run continues its result.
+	// Position is the position that the verb passed to OfferMore, if this invocation continues an earlier
+	// result.
 	Position string
 	// rest is nil unless the result is shown in pages.
 	rest *rest
-	// previewed is set by a dry run, and incomplete by a listing that has stopped at a limit.
+	// previewed is true after a dry run. incomplete is true if a listing stopped at a limit.
 	previewed, incomplete bool
-	// warned is for CheckStrict. doubts are those about the filter, which a confirmation repeats.
+	// warned records the printed warnings for CheckStrict. doubts lists likely mistakes in the filter, which
+	// the confirmation prompt repeats.
 	warned warningLog
 	doubts []doubt
-	// expressions are those that the command has parsed, for the checks of its filter.
+	// expressions holds the text of the expressions that the command has parsed, for the filter checks.
 	expressions []writtenExpression
 }
 
-// Open starts the result. columns are the JSON names of a row's values; line
-// writes a row for people, nil means an aligned table.
+// Open starts the result. columns names the values of a row, as they appear in JSON. line formats one row for
+// human-readable output; if it is nil, the rows are printed as an aligned table.
 func (i *Invocation) Open(columns []render.Column, line func(*render.Printer, []any) string) render.Result {
 	i.Result = i.Session.Printer.Begin(render.Shape{Verb: i.Verb, Columns: columns, Line: line})
 	return i.Result
 }
 
-// Columns starts a result that people see as an aligned table.
+// Columns starts a result whose human-readable form is an aligned table.
 func (i *Invocation) Columns(names ...string) { i.Open(render.Columns(names...), nil) }
 
-// Row adds to a result of bounded length; done reports a failure to write it. Scans call
-// Result.Row themselves, so that they stop at a closed pipe.
+// Row adds a row to a result of bounded length. A write error is returned later by Done. Scans should call
+// Result.Row directly, so that they stop when the output pipe is closed.
 func (i *Invocation) Row(values ...any) {
 	if i.rowErr == nil {
 		i.rowErr = i.Result.Row(values...)
 	}
 }
 
-// Done ends the result. A verb without rows need not have opened one. An error means that the
-// output could not be produced; the operation itself has succeeded.
+// Done finishes the result. A verb that has no rows can call it without opening a result first. An error
+// means that the output could not be written, although the operation succeeded.
 func (i *Invocation) Done(s render.Summary) error {
 	if i.rowErr != nil {
 		return i.rowErr
@@ -84,30 +86,30 @@ func (i *Invocation) Done(s render.Summary) error {
 	return i.Result.Done(s)
 }
 
-// Negative ends the result of a command whose one record is missing or whose
-// condition did not hold: an answer, no error, with a status of its own.
+// Negative finishes the result of a command whose record was not found or whose condition was not met. This
+// is not an error, but it sets the exit status to ExitNotFound.
 func (i *Invocation) Negative(code string, s render.Summary) error {
 	i.Exit = ExitNotFound
 	s.Code = code
 	return i.Answered(s)
 }
 
-// NotFound ends the command with the answer that the record does not exist.
+// NotFound finishes the command with the negative answer that the record does not exist.
 func (i *Invocation) NotFound() error {
 	return i.Negative(CodeNotFound, render.Summary{Text: "Not found"})
 }
 
-// The codes of negative answers.
+// Result codes for Negative.
 const (
 	CodeNotFound = "NOT_FOUND"
 	CodeNotMet   = "CONDITION_NOT_MET"
 )
 
-// fail prints err as the end of the result, after any rows, and returns the exit status. It also
-// notes for Session.Stops that the status stems from an error and not from a negative answer.
+// fail prints err at the end of the result, after any rows, and returns the exit status. It also records, for
+// Session.Stops, that the status comes from an error rather than from a negative answer.
 func (i *Invocation) fail(err error) int {
 	f := failureOf(err, i.Verb)
-	i.Session.Failed = i.Verb != "table drop" // scripts drop what may not be there
+	i.Session.Failed = i.Verb != "table drop" // scripts often drop a table that may not exist
 	if IsUsage(err) {
 		f.Try = cmp.Or(adviseOnHabit(i.typed), f.Try)
 	}
@@ -121,20 +123,21 @@ func (i *Invocation) fail(err error) int {
 	if i.Result == nil {
 		i.Open(nil, nil)
 	}
-	// A failing write of the failure itself has nowhere to go.
+	// If the error cannot be written, there is nowhere left to report that.
 	_ = i.Result.Fail(f, time.Since(i.begin))
 	return f.Exit
 }
 
-// adviseOnSize names the limit that a write has exceeded. The server's answer does not include it,
-// so this asks the meta servers, and falls back to general advice if that fails.
+// adviseOnSize returns advice that names the size limit which a write exceeded. The server's reply does not
+// include the limit, so it is fetched from the meta servers. If that fails, the advice is generic.
 func (s *Session) adviseOnSize(err error) string {
 	const split = "split the value"
 	var refused *client.Error
 	if !errors.As(err, &refused) || s.Client == nil {
 		return split
 	}
-	if isTransaction(refused) && refused.Code != code.InvalidData { // that code stands for the limit on values
+	// InvalidData means that a single value was too large
+	if isTransaction(refused) && refused.Code != code.InvalidData {
 		return "divide the work among several transactions"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
@@ -148,8 +151,8 @@ func (s *Session) adviseOnSize(err error) string {
 		limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 
-// adviseOnRight names the user who was refused. A refusal does not always say who that is, so this asks
-// the meta servers, and falls back to general advice if that fails.
+// adviseOnRight returns advice for a permission error, naming the current user. The error does not always
+// include the user name, so it is fetched from the meta servers. If that fails, the advice is generic.
 func (s *Session) adviseOnRight() string {
 	if s.Client == nil {
 		return askForRight
@@ -168,19 +171,20 @@ func (s *Session) adviseOnRight() string {
 	}
 }
 
-// Answered is like done, and adds the partition and server of the latest call. Verbs that call
-// several partitions use done, since any one of them would be an arbitrary choice.
+// Answered is like Done, but also reports the partition and server of the last call. Verbs that call several
+// partitions use Done instead, because naming one of them would be arbitrary.
 func (i *Invocation) Answered(s render.Summary) error {
 	s.Where = i.Session.last.where()
 	return i.Done(s)
 }
 
-// SummaryWith is a summary with a text for people and one named value for programs.
+// SummaryWith returns a summary with text for human-readable output and one named value for machine-readable
+// output.
 func SummaryWith(text, name string, value any) render.Summary {
 	return render.Summary{Text: text, Fields: []render.Field{{Name: name, Value: value}}}
 }
 
-// Acknowledge ends a write that has nothing to show, unless err says that it failed.
+// Acknowledge finishes a write that has no output by printing OK. If err is not nil, it returns err instead.
 func (i *Invocation) Acknowledge(err error) error {
 	if err != nil {
 		return err
@@ -188,20 +192,20 @@ func (i *Invocation) Acknowledge(err error) error {
 	return i.Answered(render.Summary{Text: "OK"})
 }
 
-// Run is the argument of a verb's run function: the invocation with its parsed command line.
+// Run is passed to a verb's function. It combines the invocation with its parsed arguments and flags.
 type Run struct {
 	*Invocation
-	// Args holds the positional arguments, whose number has been checked against the verb's limits.
-	// Quoted ones still carry the marker of parse.Args; use text or bytes to read them.
+	// Args holds the positional arguments. Their number has been checked against the verb's limits. Quoted
+	// arguments still carry the marker added by parse.Args, so read them with Text or Bytes.
 	Args    []string
 	Flags   *pflag.FlagSet
-	Deletes bool // as in verb
+	Deletes bool // copied from the Verb
 }
 
-// Text is argument n as plain text, for names and numbers.
+// Text returns argument n as plain text. Use it for names and numbers.
 func (c *Run) Text(n int) string { return parse.Text(c.Args[n]) }
 
-// Texts are the arguments from n on, as plain text.
+// Texts returns the arguments from index n onwards as plain text.
 func (c *Run) Texts(n int) (all []string) {
 	for _, arg := range c.Args[n:] {
 		all = append(all, parse.Text(arg))
@@ -209,7 +213,7 @@ func (c *Run) Texts(n int) (all []string) {
 	return all
 }
 
-// Optional is argument n, or fallback when it is not there.
+// Optional returns argument n, or fallback if there is no such argument.
 func (c *Run) Optional(n int, fallback string) string {
 	if n < len(c.Args) {
 		return c.Text(n)
@@ -217,7 +221,7 @@ func (c *Run) Optional(n int, fallback string) string {
 	return fallback
 }
 
-// Bytes is argument n as a key or value.
+// Bytes decodes argument n as a key or value.
 func (c *Run) Bytes(n int) ([]byte, error) { return c.Decode(c.Args[n]) }
 
 // Decode converts an argument to bytes, expanding forms such as hex: and file:. It rejects file: in
@@ -234,7 +238,7 @@ func (c *Run) Decode(arg string) ([]byte, error) {
 	return b, nil
 }
 
-// Keys reads arguments from n on as keys or values.
+// Keys decodes the arguments from index n onwards as keys or values.
 func (c *Run) Keys(n int) ([][]byte, error) {
 	var all [][]byte
 	for _, arg := range c.Args[n:] {
@@ -247,7 +251,7 @@ func (c *Run) Keys(n int) ([][]byte, error) {
 	return all, nil
 }
 
-// DecodeArgs reads the first arguments as keys or values, one for each destination.
+// DecodeArgs decodes the first len(to) arguments as keys or values and stores them in to.
 func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 	for i := 0; i < len(to) && err == nil; i++ {
 		*to[i], err = c.Bytes(i)
@@ -264,15 +268,15 @@ func Seconds(name, text string) (time.Duration, error) {
 	return d, nil
 }
 
-// Moment parses a flag that is either a time in RFC 3339 or an age. An age is subtracted from the
-// local clock, while servers compare the result with times from theirs.
+// Moment parses a flag whose value is either an RFC 3339 time or an age such as 2h. An age is subtracted from
+// the local time, but servers compare the result with times from their own clocks.
 func (c *Run) Moment(name string) (time.Time, error) {
 	text := c.FlagText(name)
 	if t, err := time.Parse(time.RFC3339, text); err == nil && t.Unix() >= 0 { // the zero time would mean no bound
 		return t, nil
 	}
 	age, err := Seconds(name, text)
-	if err != nil || IsNumber(text) { // 2024 is more likely a year than seconds
+	if err != nil || IsNumber(text) { // a plain number such as 2024 is more likely a year than seconds
 		return time.Time{}, Usagef("--" + name + " " + Quoted(text) + " is neither a time such as 2026-12-17T15:04:05Z nor an age such as 90s, 2h or 7d")
 	}
 	return time.Now().Add(-age), nil
@@ -287,7 +291,7 @@ func (c *Run) FlagBytes(name string) ([]byte, error) {
 	return c.Decode(c.Flags.Lookup(name).Value.String())
 }
 
-// FlagText is the value of a flag as text; empty for a verb without the flag.
+// FlagText returns the value of a flag as text, or "" if the verb has no such flag.
 func (c *Run) FlagText(name string) string {
 	f := c.Flags.Lookup(name)
 	if f == nil {
@@ -296,7 +300,7 @@ func (c *Run) FlagText(name string) string {
 	return parse.Text(f.Value.String())
 }
 
-// FlagList returns the values of a flag that may be repeated, and nil for a verb without the flag.
+// FlagList returns the values of a repeatable flag, or nil if the verb has no such flag.
 func (c *Run) FlagList(name string) []string {
 	if f := c.Flags.Lookup(name); f != nil {
 		return f.Value.(pflag.SliceValue).GetSlice()
@@ -304,8 +308,7 @@ func (c *Run) FlagList(name string) []string {
 	return nil
 }
 
-// FlagBool reads a flag that takes true or false as its own word, as the
-// Pegasus shell has it (-a false).
+// FlagBool parses a flag that takes true or false as a separate word, as in the Pegasus shell (-a false).
 func (c *Run) FlagBool(name string) (bool, error) {
 	text := c.FlagText(name)
 	value, err := strconv.ParseBool(text)
@@ -315,20 +318,20 @@ func (c *Run) FlagBool(name string) (bool, error) {
 	return value, nil
 }
 
-// FlagInt returns 0 for a verb without the flag. setFlag has refused negative numbers, except for a
-// default such as the -1 of --partition.
+// FlagInt returns the value of an integer flag, or 0 if the verb has no such flag. setFlag rejects negative
+// numbers, so the result is negative only for a default value, such as -1 for --partition.
 func (c *Run) FlagInt(name string) int {
 	n, _ := c.Flags.GetInt(name)
 	return n
 }
 
-// FlagOn returns a boolean flag.
+// FlagOn returns the value of a boolean flag.
 func (c *Run) FlagOn(name string) bool {
-	on, _ := c.Flags.GetBool(name) // false for a verb without the flag
+	on, _ := c.Flags.GetBool(name) // false if the verb has no such flag
 	return on
 }
 
-// FlagDuration returns a flag that is a duration.
+// FlagDuration returns the value of a duration flag.
 func (c *Run) FlagDuration(name string) time.Duration {
 	d, _ := c.Flags.GetDuration(name) // the flag exists and pflag has parsed it
 	return d
@@ -351,7 +354,8 @@ func IsNumber(arg string) bool {
 	return err == nil
 }
 
-// TableArgument is argument n, or the table in use.
+// TableArgument returns argument n or, if it is absent, the current table. It returns a usage error if there
+// is neither.
 func (c *Run) TableArgument(n int) (string, error) {
 	table := c.Optional(n, c.TableInUse())
 	if table == "" {

@@ -4,5 +4,5 @@ package cli
 
 import "os"
 
-// tryLock admits everybody, since a lock on Windows would also keep out the readers of the file.
+// tryLock always succeeds, because a lock on Windows would also block readers of the file.
 func tryLock(*os.File) bool { return true }

@@ -10,10 +10,10 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// listTables is the advice for a missing table whose name resembles no other.
+// listTables is the advice for a missing table if no existing table has a similar name.
 const listTables = "table list shows the tables; table create <table> makes one"
 
-// misspeltTable is the error for a missing table, with advice to show instead of listTables.
+// misspeltTable wraps a table-not-found error with advice that replaces listTables.
 type misspeltTable struct {
 	error
 	advice string
@@ -21,8 +21,9 @@ type misspeltTable struct {
 
 func (e *misspeltTable) Unwrap() error { return e.error }
 
-// AdviseOnTable returns advice if the meta servers say that a table does not exist, and otherwise "". It does not
-// rely on Known, whose names may be older than the table.
+// AdviseOnTable returns advice, such as similar table names, if the meta servers confirm that the table does
+// not exist. Otherwise it returns "". It does not use Known, because the table may have been created after
+// those names were cached.
 func (s *Session) AdviseOnTable(ctx context.Context, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout, namesTimeout))
 	defer cancel()
@@ -45,8 +46,8 @@ func (s *Session) AdviseOnTable(ctx context.Context, name string) string {
 	return "did you mean: " + strings.Join(Mapped(near, AsWord), ", ")
 }
 
-// suggestTable adds the names of similar tables to the error for a missing one. A drop gets none: its table may just
-// be gone already, and the advice would be to drop another.
+// suggestTable adds the names of similar tables to a table-not-found error. It makes no suggestion for table
+// drop, because the table may already have been dropped and the user might then drop a different one.
 func (i *Invocation) suggestTable(ctx context.Context, err error) error {
 	name := ""
 	if e, ok := errors.AsType[*admin.Error](err); ok {

@@ -9,12 +9,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// In "--arg $UNSET --limit=1" or "--table $UNSET --ctx=trial", the parser would take the second flag as the value of
-// the first, and the command would change other records than were meant. So a flag is no value, unless it is quoted or
-// follows an equals sign. This file has that rule, for the flags of verbs and for those of the program.
+// In "--arg $UNSET --limit=1" or "--table $UNSET --ctx=trial", the parser would take the second flag as the
+// value of the first, and the command could change the wrong records. A word that is a flag is therefore not
+// accepted as a value, unless it is quoted or follows an equals sign. This file implements that rule for the
+// flags of verbs and of the program.
 
-// AwaitsValue returns the flag that takes the word after this one as its value, or nil.
-// It sets no flag, but it overwrites the positional arguments, so call it before parsing.
+// AwaitsValue returns the flag that word names if that flag takes the next word as its value, and nil
+// otherwise. It does not set any flag, but it overwrites the flag set's positional arguments, so call it
+// before parsing.
 func AwaitsValue(flags *pflag.FlagSet, word string) *pflag.Flag {
 	err := flags.ParseAll([]string{word}, func(*pflag.Flag, string) error { return nil })
 	if required, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
@@ -23,7 +25,7 @@ func AwaitsValue(flags *pflag.FlagSet, word string) *pflag.Flag {
 	return nil
 }
 
-// FlagIn returns the flag that a word such as --name, --name=value or -n spells, or nil.
+// FlagIn returns the flag named by a word such as --name, --name=value or -n, or nil if there is none.
 func FlagIn(flags *pflag.FlagSet, word string) *pflag.Flag {
 	name, _, _ := strings.Cut(word, "=")
 	switch {
@@ -35,14 +37,16 @@ func FlagIn(flags *pflag.FlagSet, word string) *pflag.Flag {
 	return nil
 }
 
-// MissingValue is the error for a flag that is followed by a word that spells another.
+// MissingValue returns the error for the flag taker when it is followed by another flag, word, instead of a
+// value.
 func MissingValue(taker *pflag.Flag, word string) error {
-	next, _, _ := strings.Cut(word, "=") // its own value may be a secret
+	next, _, _ := strings.Cut(word, "=") // omit the second flag's value, which may be a secret
 	return fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s", taker.Name, next)
 }
 
-// checkMissingValues applies the rule to a verb. Scripts also pass such words as data, so it only warns where that
-// does no harm, and in verbs without a dry run.
+// checkMissingValues looks for a flag in args that would take another flag as its value. This is normally an
+// error. Because scripts also pass such words as data, it is only a warning if losing the second flag is
+// harmless or if the verb has no --dry-run.
 func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string, _ error) {
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		taker := AwaitsValue(flags, args[i])
@@ -63,8 +67,9 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string,
 	return warnings, nil
 }
 
-// isHarmlessToLose reports whether a command changes nothing more without a flag. That holds for consents, and for
-// the common flags other than --table. A letter that needs a value, as in --suffix -v, would leave a stray word.
+// isHarmlessToLose reports whether dropping flag f cannot make a command change more data. That is true of
+// flags that give consent, such as --yes, and of the common flags except --table. It is also true of a
+// shorthand that needs a value, as in --suffix -v, because that value would be left over as a stray argument.
 func isHarmlessToLose(f *pflag.Flag, word string) bool {
 	isCommon := slices.ContainsFunc(commonFlags, func(common sharedFlag) bool { return common.name == f.Name })
 	leavesValue := len(word) == 2 && f.NoOptDefVal == "" && word != "-h"

@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// tableNamedIn returns the value of the last --table. It cannot use the flag parser, because the
-// table's model decides which flags the verb has.
+// tableNamedIn returns the value of the last --table in args. It cannot use the flag parser, because the
+// verb's flags depend on the table's data model.
 func tableNamedIn(args []string) (table string) {
 	for i, arg := range args {
 		if name, ok := strings.CutPrefix(arg, "--table="); ok {
@@ -29,12 +29,12 @@ func tableNamedIn(args []string) (table string) {
 	return table
 }
 
-// formFor returns the variant of v for ordered tables if there is one and table is ordered, and
-// otherwise v. Variants differ in their arguments and flags, so this must be decided before
-// parsing, and it may take a query to the meta servers.
+// formFor returns the variant of v for ordered tables if there is one and table is ordered, and v otherwise.
+// Variants have different arguments and flags, so the choice must be made before parsing. It may require a
+// query to the meta servers.
 //
-// If that query fails, arguments that fit only the variant select it. It then reports the failure,
-// where v would blame the arguments.
+// If that query fails and the arguments are valid only for the variant, the variant is chosen. The user then
+// sees the real failure instead of a misleading usage error from v.
 func (s *Session) formFor(ctx context.Context, v *Verb, table string, args []string) *Verb {
 	fits := func(v *Verb) bool { return v.ParseArgs(pflag.NewFlagSet(v.Name(), pflag.ContinueOnError), args) == nil }
 	for _, o := range registry.ordered {
@@ -48,14 +48,14 @@ func (s *Session) formFor(ctx context.Context, v *Verb, table string, args []str
 	return v
 }
 
-// The models of tables, as the setting storage.model names them.
+// Names of the data models, as used by the setting storage.model.
 const (
 	ModelRecords = "records"
 	ModelOrdered = "ordered"
 	ModelBins    = "bins"
 )
 
-// ModelNames are the words for the data models in messages.
+// ModelNames maps each data model to its name in messages.
 var ModelNames = map[setting.Model]string{setting.ModelRecords: ModelRecords, setting.ModelOrdered: ModelOrdered, setting.ModelBins: ModelBins}
 
 // modelAdvice names the commands that work on a table of each model.
@@ -65,8 +65,9 @@ var modelAdvice = map[string]string{
 	ModelBins:    "bins get <set> <key>, bins operate, bins scan or bins import; help bins lists them",
 }
 
-// OnModel marks verbs as working on tables of one model only. The mark is not checked before a
-// request, which would cost a query to the meta servers; blameModel uses it to explain a failure.
+// OnModel marks verbs as supporting only tables of the given data model. The model is not checked before a
+// request, because that would cost a query to the meta servers. blameModel uses the mark afterwards to
+// explain a failure.
 func OnModel(model string, lists ...[]Verb) []Verb {
 	verbs := slices.Concat(lists...)
 	for i := range verbs {
@@ -76,10 +77,12 @@ func OnModel(model string, lists ...[]Verb) []Verb {
 }
 
 const (
-	// modelTimeout bounds the lookup of a model. It precedes the command and does not count towards
-	// its timeout, so it is the delay that unreachable meta servers add to a get by default.
+	// modelTimeout is the timeout for looking up a table's data model. The lookup happens before the command
+	// and does not count towards its timeout, so by default this is the delay that unreachable meta servers add
+	// to a get.
 	modelTimeout = time.Second
-	// modelLife is how long the answer is used: somebody else may give the name to another table.
+	// modelLife is how long a table's data model is cached. The cache must expire because the name may be
+	// reused for another table.
 	modelLife = 10 * time.Second
 )
 
@@ -88,15 +91,15 @@ type knownModel struct {
 	asked time.Time
 }
 
-// ModelOf returns the table's model, cached for modelLife. If the lookup fails it returns the last
-// known value, or "" if there is none, and leaves it to the verb to report the problem.
+// ModelOf returns the table's data model, which is cached for modelLife. If the lookup fails, it returns the
+// last known value, or "" if there is none. The verb's own request will then report the problem.
 func (s *Session) ModelOf(ctx context.Context, table string) string {
 	known := s.models[table]
 	if table == "" || time.Since(known.asked) < modelLife {
 		return known.name
 	}
 	limit := min(modelTimeout, s.Timeout)
-	if known.name == "" { // without an answer, the verb of the wrong model may be chosen
+	if known.name == "" { // wait longer, because without the model the wrong variant of the verb may be chosen
 		limit = patience.For(ctx, s.Timeout, limit)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -113,9 +116,10 @@ func (s *Session) ModelOf(ctx context.Context, table string) string {
 	return known.name
 }
 
-// blameModel replaces err if its likely cause is that the table has another model. Servers refuse
-// such a request with a bare code, and a request for bins waits in vain for its namespace. For a
-// usage error only the cached model is consulted, so that a typo is reported without delay.
+// blameModel replaces err with a clearer error if the likely cause is that the table has a different data
+// model from the one v supports. Servers reject such a request with only an error code, and a request for
+// bins times out waiting for its namespace. For a usage error only the cached model is consulted, so that a
+// typo is reported without delay.
 func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
 	s := i.Session
 	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)
@@ -128,13 +132,15 @@ func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
 	return err
 }
 
-// BlameModel is for a verb that names its own table, and so has no Model. Call it while that table is in use.
+// BlameModel replaces err with a clearer error if the likely cause is that the table's data model is not
+// needed. It is for verbs that take the table as an argument and therefore do not set Model. Call it while
+// that table is the current table.
 func (i *Invocation) BlameModel(ctx context.Context, needed string, err error) error {
 	return i.blameModel(ctx, &Verb{Model: needed}, err)
 }
 
-// WrongModel returns the error for a table of another model, or nil if model is the needed one or
-// unknown.
+// WrongModel returns the error for a table whose data model is not the required one. It returns nil if model
+// equals needed or is unknown ("").
 func (i *Invocation) WrongModel(needed, model string, exit int) error {
 	if model == "" || model == needed {
 		return nil

@@ -9,55 +9,57 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// names are what completion and the prompt know of the cluster. They are fetched
-// in the background: nothing waits for them longer than a person would notice.
+// names caches the cluster's table, node and index names for completion and the prompt. They are fetched in
+// the background, so that the user never notices a delay.
 type names struct {
 	mu       sync.Mutex
 	known    Known
 	fetched  time.Time
-	fetching chan struct{} // closed when the fetch under way is done
+	fetching chan struct{} // closed when the current fetch has finished
 }
 
-// Known is what was last heard of the cluster.
+// Known holds the most recently fetched names of the cluster and its tables, nodes and indexes.
 type Known struct {
 	Cluster string
 	Tables  []string
 	Nodes   []string
 	Indexes map[string][]string // by table
-	Stale   bool                // the meta servers did not answer lately
+	Stale   bool                // the last fetch from the meta servers failed
 }
 
 const (
-	// completionWait is what completion may take before a person notices.
+	// completionWait is the longest time that completion waits for a fetch. It is too short for a user to
+	// notice.
 	completionWait = 50 * time.Millisecond
-	// namesLife is how long names are taken as they are.
+	// namesLife is how long fetched names are used before they are refreshed.
 	namesLife = 3 * time.Second
-	// namesTimeout bounds a fetch.
+	// namesTimeout is the timeout for fetching the names.
 	namesTimeout = 2 * time.Second
 )
 
-// forget drops what is known, for another cluster.
+// forget clears the cache when the session switches to another cluster.
 func (n *names) forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.known, n.fetched, n.fetching = Known{}, time.Time{}, nil
 }
 
-// expire makes the next call of Known fetch the names anew, after a command that may have changed them.
+// expire makes the next call to Known fetch the names again. Call it after a command that may have changed
+// them.
 func (n *names) expire() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.fetched, n.fetching = time.Time{}, nil
 }
 
-// Known gives names of the cluster, after at most 50 ms. Old ones are given while
-// new ones are on their way.
+// Known returns the cached names, and starts a background refresh if they are out of date. It waits at most
+// 50 ms for the refresh, and then returns the old names.
 func (s *Session) Known() Known {
 	n := &s.names
 	n.mu.Lock()
 	if time.Since(n.fetched) > namesLife && n.fetching == nil {
 		n.fetching = make(chan struct{})
-		// The settings are taken here: the session may change while the fetch runs.
+		// Copy the settings now, because the session may change while the fetch is running.
 		go n.fetch(n.fetching, s.Metas, s.options(s.Proof))
 	}
 	wait := n.fetching
@@ -73,8 +75,8 @@ func (s *Session) Known() Known {
 	return n.known
 }
 
-// fetch refreshes the names in the background. It opens a client of its own, since a command may
-// close the session's client at any time. On failure the old names are kept and marked stale.
+// fetch refreshes the names in the background. It opens its own client, because a command may close the
+// session's client at any time. On failure the old names are kept and marked as stale.
 func (n *names) fetch(done chan struct{}, metas []string, options []client.Option) {
 	ctx, cancel := context.WithTimeout(context.Background(), namesTimeout)
 	defer cancel()
@@ -86,7 +88,7 @@ func (n *names) fetch(done chan struct{}, metas []string, options []client.Optio
 	}
 	known.Stale = err != nil
 	close(done)
-	if n.fetching == done { // else the names have expired, or are those of another cluster
+	if n.fetching == done { // otherwise the cache was invalidated during the fetch
 		n.known, n.fetched, n.fetching = known, time.Now(), nil
 	}
 }

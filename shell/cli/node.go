@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Node is the replica server that an argument of a command names.
+// Node is a replica server that was named in a command's argument.
 type Node struct {
 	admin.NamedNode
-	// Unknown says that the meta servers know no such node.
+	// Unknown is true if the meta servers have no such node.
 	Unknown bool
 
 	typed string
@@ -35,11 +35,12 @@ var nodeID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 // IsNodeID reports whether text has the form of a node's id.
 func IsNodeID(text string) bool { return nodeID.MatchString(text) }
 
-// FindNode resolves an argument that names a replica server. It accepts what the meta servers accept: the advertised
-// address, the IP address, any other name that they resolve to that IP address, and the node's id.
+// FindNode resolves an argument that names a replica server. It accepts the same forms as the meta servers:
+// the advertised address, the IP address, any other name that they resolve to that IP address, and the node
+// ID.
 //
-// If no node is found, the caller may not list the nodes, or there is an error, both addresses of the result are the
-// argument itself. The command can then fail in its usual way.
+// If no node is found, if the caller is not allowed to list the nodes, or if there is an error, both
+// addresses in the result are set to the argument itself. The command can then fail in its usual way.
 func FindNode(ctx context.Context, a *admin.Admin, typed string) (Node, error) {
 	node := Node{NamedNode: admin.NamedNode{Node: admin.Node{Addr: typed}, Name: typed}, typed: typed}
 	nodes, err := a.NamedNodes(ctx)
@@ -63,20 +64,21 @@ func FindNode(ctx context.Context, a *admin.Admin, typed string) (Node, error) {
 	return node, nil
 }
 
-// isPlainIP reports whether addr is an IPv4 address and a port as the list of nodes would print them.
+// isPlainIP reports whether addr is an IPv4 address and port in the canonical form that the node list uses.
 func isPlainIP(addr string) bool {
 	parsed, err := netip.ParseAddrPort(addr)
 	return err == nil && parsed.Addr().Is4() && parsed.String() == addr
 }
 
-// advertisedAddress has the meta servers resolve an argument, and returns "" if they know no such node. The status of a
-// drain is the one read-only command that does this in every release, whether or not the node is being drained.
+// advertisedAddress asks the meta servers to resolve typed to a node's advertised address, and returns "" if
+// there is no such node. It requests the node's drain status, because that is the only read-only command that
+// resolves names in every release. It works whether or not the node is being drained.
 func advertisedAddress(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	status, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, typed)
 	switch {
 	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrNotSupported):
 		return "", nil
-	case errors.Is(err, client.ErrServer): // older meta servers send no code with a refusal
+	case errors.Is(err, client.ErrServer): // older meta servers reject a command without an error code
 		return "", nil
 	case err != nil || len(status) != 1:
 		return "", err

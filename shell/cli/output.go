@@ -14,22 +14,25 @@ import (
 // Output says where a session's results go in place of Printer.Out. A file takes precedence over a pager.
 type Output struct {
 	File *os.File
-	// Pager shows a result that is longer than the screen.
+	// Pager, if set, displays a result that is longer than the screen.
 	Pager func(text io.Reader) error
 
-	diverted bool        // by the running command, which may run others
-	held     *heldResult // nil unless its result is collected for the pager
+	diverted bool        // the running command has already redirected the output; it may run other commands
+	held     *heldResult // non-nil while a result is being buffered for the pager
 }
 
-// undiverted are the commands that steer the session. Their answers do not belong among the results.
+// undiverted lists the commands that control the session. Their output is never redirected to the output file
+// or the pager.
 var undiverted = []string{
 	"output", "output_file", "pager", "source", "edit", "use", "enable", "disable", "timeout", "escape_all", "exit",
 }
 
-// divert applies Output to one command. Call the returned function after it.
+// divert redirects the output of one command according to s.Output. Call the returned function when the
+// command has finished.
 func (s *Session) divert(v *Verb) (end func()) {
 	o, direct := &s.Output, s.Printer
-	// A change may ask a question, which must not come before what it has printed.
+	// Do not page commands that change data: a confirmation prompt would appear before the buffered output that
+	// it refers to.
 	pages := o.Pager != nil && direct.Screen != nil && !v.changesData()
 	if o.diverted || slices.Contains(undiverted, v.Name()) || (o.File == nil && !pages) {
 		return func() {}
@@ -43,7 +46,7 @@ func (s *Session) divert(v *Verb) (end func()) {
 	} else {
 		o.held = &heldResult{direct: direct}
 		p.Out, p.Err = writerFunc(o.held.writeResult), writerFunc(o.held.writeNote)
-		p.Screen = func() (width, height int) { return direct.Width, 0 } // without a height, nothing stops after a page
+		p.Screen = func() (width, height int) { return direct.Width, 0 } // a height of 0 disables the built-in paging
 	}
 	s.Printer, o.diverted = &p, true
 	return func() {
@@ -55,7 +58,8 @@ func (s *Session) divert(v *Verb) (end func()) {
 	}
 }
 
-// skipPager lets a command that runs until it is stopped print as it goes.
+// skipPager stops buffering for the pager, so that a command that runs until it is interrupted prints its
+// output immediately.
 func (s *Session) skipPager() {
 	if h := s.Output.held; h != nil {
 		s.Printer.Terminal, s.Printer.Screen = h.direct.Terminal, h.direct.Screen
@@ -63,7 +67,7 @@ func (s *Session) skipPager() {
 	}
 }
 
-// page shows a collected result, in the pager if it is longer than the screen.
+// page displays a buffered result, using the pager if the result is longer than the screen.
 func (s *Session) page(h *heldResult) {
 	defer h.release()
 	width, height := s.Printer.Screen()
@@ -77,10 +81,11 @@ func (s *Session) page(h *heldResult) {
 	h.result.Reset()
 }
 
-// maxPaged bounds the memory of a heldResult.
+// maxPaged is the maximum size of a heldResult, in bytes.
 const maxPaged = 64 << 20
 
-// heldResult collects a result before the pager starts, so that no request times out while a person reads.
+// heldResult buffers a whole result before the pager starts, so that requests do not time out while the user
+// is reading.
 type heldResult struct {
 	direct *render.Printer
 
@@ -111,12 +116,12 @@ func (h *heldResult) writeNote(text []byte) (int, error) {
 	return h.notes.Write(text)
 }
 
-// release prints what is held, and passes on all that follows.
+// release prints the buffered output, and makes later writes bypass the buffer.
 func (h *heldResult) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.released = true
-	_, _ = h.result.WriteTo(h.direct.Out) // a terminal that is gone cannot be told
+	_, _ = h.result.WriteTo(h.direct.Out) // if the terminal is gone, there is nowhere to report the error
 	_, _ = h.notes.WriteTo(h.direct.Err)
 }
 

@@ -11,7 +11,7 @@ import (
 
 // SavedProfile returns the saved profile of that name. An unknown name is a usage error.
 func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
-	if name == "" { // to the store that is the one in use
+	if name == "" { // the profile store would treat "" as the current profile
 		return nil, Usagef("the name of the context is empty; ctx list shows them")
 	}
 	p, err := c.Session.Profiles.Get(name)
@@ -24,15 +24,15 @@ func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
 	return p, err
 }
 
-// Adopt switches the session to the cluster of a profile. It drops the connections, the password or
-// token, and the effect of enable, all of which were meant for the previous cluster. Session.Yes
-// stays in force.
+// Adopt switches the session to the cluster of profile p. It closes the connections, discards the password or
+// token, and undoes enable, because all of these applied to the previous cluster. Session.Yes is unchanged.
 func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
 	s.Enabled = false
 	s.Profile, s.Metas = p, p.Metas
 	s.Proof = Proof{Cert: p.Cert, ClusterID: s.ClusterID}
-	if s.ClusterID == 0 || strings.HasPrefix(s.Origins["cluster-id"], "profile") { // --cluster-id outlasts a switch
+	// an explicit --cluster-id still applies after the switch
+	if s.ClusterID == 0 || strings.HasPrefix(s.Origins["cluster-id"], "profile") {
 		s.ClusterID = p.ClusterID
 		s.Origins.Set("cluster-id", "profile "+p.Name)
 	}
@@ -48,7 +48,8 @@ func (s *Session) Adopt(p *profile.Profile) {
 	}
 }
 
-// ParseClusterID reads the value of a setting that pins a cluster.
+// ParseClusterID parses a cluster ID. setting is the name of the flag or variable that supplied it, for the
+// error message.
 func ParseClusterID(setting, text string) (int64, error) {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || id <= 0 {
@@ -57,10 +58,10 @@ func ParseClusterID(setting, text string) (int64, error) {
 	return id, nil
 }
 
-// Origins says where each setting of a session comes from.
+// Origins maps the name of each session setting to the source of its value, such as a flag or a profile.
 type Origins map[string]string
 
-// Set records where the setting called name comes from.
+// Set records the source of the named setting.
 func (o *Origins) Set(name, origin string) {
 	if *o == nil {
 		*o = Origins{}

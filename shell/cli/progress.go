@@ -12,43 +12,43 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// Progress reports on long work to standard error: a bar that redraws itself on a terminal, and
-// otherwise an occasional line. It is silent with --quiet. It has no goroutine and draws only when
-// it is updated, which workers may do concurrently.
+// Progress reports the progress of a long operation on standard error. On a terminal it redraws a bar, and
+// otherwise it prints a line periodically. It prints nothing with --quiet. It has no goroutine, and draws
+// only when it is updated. Updates are safe for concurrent use.
 type Progress struct {
 	c     *Run
 	unit  string
 	begin time.Time
 
 	mu      sync.Mutex
-	Done    int64   // of unit
-	errors  int64   // that did not end the work
-	part    float64 // 0 to 1 when known otherwise than by total
-	Total   int64   // of unit; 0 = unknown
+	Done    int64   // units completed
+	errors  int64   // number of non-fatal errors
+	part    float64 // fraction completed, 0 to 1; used if Total is unknown
+	Total   int64   // total number of units; 0 if unknown
 	shown   time.Time
 	drawn   bool
-	Resumed int64 // done before this run: no part of the rate
+	Resumed int64 // units completed by an earlier run; excluded from the rate
 }
 
-// How often it shows itself.
+// Minimum intervals between updates, on a terminal and otherwise.
 const (
 	redrawEvery = 200 * time.Millisecond
 	lineEvery   = 5 * time.Second
 )
 
-// Progress starts to report work that is counted in unit.
+// Progress returns a progress reporter. unit names what is being counted, such as "records".
 func (c *Run) Progress(unit string) *Progress {
 	now := time.Now()
 	return &Progress{c: c, unit: unit, begin: now, shown: now}
 }
 
-// Set records how much is done in all.
+// Set sets the total number of completed units.
 func (p *Progress) Set(done int64) { p.update(func() { p.Done = done }) }
 
-// Add counts n more as done and errors more as failed.
+// Add adds n completed units and the given number of errors.
 func (p *Progress) Add(n, errors int64) { p.update(func() { p.Done += n; p.errors += errors }) }
 
-// SetPart records the fraction done, for work without a known total.
+// SetPart sets the completed fraction, for work whose total is unknown.
 func (p *Progress) SetPart(part float64) { p.update(func() { p.part = part }) }
 
 func (p *Progress) update(change func()) {
@@ -65,7 +65,7 @@ func (p *Progress) update(change func()) {
 	}
 }
 
-// End takes the bar away.
+// End erases the progress bar.
 func (p *Progress) End() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +87,7 @@ func (p *Progress) draw(now time.Time) {
 
 const barWidth = 20
 
-// Text describes the progress after the time took.
+// Text returns the progress line, given the elapsed time took.
 func (p *Progress) Text(took time.Duration) string {
 	part := p.part
 	if p.Total > 0 {
@@ -106,15 +106,14 @@ func (p *Progress) Text(took time.Duration) string {
 	return strings.Join(append(parts, plural.Count(p.errors, "error")), ", ")
 }
 
-// Pace holds work down to a number of records a second.
+// Pace limits the number of records processed per second.
 type Pace struct {
 	rate   float64 // 0 = no limit
 	bucket quota.Bucket
 }
 
-// Wait reserves time for n records and returns how long the caller must sleep before it processes
-// them. Each batch delays the next one, so the first starts at once. Idle time earns no credit for
-// a later burst.
+// Wait reserves time for n records and returns how long the caller must sleep before it processes them. Each
+// batch delays the next one, so the first batch starts immediately. Idle time does not allow a later burst.
 func (p *Pace) Wait(n int) time.Duration {
 	if p.rate <= 0 {
 		return 0
@@ -123,10 +122,10 @@ func (p *Pace) Wait(n int) time.Duration {
 	return debt
 }
 
-// Batch returns the number of records that take about a tenth of a second, or 0 without a limit.
+// Batch returns the number of records that the rate allows in about 0.1 s, or 0 if there is no limit.
 func (p *Pace) Batch() int { return int(min(math.Ceil(p.rate/10), math.MaxInt32)) }
 
-// Pace is that of --rate.
+// Pace returns a rate limiter for the value of --rate.
 func (c *Run) Pace() Pace {
 	rate, _ := c.Flags.GetFloat64("rate") // parsed by pflag
 	return Pace{rate: rate}

@@ -9,11 +9,11 @@ import (
 	"github.com/chzyer/readline"
 )
 
-// UntilQuit gives a context that ends when q is typed, or Ctrl-C, at a page that
-// redraws itself. Without a terminal only Ctrl-C ends it.
+// UntilQuit returns a context that is cancelled when the user types q or Ctrl-C. It is for commands that keep
+// redrawing the screen. Without a terminal, only Ctrl-C cancels it.
 //
-// The terminal is in raw mode until the returned function is called, so Ctrl-C arrives as a byte
-// and not as a signal.
+// The terminal is in raw mode until the returned function is called, so Ctrl-C arrives as a byte rather than
+// as a signal.
 func (c *Run) UntilQuit(ctx context.Context) (context.Context, func()) {
 	c.Session.skipPager()
 	ctx, cancel := context.WithCancel(ctx)
@@ -31,8 +31,8 @@ func (c *Run) UntilQuit(ctx context.Context) (context.Context, func()) {
 	return ctx, func() { keys.close(); cancel() }
 }
 
-// readUntilQuit discards input up to q, Q, Ctrl-C or an error. It reads single bytes, so that what
-// is typed after the key is left for the prompt.
+// readUntilQuit discards input until it reads q, Q or Ctrl-C, or gets an error. It reads one byte at a time,
+// so that any later input is left for the prompt.
 func readUntilQuit(tty io.Reader) {
 	var key [1]byte
 	for {
@@ -44,14 +44,14 @@ func readUntilQuit(tty io.Reader) {
 
 const ctrlC = 3
 
-// keys reads the terminal key by key, beside the prompt, which does not read while a
-// command runs.
+// keys reads single keystrokes from the terminal. It does not conflict with the prompt, which does not read
+// while a command is running.
 type keys struct {
 	tty    *os.File
 	before *readline.State
 }
 
-// openKeys opens the terminal so that a pending read ends with close.
+// openKeys opens the terminal in non-blocking mode, so that close interrupts a pending read.
 func openKeys() (*keys, error) {
 	tty, err := os.OpenFile("/dev/tty", os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -65,7 +65,8 @@ func openKeys() (*keys, error) {
 	return k, nil
 }
 
-// control lends the descriptor; File.Fd would make reads block for good.
+// control calls f with the terminal's file descriptor. It avoids File.Fd, which would switch the file to
+// blocking mode.
 func (k *keys) control(f func(fd int)) error {
 	conn, err := k.tty.SyscallConn()
 	if err != nil {
@@ -75,6 +76,6 @@ func (k *keys) control(f func(fd int)) error {
 }
 
 func (k *keys) close() {
-	_ = k.control(func(fd int) { _ = readline.Restore(fd, k.before) }) // a terminal that is gone needs none
+	_ = k.control(func(fd int) { _ = readline.Restore(fd, k.before) }) // fails only if the terminal is gone
 	k.tty.Close()
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// PercentCell leaves the cell empty for a job that does not measure its progress.
+// PercentCell returns percent as a table cell, or nil (an empty cell) if the job does not report its
+// progress.
 func PercentCell(percent int) any {
 	if percent == ops.Unknown {
 		return nil
@@ -20,7 +21,7 @@ func PercentCell(percent int) any {
 	return percent
 }
 
-// Multiline escapes the control characters in a server's text, except for its line ends.
+// Multiline escapes the control characters in text from a server, but keeps the line breaks.
 func Multiline(text string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	for i, line := range lines {
@@ -29,14 +30,15 @@ func Multiline(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// InShell rewrites the names of text commands in a server's message to the corresponding verbs. A
-// name must be listed before any other that is a prefix of it.
+// InShell replaces the names of the servers' text commands in a message with the names of the corresponding
+// shell commands. If one name is a prefix of another, the longer name must be listed first.
 var InShell = strings.NewReplacer("meta.list", "cluster metas", "node.list", "node list", "node.drain-status", "node drain_status",
 	"node.drain", "node drain", "node.resume", "node resume", "node.forget", "node forget", "node.replace", "node replace", "repair.status", "cluster status",
 	"shard.recover", "shard recover", "shard.list", "shard list", "shard.split", "shard split", "balance.plan", "cluster plan")
 
-// Message ends the result with the report of a change, unless that has failed. People get it in the
-// words of the shell, and programs the original.
+// Message finishes the result with a server's report of a change, or returns err if it is not nil.
+// Human-readable output uses the shell's command names (see InShell), and machine-readable output contains
+// the original text.
 func (c *Run) Message(text string, err error) error {
 	if err != nil {
 		return err
@@ -44,28 +46,30 @@ func (c *Run) Message(text string, err error) error {
 	return c.Done(SummaryWith(Multiline(InShell.Replace(text)), "message", text))
 }
 
-// Ok ends a command of the shell itself that has nothing to show.
+// Ok finishes a local command, one that contacts no server, by printing OK.
 func (c *Run) Ok() error { return c.Done(render.Summary{Text: "OK", Local: true}) }
 
-// Value ends a command of the shell itself whose result is one named value.
+// Value finishes a local command whose result is a single named value.
 func (c *Run) Value(name string, value any) error {
 	c.Open(render.Columns(name), OneValue)
 	c.Row(value)
 	return c.Done(render.Summary{Local: true})
 }
 
-// OneValue prints the first cell of a row by itself.
+// OneValue formats a row as just its first cell.
 func OneValue(p *render.Printer, row []any) string { return p.Text(row[0]) }
 
-// properties are name and value pairs: lines for people, one row in JSON.
+// properties is a result that consists of name-value pairs. It is printed as one line per pair in
+// human-readable output, and as a single row in JSON.
 type properties struct {
 	c      *Run
 	names  []string
 	values []any
-	Local  bool // no server was asked
+	Local  bool // the command contacted no server
 }
 
-// Listing is a property with several items. People see a line for each, and JSON has Data.
+// Listing is a property with several items. Human-readable output shows Lines, one per line, and JSON output
+// contains Data.
 type Listing struct {
 	Lines []string
 	Data  any
@@ -76,15 +80,16 @@ func (l Listing) String() string { return render.SafeText(strings.Join(l.Lines, 
 // MarshalJSON implements json.Marshaler.
 func (l Listing) MarshalJSON() ([]byte, error) { return json.Marshal(l.Data) }
 
-// MayAddColumns reports whether a result may have more than released scripts expect: a person reads it, it is wide, or its
-// values are taken by name.
+// MayAddColumns reports whether a result can include columns that earlier releases did not have without
+// breaking scripts. That is the case if the output is for a person, uses the wide format, or identifies
+// values by name.
 func (c *Run) MayAddColumns() bool {
 	p := c.Session.Printer
 	return p.Screen != nil || c.Session.Allow != nil || len(p.View.Columns) > 0 || p.Format == render.Vertical ||
 		slices.Contains([]render.Format{render.Wide, render.JSON, render.JSONL, render.YAML}, p.Format)
 }
 
-// Properties starts a result of names and values.
+// Properties starts a result that consists of name-value pairs.
 func (c *Run) Properties() *properties { return &properties{c: c} }
 
 func (p *properties) Add(name string, value any) {
@@ -112,7 +117,7 @@ func (p *properties) Done() error {
 	return p.c.Done(render.Summary{Local: p.Local})
 }
 
-// OptionalTime is a time, nothing when there is none.
+// OptionalTime returns t in UTC, or nil (an empty cell) if t is zero.
 func OptionalTime(t time.Time) any {
 	if t.IsZero() {
 		return nil
@@ -120,7 +125,7 @@ func OptionalTime(t time.Time) any {
 	return t.UTC()
 }
 
-// OrNil turns an absent text into an absent value.
+// OrNil returns text, or nil (an empty cell) if text is empty.
 func OrNil(text string) any {
 	if text == "" {
 		return nil
@@ -128,7 +133,8 @@ func OrNil(text string) any {
 	return text
 }
 
-// Ended closes a live verb. Ctrl-C is how it is meant to end.
+// Ended finishes a verb that runs until it is interrupted. It treats Ctrl-C as success, and returns any other
+// error.
 func (c *Run) Ended(err error) error {
 	if isCanceled(err) {
 		return c.Done(render.Summary{Local: true})

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// FirstOf gives the error of one record of a batch, which says more than that of the whole. One
-// with an unknown outcome comes first.
+// FirstOf returns the most informative error of a batch. It prefers a per-record error with an unknown
+// outcome, then the first per-record error in errs, and then err, the error of the whole batch.
 func FirstOf(errs []error, err error) error {
 	if i := slices.IndexFunc(errs, client.IsUnknownOutcome); i >= 0 {
 		return errs[i]
@@ -21,30 +21,32 @@ func FirstOf(errs []error, err error) error {
 	return cmp.Or(cmp.Or(errs...), err)
 }
 
-// StoppedScan is the error of a scan that can be resumed from cursor. failureOf takes the message and
-// the exit status from the cause, and replaces the advice.
+// StoppedScan is the error of a scan that can be resumed from Cursor. failureOf takes the message and the
+// exit status from Err, and replaces the advice with instructions for resuming.
 type StoppedScan struct {
 	Err    error
 	Cursor client.Cursor
 	Verb   string
-	// NoFiles is set in the console, where a file for a long cursor would be on the server.
+	// NoFiles prevents saving a long cursor to a file. It is set in the web console, where the file would be
+	// created on the server.
 	NoFiles bool
 }
 
 func (e *StoppedScan) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *StoppedScan) Unwrap() error { return e.Err }
 
 func (e *StoppedScan) advise(f render.Failure) render.Failure {
 	if !worthResuming(f.Exit) {
 		return f
 	}
-	f.Try = "repeat the command with --cursor " + e.shownCursor() // a cursor lacks the filters on values
+	// "the same", because a cursor does not include the value filters
+	f.Try = "repeat the command with --cursor " + e.shownCursor()
 	return f
 }
 
-// LongestCursor is what a person can be asked to copy from a screen.
+// LongestCursor is the length of the longest cursor that a user is expected to copy from the screen.
 const LongestCursor = 300
 
 // shownCursor returns the value to suggest for --cursor. A long cursor is saved to a temporary
@@ -64,15 +66,16 @@ func (e *StoppedScan) shownCursor() string {
 	return "file:" + f.Name()
 }
 
-// Partial is the error of work that is done in part. records is a lower bound, since requests that
-// failed or were interrupted may have been applied too.
+// Partial is the error of an operation that was only partly completed. Records is a lower bound on the number
+// of records changed, because failed or interrupted requests may also have been applied.
 type Partial struct {
 	Err     error
-	Path    string // to resume from; empty = none
+	Path    string // checkpoint file to resume from; empty if there is none
 	Records int64
 }
 
-// AfterRecords adds to err, which may be nil, how many records were changed in spite of it.
+// AfterRecords wraps err with the number of records that were changed before it occurred. It returns err
+// unchanged if err is nil or done is 0.
 func AfterRecords(done int64, err error) error {
 	if err == nil || done == 0 {
 		return err
@@ -82,10 +85,10 @@ func AfterRecords(done int64, err error) error {
 
 func (e *Partial) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *Partial) Unwrap() error { return e.Err }
 
-// advise adds the way to go on to an error that is shown.
+// advise adds the number of completed records, and instructions for resuming, to f.
 func (e *Partial) advise(f render.Failure) render.Failure {
 	note := plural.Count(e.Records, "record") + " done"
 	if f.Cause != "" {
@@ -95,14 +98,14 @@ func (e *Partial) advise(f render.Failure) render.Failure {
 	if e.Path != "" && worthResuming(f.Exit) {
 		f.Try = "repeat the command with --resume " + e.Path
 	}
-	if f.Exit == ExitUsage && e.Records > 0 { // that status promises that nothing was sent
+	if f.Exit == ExitUsage && e.Records > 0 { // ExitUsage would imply that nothing was sent
 		f.Exit = ExitFailed
 	}
 	return f
 }
 
-// worthResuming reports whether to suggest resuming after a failure. With a missing table, a wrong
-// command or missing rights, the error's own advice is more useful.
+// worthResuming reports whether to suggest resuming after a failure with the given exit status. For a missing
+// table, a usage error or missing rights, the error's own advice is more useful.
 func worthResuming(exit int) bool {
 	return exit != ExitNotFound && exit != ExitUsage && exit != ExitRefused
 }
