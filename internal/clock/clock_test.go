@@ -252,7 +252,7 @@ func TestWrongClockIsLoggedOnce(t *testing.T) {
 		w.nodes[0].skew = skew * time.Millisecond
 		w.pass(5 * time.Second)
 	}
-	require.Regexp(t, "^.*is not followed.*\n.*right again.*\n$", out.String())
+	require.Regexp(t, "^.*is being ignored.*\n.*back in sync.*\n$", out.String())
 }
 
 func TestNodeAsksOftenOnlyAtItsStart(t *testing.T) {
