@@ -111,7 +111,7 @@ func TestDisksAreKnownByTheirLabels(t *testing.T) {
 
 	other, otherID, _ := newNode(t)
 	_, err := Open(other, otherID, dirs)
-	require.ErrorContains(t, err, "check that node.dir is right and mounted")
+	require.ErrorContains(t, err, "check that node.dir is correct and mounted")
 }
 
 func TestWhatCannotBeAddedOrRemoved(t *testing.T) {
@@ -122,11 +122,11 @@ func TestWhatCannotBeAddedOrRemoved(t *testing.T) {
 		"":                    "is empty",
 		"tag:":                "is empty",
 		"relative":            "absolute",
-		"(log):" + dirs[2]:    "no tag",
+		"(log):" + dirs[2]:    "not a valid disk tag",
 		"a:" + dirs[2]:        "another disk",
 		"data:" + dirs[2]:     "another disk",
 		"b:" + dirs[0]:        "already",
-		dirs[0] + "-link":     "or a copy of it",
+		dirs[0] + "-link":     "or is a copy of it",
 		dirs[2] + "/missing":  "does not exist",
 		filepath.Dir(dirs[1]): "not empty",
 	} {
