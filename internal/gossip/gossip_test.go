@@ -211,12 +211,12 @@ func FuzzDecode(f *testing.F) {
 
 func TestOpenSaysWhatIsWrong(t *testing.T) {
 	for want, spoil := range map[string]func(*Options){
-		"no node id":                 func(o *Options) { o.Endpoint.NodeID = 0 },
-		"missing port":               func(o *Options) { o.BindAddr = "127.0.0.1" },
-		"out of range":               func(o *Options) { o.AdvertiseAddr = "127.0.0.1:65536" },
-		"none that others can reach": func(o *Options) { o.AdvertiseAddr = "0.0.0.0:1" },
-		"no keys":                    func(o *Options) { o.Keys = func() [][]byte { return nil } },
-		"gossip keys":                func(o *Options) { o.Keys = always([]byte("short")) },
+		"no node id":                   func(o *Options) { o.Endpoint.NodeID = 0 },
+		"missing port":                 func(o *Options) { o.BindAddr = "127.0.0.1" },
+		"out of range":                 func(o *Options) { o.AdvertiseAddr = "127.0.0.1:65536" },
+		"not reachable by other nodes": func(o *Options) { o.AdvertiseAddr = "0.0.0.0:1" },
+		"no keys":                      func(o *Options) { o.Keys = func() [][]byte { return nil } },
+		"gossip keys":                  func(o *Options) { o.Keys = always([]byte("short")) },
 	} {
 		o := Options{Endpoint: &arion.NodeEndpoint{NodeID: 1}, BindAddr: "127.0.0.1:0"}
 		spoil(&o)
