@@ -54,7 +54,7 @@ func TestDataWithoutIdentityIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "raft", "x"), 0o755))
 	_, err := Open(dir, RoleReplica, "c")
-	require.ErrorContains(t, err, "holds data in raft")
+	require.ErrorContains(t, err, "contains data in raft")
 }
 
 // Gossip ignores a process whose boot is lower than one that it has seen of the same node.
