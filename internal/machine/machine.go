@@ -1,5 +1,5 @@
-// Package machine tells how much of the machine this process may use, within the limits of its
-// container or control group.
+// Package machine reports the CPU and memory that this process may use, taking the limits of its container or
+// cgroup into account.
 package machine
 
 import (
@@ -11,12 +11,12 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// processors is read before main can change GOMAXPROCS. Go has derived that from the CPU affinity
-// and the quota of the cgroup, v1 or v2, unless the environment has set it.
+// processors is initialised before main can change GOMAXPROCS. Unless the environment sets GOMAXPROCS, Go
+// derives it from the CPU affinity and the cgroup's CPU quota (v1 or v2).
 var processors = withinQuota(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), os.DirFS("/"), os.Getenv("GOMAXPROCS"))
 
-// withinQuota applies the CPU quotas of the parent cgroups, such as a systemd slice, which Go does not read. It follows
-// Go's rules for the process's own cgroup.
+// withinQuota limits count by the CPU quotas of the parent cgroups, such as a systemd slice, which Go does
+// not read. It rounds in the same way as Go does for the process's own cgroup.
 func withinQuota(count int, root fs.FS, gomaxprocs string) int {
 	if gomaxprocs != "" {
 		return count
@@ -24,22 +24,23 @@ func withinQuota(count int, root fs.FS, gomaxprocs string) int {
 	return int(min(float64(count), max(math.Ceil(cpuQuota(root)), 2)))
 }
 
-// Processors returns the number of processors that the process could keep busy when it started.
-// A CPU quota is rounded up, and counts as at least two if the machine has two.
+// Processors returns the number of CPUs that were available to the process at startup. A CPU quota is rounded
+// up, to a minimum of two if the machine has at least two CPUs.
 func Processors() int { return processors }
 
-// Throttled reports whether the process may use less processor time than the processors on which
-// it can run would give it. The kernel stops such a process whenever it has used up its quota.
+// Throttled reports whether the process is limited to less CPU time than the CPUs it can run on could
+// provide. The kernel pauses such a process whenever it exhausts its quota.
 func Throttled() bool { return processors < runtime.NumCPU() }
 
-// Memory returns the bytes that the process may use, or 0 if that is unknown. limited tells that
-// they are the limit of its cgroup or of one above it, and not the size of the machine.
+// Memory returns the number of bytes that the process may use, or 0 if this is unknown. limited is true if
+// the value is the limit of the process's cgroup or an ancestor, rather than the size of the machine's
+// memory.
 func Memory() (bytes uint64, limited bool) {
 	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")) }
 	return smaller(lowest(memlimit.FromCgroup, high), memlimit.FromSystem)
 }
 
-// lowest combines limits into the lowest of those that are set, which is 0 if none is.
+// lowest returns a function that yields the lowest of the given limits that are set, or 0 if none is set.
 func lowest(limits ...func() (uint64, error)) func() (uint64, error) {
 	return func() (bytes uint64, _ error) {
 		for _, read := range limits {
@@ -51,8 +52,8 @@ func lowest(limits ...func() (uint64, error)) func() (uint64, error) {
 	}
 }
 
-// smaller chooses between the two sizes. An error means that there is no such limit, or that it
-// cannot be read, which is the same to a server.
+// smaller returns the smaller of the cgroup's memory limit and the system's memory size. A value that cannot
+// be read is treated as no limit.
 func smaller(cgroup, system func() (uint64, error)) (bytes uint64, limited bool) {
 	size, err := system()
 	if err != nil {
