@@ -95,7 +95,7 @@ func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.C
 		return nc, err
 	})
 	if err != nil { // callers classify the error of the IP address, so only that one is wrapped
-		return nil, "", fmt.Errorf("%w (and as %s: %s)", addrErr, name, nameErr.Error())
+		return nil, "", fmt.Errorf("%w (also tried %s: %s)", addrErr, name, nameErr.Error())
 	}
 	n.mu.Lock()
 	n.reachable = used == n.addr && n.name == name
