@@ -9,15 +9,15 @@ import (
 	"github.com/arionkv/arion/internal/resolver"
 )
 
-// Dialer connects as a Pool does by default, for those who wrap that in Options.Dial. The zero value is ready for use.
-// Its memory grows with the number of addresses.
+// Dialer implements the default dialling behaviour of a Pool, for callers that want to wrap it in
+// Options.Dial. The zero value is ready for use. Its memory use grows with the number of distinct addresses.
 type Dialer struct {
 	names resolver.Cache
 	dials sync.Map // address -> *atomic.Uint32
 }
 
-// Dial connects to addr. If its host has several IP addresses, each call begins with another one, because a server that
-// hangs still accepts connections.
+// Dial connects to addr. If the host has several IP addresses, successive calls start with different ones,
+// because a hung server still accepts connections and would otherwise always be chosen.
 func (d *Dialer) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	dials, _ := d.dials.LoadOrStore(addr, new(atomic.Uint32))
 	return d.names.Dial(ctx, network, addr, uint(dials.(*atomic.Uint32).Add(1)-1))

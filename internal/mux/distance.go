@@ -8,22 +8,25 @@ import (
 )
 
 const (
-	// measureEvery is how often the round trip to a server is measured while somebody asks for it.
+	// measureEvery is how often the round-trip time to a server is measured, as long as the result is being
+	// used.
 	measureEvery = time.Second
-	// Servers count as equally near up to half a round trip more, and this.
+	// A server is considered as near as the nearest one if its round-trip time is at most 1.5 times the
+	// shortest, plus sameDistance.
 	sameDistance = 300 * time.Microsecond
-	// A longer round trip counts by this share only, and at most doubles it, since a busy server is not a distant one.
+	// tripGain smooths increases of the round-trip estimate, so that a busy server is not mistaken for a
+	// distant one. A slower sample adds 1/tripGain of the difference, and at most doubles the estimate.
 	tripGain = 8
 )
 
-// distance is the round trip to a server.
+// distance is the estimated round-trip time to a server.
 type distance struct {
-	trip atomic.Int64 // in ns; 0 = it is not known to answer
-	next atomic.Int64 // the wheel's time of the next measurement
+	trip atomic.Int64 // in ns; 0 if the server is not known to respond
+	next atomic.Int64 // time of the next measurement, on the timer wheel's clock
 }
 
-// Nearest returns a random one of the servers with the shortest round trip. While none is known to answer it returns
-// the leader, which may be nil. It does not wait.
+// Nearest picks a random server among those with about the shortest round-trip time. If no server is known to
+// respond, it returns leader, which may be nil. It never blocks.
 func Nearest(leader *Node, followers []*Node) *Node {
 	nodes := append(append(make([]*Node, 0, 8), followers...), leader)
 	var shortest time.Duration
@@ -43,10 +46,11 @@ func Nearest(leader *Node, followers []*Node) *Node {
 	return chosen
 }
 
-// Avoid keeps Nearest from choosing the server until it has answered again.
+// Avoid prevents Nearest from choosing the server until it responds to another ping.
 func (n *Node) Avoid() { n.distance.trip.Store(0) }
 
-// roundTrip returns 0 if it is not known, and begins a measurement when one is due.
+// roundTrip returns the estimated round-trip time, or 0 if it is unknown. It starts a background measurement
+// if one is due.
 func (n *Node) roundTrip() time.Duration {
 	if n == nil {
 		return 0
@@ -61,7 +65,7 @@ func (n *Node) roundTrip() time.Duration {
 func (n *Node) measure() {
 	ctx, cancel := context.WithTimeout(n.pool.ctx, measureEvery)
 	defer cancel()
-	c, err := n.pool.Connect(ctx, n.addr) // whose ping may have waited for a handshake
+	c, err := n.pool.Connect(ctx, n.addr) // not timed, because Connect's own ping may include a handshake
 	began := time.Now()
 	if err == nil {
 		_, err = c.Call(ctx, n.pool.ping)

@@ -12,11 +12,12 @@ import (
 	"github.com/arionkv/arion/internal/resolver"
 )
 
-// Meta servers list a server that advertises a host name by the IP address that the name has on their own machine. The
-// client may not be able to use that address: it may be a loopback address, or belong to another network. The pool then
-// dials the name instead.
+// If a server advertises a host name, the meta servers list it under the IP address to which the name
+// resolves on their own machines. The client may be unable to use that address, for example if it is a
+// loopback address or belongs to another network. In that case the pool dials the host name instead.
 
-// loopbackCheckTimeout bounds the lookup that tells whether a loopback address is valid on this machine.
+// loopbackCheckTimeout is the timeout of the DNS lookup that checks whether a listed loopback address really
+// refers to this machine.
 const loopbackCheckTimeout = 250 * time.Millisecond
 
 var errRenamed = errors.New("the address now belongs to another server")
@@ -41,7 +42,7 @@ func (p *Pool) SetName(addr, name string) {
 	}
 }
 
-// dial opens a connection to the node, and returns the address that it has used.
+// dial opens a connection to the node, and returns the address that it used.
 func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	n.mu.Lock()
 	name := n.name
@@ -53,7 +54,7 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	case direct:
 	case n.isRemote(ctx, name):
 		addr = name
-	case misnamed: // on this machine, the name belongs to a server of another cluster
+	case misnamed: // on this machine, the name resolves to a server of another cluster
 	default:
 		return n.dialBoth(ctx, name, foreign)
 	}
@@ -61,8 +62,9 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	return nc, addr, err
 }
 
-// isRemote reports whether the node is listed at a loopback address although its name leads elsewhere from here. That
-// address must not be tried, because this machine may run another server of the cluster on the same port.
+// isRemote reports whether the node is listed under a loopback address although its name resolves to a
+// different address on this machine. The loopback address must not be tried in that case, because this
+// machine may run another server of the cluster on the same port.
 func (n *Node) isRemote(ctx context.Context, name string) bool {
 	listed, _ := netip.ParseAddrPort(n.addr)
 	host, _, _ := net.SplitHostPort(name)
@@ -75,8 +77,8 @@ func (n *Node) isRemote(ctx context.Context, name string) bool {
 	return len(ips) > 0 && !slices.Contains(ips, listed.Addr())
 }
 
-// dialBoth tries the IP address and the name. Once the IP address has worked, the name is no longer tried, so that the
-// failure of a server is noticed without waiting for DNS.
+// dialBoth races connections to the IP address and to the host name. Once the IP address has worked, later
+// dials skip the name, so that a server failure is detected without waiting for DNS.
 func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.Conn, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.pool.opts.DialTimeout)
 	defer cancel()
@@ -94,7 +96,7 @@ func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.C
 		}
 		return nc, err
 	})
-	if err != nil { // callers classify the error of the IP address, so only that one is wrapped
+	if err != nil { // wrap only the IP address's error, which callers classify
 		return nil, "", fmt.Errorf("%w (also tried %s: %s)", addrErr, name, nameErr.Error())
 	}
 	n.mu.Lock()

@@ -6,74 +6,83 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// A server cannot shed all excess load by itself. To reject a cached get costs it nearly as much as to answer
-// it, and replies that the client reads too slowly wait where the server does not see them. So a connection
-// estimates how long a request would take, and does not send one that would be late.
+// A server cannot shed all excess load by itself. Rejecting a cached get costs almost as much as serving it,
+// and replies that the client reads too slowly queue up in buffers that the server cannot observe. Each
+// connection therefore estimates how long a request would take, and does not send a request that would miss
+// its deadline.
 
 const (
-	// minBacklog is how many requests of a flow may always wait. They keep the estimates up to date.
+	// minBacklog is the number of outstanding requests that a flow is always allowed. These requests keep the
+	// estimates up to date.
 	minBacklog = 8
-	// maxMargin bounds the part of a request's time that is set aside for errors of the estimate.
+	// maxMargin is the maximum part of a request's timeout that is reserved as a safety margin for estimation
+	// errors.
 	maxMargin = wheel.Time(time.Second)
-	// strictFor is how long a flow counts as overloaded after a failure.
+	// strictFor is how long a flow is treated as overloaded after a failure.
 	strictFor = wheel.Time(250 * time.Millisecond)
-	// rateInterval is the time over which the rate of a flow is measured.
+	// rateInterval is the interval over which a flow's throughput is measured.
 	rateInterval = wheel.Time(100 * time.Millisecond)
-	// rateDecay is what remains of a high rate after each interval with a lower one. A server that slows down for a
-	// moment is not helped by getting fewer requests, since it then makes smaller batches.
+	// rateDecay is the factor by which the throughput estimate decays after each interval with lower
+	// throughput. The decay is slow because sending fewer requests does not help a server that slows down
+	// briefly: it only makes the server's batches smaller.
 	rateDecay = 0.9
 )
 
-// Flow names requests that take about the same time and wait in the same queues.
+// Flow identifies a class of requests that have similar latency and share the same queues.
 type Flow struct {
 	Table int32
 	Call  string
 }
 
-// FlowSink is a DeadlineSink whose request belongs to a Flow. Send returns ErrSlow for it if the flow's earlier
-// requests would delay it for too long.
+// FlowSink is a DeadlineSink whose request belongs to a Flow. Send returns ErrSlow for such a request if
+// earlier requests of the flow would delay it for too long.
 type FlowSink interface {
 	DeadlineSink
 	Flow() Flow
 }
 
-// flow measures the requests of a Flow on one connection. Conn.mu guards it.
+// flow holds the statistics of one Flow on one connection. It is guarded by Conn.mu.
 type flow struct {
-	sent, succeeded int64 // requests so far; the first numbers them
+	sent, succeeded int64 // request counts; sent also provides the sequence numbers
 	pending         int64
-	// newest is the number of the youngest request that has succeeded, and latency is how long it took. Requests
-	// that it has overtaken wait for something else, such as a slow shard, and delay no new one.
+	// newest is the sequence number of the most recently sent request that has succeeded, and latency is how
+	// long that request took. Older requests that are still pending are blocked by something else, such as a
+	// slow shard, and do not delay new requests.
 	newest  int64
 	latency wheel.Time
-	// meanwhile is how many requests have succeeded in that time.
+	// meanwhile is the number of requests that succeeded while the request measured by latency was pending.
 	meanwhile int64
-	// unloaded is how long a request takes that waits for no other.
+	// unloaded is the latency of a request that does not queue behind others.
 	unloaded wheel.Time
-	// strictUntil is strictFor after the last request that has failed or was not admitted.
+	// strictUntil is the time of the last failed or rejected request, plus strictFor.
 	strictUntil wheel.Time
 
-	// rate is the best of the recent intervals, in successes per nanosecond; 0 during the first.
+	// rate is the highest throughput of the recent intervals, in successes per nanosecond. It is 0 during the
+	// first interval.
 	rate float64
-	// In the present interval so many requests have succeeded in so much time, until moved.
+	// served and took are the number of successes and the elapsed time in the current interval, as of the time
+	// moved.
 	served      int64
 	took, moved wheel.Time
 }
 
-// place is that of a pending request in its flow. The zero place is for a request without a flow.
+// place is the position of a pending request in its flow. The zero value represents a request without a flow.
 type place struct {
 	flow   *flow
 	number int64
-	before int64 // requests that had succeeded
+	before int64 // value of flow.succeeded when the request was sent
 	sentAt wheel.Time
 }
 
-// admits reports whether a request may be sent whose caller waits for so long.
+// admits reports whether a request may be sent. left is the time remaining until its deadline.
 //
-// It may wait for three quarters of the time that it can spare, so a hitch of the server costs no request that
-// would still be answered. Once requests fail, it may wait for a third. That is less than a server allows, so the
-// excess then ends here, where that is cheapest.
+// A request may normally queue for three quarters of its spare time, so that a brief server stall does not
+// reject requests that would still be answered in time. Once requests start to fail, the limit drops to one
+// third. That is stricter than the server's limit, so excess load is shed in the client, where it is
+// cheapest.
 //
-// The rate is trusted only once requests have become slow, so a burst or a short pause rejects nothing.
+// The throughput estimate is used only after latency has risen, so a burst or a short pause causes no
+// rejections.
 func (f *flow) admits(left, now wheel.Time) bool {
 	backlog := min(f.pending, f.sent-f.newest)
 	if backlog < minBacklog || f.latency == 0 {
@@ -87,7 +96,7 @@ func (f *flow) admits(left, now wheel.Time) bool {
 	if now < f.strictUntil {
 		allowed = spare / 3
 	}
-	rate := max(f.rate, float64(f.meanwhile)/float64(f.latency)) // the second sees a rise at once
+	rate := max(f.rate, float64(f.meanwhile)/float64(f.latency)) // the second term reacts immediately to an increase
 	if float64(backlog) < rate*float64(f.unloaded+max(allowed, spare-maxMargin)) {
 		return true
 	}
@@ -95,7 +104,7 @@ func (f *flow) admits(left, now wheel.Time) bool {
 	return false
 }
 
-// join counts a request that is sent.
+// join records that a request is being sent.
 func (f *flow) join(now wheel.Time) place {
 	if f.pending == 0 {
 		f.moved = now
@@ -105,15 +114,17 @@ func (f *flow) join(now wheel.Time) place {
 	return place{f, f.sent, f.succeeded, now}
 }
 
-// fail counts a request that has ended without success. That says nothing about the speed of the others.
+// fail records a failed request. It does not update the latency estimate, because a failure does not indicate
+// how fast other requests are.
 func (p place) fail(now wheel.Time) {
 	if f := p.flow; f != nil {
 		f.pending, f.strictUntil = f.pending-1, now+strictFor
 	}
 }
 
-// abandon counts a request whose caller has stopped waiting. It has taken at least so long, and may be all that
-// shows it: a server with many busy connections can leave one unread until all of its callers have left.
+// abandon records a request whose caller has stopped waiting. The elapsed time is a lower bound on the
+// latency, and may be the only evidence of overload: a server with many busy connections can leave one unread
+// until all of its requests have timed out.
 func (p place) abandon(now wheel.Time) {
 	if f := p.flow; f != nil && p.number > f.newest && now-p.sentAt > f.latency {
 		f.latency, f.meanwhile = now-p.sentAt, f.succeeded-p.before
@@ -121,7 +132,7 @@ func (p place) abandon(now wheel.Time) {
 	p.fail(now)
 }
 
-// succeed counts a request that has been answered.
+// succeed records a successful reply and updates the flow's estimates.
 func (p place) succeed(now wheel.Time) {
 	f, latency := p.flow, max(now-p.sentAt, 1)
 	if f == nil {
@@ -130,13 +141,13 @@ func (p place) succeed(now wheel.Time) {
 	switch {
 	case f.unloaded == 0 || latency < f.unloaded:
 		f.unloaded = latency
-	case f.pending <= minBacklog && p.number > f.sent-minBacklog: // the way itself has become longer
+	case f.pending <= minBacklog && p.number > f.sent-minBacklog: // no queueing, so the base latency has increased
 		f.unloaded += (latency - f.unloaded) / 8
 	}
 	if f.pending, f.succeeded = f.pending-1, f.succeeded+1; p.number > f.newest {
 		f.newest, f.latency, f.meanwhile = p.number, latency, f.succeeded-p.before
 	}
-	if now > f.moved && f.took >= rateInterval { // not amid replies that have arrived together
+	if now > f.moved && f.took >= rateInterval { // do not end the interval within a batch of replies
 		f.rate = max(f.rate*rateDecay, float64(f.served)/float64(f.took))
 		f.served, f.took = 0, 0
 	}
@@ -145,15 +156,15 @@ func (p place) succeed(now wheel.Time) {
 	}
 }
 
-// flows are those of a connection. Conn.mu guards them.
+// flows holds the flows of one connection. It is guarded by Conn.mu.
 type flows struct {
 	all map[Flow]*flow
-	// last spares most requests the lookup.
+	// last caches the most recently used flow, which saves most requests a map lookup.
 	last     *flow
 	lastName Flow
 }
 
-// join gives the request of a sink its place, or reports that it would be late.
+// join adds the request of sink to its flow. ok is false if the request would miss its deadline.
 func (fs *flows) join(sink Sink, now wheel.Time) (_ place, ok bool) {
 	s, ok := sink.(FlowSink)
 	if !ok {
@@ -181,7 +192,7 @@ func (fs *flows) named(name Flow) *flow {
 	return f
 }
 
-// forgetIdle drops the flows whose measurements are out of date.
+// forgetIdle removes idle flows, whose measurements are stale.
 func (fs *flows) forgetIdle(now wheel.Time) {
 	for name, f := range fs.all {
 		if f.pending == 0 && now-f.moved > rateInterval {

@@ -14,27 +14,27 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// An address can pass to a server of another cluster, which may have tables of the same names and ids. With
-// Options.Admit, a new connection therefore asks the server for its cluster, and holds all requests back until it
-// has the answer. The connection is already up during that time, so a server that hangs is noticed as early as on
-// any other connection.
+// An address may be reassigned to a server of another cluster, which may have tables with the same names and
+// ids. If Options.Admit is set, a new connection therefore asks the server for its cluster id, and holds back
+// all requests until the reply arrives. The connection already counts as established during that time, so a
+// hung server is detected as quickly as on any other connection.
 
-// ErrOtherCluster is why a connection to a server of another cluster has ended.
+// ErrOtherCluster is the error with which a connection is closed if its server belongs to another cluster.
 var ErrOtherCluster = errors.New("the server belongs to another cluster")
 
 var identityRequest = frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionMetas}, arion.NewMetasRequest())
 
-// identification is what a connection knows of its server's cluster.
+// identification is the state of a connection's check of the server's cluster id.
 type identification uint8
 
 const (
-	identified  identification = iota // or nobody asks, or the server cannot tell
-	askingFirst                       // Conn.writing is set, so that no request leaves
-	unjoined                          // the server does not know its cluster yet, and is asked again at each check
+	identified  identification = iota // also if no check is needed, or the server does not support it
+	askingFirst                       // Conn.writing is set, so that no request is sent
+	unjoined                          // the server has not joined a cluster; ask again at each periodic check
 	askingAgain
 )
 
-// askIdentity sends the question ahead of the requests that wait in the buffer.
+// askIdentity sends the identity request ahead of any buffered requests.
 func (c *Conn) askIdentity(nc net.Conn) {
 	request := bytes.Clone(identityRequest)
 	c.mu.Lock()
@@ -45,8 +45,8 @@ func (c *Conn) askIdentity(nc net.Conn) {
 	}
 }
 
-// askAgainLocked repeats the question for a server that had joined no cluster. Such a server has no tables, and
-// operators must be able to reach it, so requests are not held back.
+// askAgainLocked repeats the identity request to a server that had not joined a cluster. Other requests are
+// not held back, because such a server has no tables, and operators must be able to reach it.
 func (c *Conn) askAgainLocked(now wheel.Time) {
 	c.identity = askingAgain
 	c.expectLocked(now)
@@ -56,7 +56,7 @@ func (c *Conn) askAgainLocked(now wheel.Time) {
 	}
 }
 
-// identifier is the Conn as the sink of that question.
+// identifier adapts a Conn to the Sink interface, to receive the reply to the identity request.
 type identifier Conn
 
 func (i *identifier) OnLost(uint32, bool, error) {}
@@ -67,7 +67,7 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	holds := c.identity == askingFirst
 	c.mu.Unlock()
 	if holds && string(r.Error) == code.Busy.String() {
-		time.Sleep(checkEvery) // the reader has no other replies to hand over
+		time.Sleep(checkEvery) // safe to block: the reader has no other replies to deliver
 		c.askIdentity(c.nc)
 		return
 	}
@@ -85,7 +85,8 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	c.wakeAndUnlock(!c.writing && c.readyLocked() && c.wakeLocked())
 }
 
-// checkCluster returns an error that matches ErrOtherCluster if the server at addr must get no requests.
+// checkCluster returns an error that matches ErrOtherCluster if requests must not be sent to the server at
+// addr.
 func (o *Options) checkCluster(addr string, server *arion.MetasResponse) error {
 	if o.Cluster != 0 && server.ClusterID != o.Cluster {
 		return &PinError{Pinned: o.Cluster, Found: server.ClusterID}
@@ -96,7 +97,7 @@ func (o *Options) checkCluster(addr string, server *arion.MetasResponse) error {
 	return nil
 }
 
-// PinError is the ErrOtherCluster of a server that does not report Options.Cluster.
+// PinError reports that a server's cluster id does not match Options.Cluster. It wraps ErrOtherCluster.
 type PinError struct {
 	Pinned int64
 	Found  int64 // 0 if the server reports no cluster
@@ -112,7 +113,8 @@ func (e *PinError) Error() string {
 	return fmt.Sprintf("%v: its id is %d, but the client is pinned to %d", ErrOtherCluster, e.Found, e.Pinned)
 }
 
-// decodeIdentity returns an empty answer if the server has not named its cluster.
+// decodeIdentity decodes the reply to the identity request. The response is empty if the server did not
+// report a cluster.
 func decodeIdentity(r Reply) (*arion.MetasResponse, identification) {
 	answer := arion.NewMetasResponse()
 	if !r.OK() {
@@ -131,8 +133,8 @@ func decodeIdentity(r Reply) (*arion.MetasResponse, identification) {
 	return answer, identified
 }
 
-// KeepCluster ends the connections to servers that have named another cluster, with ErrOtherCluster. Options.Admit
-// must refuse such servers by then.
+// KeepCluster closes, with ErrOtherCluster, all connections to servers that reported a cluster id other than
+// id. Options.Admit must already reject such servers when it is called.
 func (p *Pool) KeepCluster(id int64) {
 	for _, c := range p.connections() {
 		named := c.cluster.Load()
@@ -142,12 +144,13 @@ func (p *Pool) KeepCluster(id int64) {
 	}
 }
 
-// Recheck lets Options.Admit judge the server to which addr leads now. It takes a connection of its own, since the open
-// ones stay with their server when a name gets another IP address. The error is nil if the server is admitted.
+// Recheck runs Options.Admit on the server that addr currently resolves to, and returns nil if the server is
+// admitted. It opens a separate connection, because existing connections stay attached to the old server when
+// a host name's IP address changes.
 func (p *Pool) Recheck(ctx context.Context, addr string) error {
 	known, own := p.Node(addr), newNode(p, addr)
 	known.mu.Lock()
-	own.name, own.reachable = known.name, known.reachable // so that both dial alike
+	own.name, own.reachable = known.name, known.reachable // dial in the same way as the pooled node
 	own.foreign = known.foreign
 	known.mu.Unlock()
 	c, err := own.Conn(0)
@@ -155,6 +158,6 @@ func (p *Pool) Recheck(ctx context.Context, addr string) error {
 		return err
 	}
 	defer c.fail(errIdle, 0)
-	_, err = c.Call(ctx, p.ping) // the question precedes it
+	_, err = c.Call(ctx, p.ping) // the identity request is sent before the ping
 	return err
 }
