@@ -27,7 +27,7 @@ func (n *Node) serveAt(s *listen.Server, address, name string) error {
 	}
 	go func() {
 		if err := s.Serve(l); err != nil {
-			n.log("rpc").WithError(err).Error(name + " is no longer served")
+			n.log("rpc").WithError(err).Error(name + " has stopped accepting connections")
 		}
 	}()
 	return nil

@@ -76,8 +76,11 @@ func auditFields(e auth.Event) logrus.Fields {
 func shortened(text string) string { return text[:min(len(text), 1024)] }
 
 var (
-	overQuota = prometheus.NewDesc("arion_quota_refusals_total", "Requests refused by the quota of a role.", nil, nil)
-	unproven  = prometheus.NewDesc("arion_unproven_connections", "Open connections that are served without a proof, for the addresses of the last hour.", []string{"address", "user"}, nil)
+	overQuota = prometheus.NewDesc("arion_quota_refusals_total",
+		"Requests rejected because a role's quota was exceeded.", nil, nil)
+	unproven = prometheus.NewDesc("arion_unproven_connections",
+		"Open connections that are served without authentication, for each address seen in the last hour.",
+		[]string{"address", "user"}, nil)
 )
 
 // guardMetrics is a prometheus.Collector.

@@ -86,7 +86,8 @@ func New(c *config.Config, d Deps) (*Node, error) {
 		return nil, err
 	}
 	if certs := trust.Certs; certs != nil {
-		obs.GaugeFunc(d.Registerer(), "arion_certificate_end_timestamp_seconds", "When the certificate of this server ends, in Unix time.",
+		obs.GaugeFunc(d.Registerer(), "arion_certificate_end_timestamp_seconds",
+			"Expiry time of this server's certificate, in Unix time.",
 			func() float64 { return float64(certs.End().Unix()) })
 		if err := certs.Trouble(); err != nil {
 			d.Log.WithError(err).Warn("certificate")
@@ -186,7 +187,7 @@ func (n *Node) Commands(role string) *remotecmd.Registry {
 	r.Add(remotecmd.Command{Name: "server-info", Help: "version, commit and start time", Run: func([]string) (string, error) {
 		return version.Info(role), nil
 	}})
-	r.Add(remotecmd.Command{Name: "config-dump", Help: "the settings in force", Run: func([]string) (string, error) {
+	r.Add(remotecmd.Command{Name: "config-dump", Help: "the effective settings", Run: func([]string) (string, error) {
 		text, err := json.MarshalIndent(n.Config.Effective(), "", "  ")
 		return string(text), err
 	}})

@@ -29,7 +29,7 @@ func (n *Node) ServeLoopback(s *listen.Server) error {
 	if n.Onebox.Loopback == "" {
 		return nil
 	}
-	return n.serveAt(s, n.Onebox.Loopback, "the port on loopback")
+	return n.serveAt(s, n.Onebox.Loopback, "the loopback port")
 }
 
 // oneboxPages adds OneboxReadyPath to the pages of a onebox, and keeps callers from outside away from those that

@@ -20,7 +20,8 @@ const (
 )
 
 var refusedServer = prometheus.NewDesc("arion_refused_servers",
-	"1 for each machine from which, in the last minute, a replica server tried to report without a server's certificate.", []string{"address"}, nil)
+	"1 for each machine from which a replica server without a server certificate tried to contact this server in the "+
+		"last minute.", []string{"address"}, nil)
 
 // refusedServers remembers the machines whose replica servers were refused for lack of a certificate.
 // Such a server never becomes a node, so the doctor would otherwise not know of it. It is a

@@ -19,7 +19,7 @@ func tasksCommand(board *tasks.Board) remotecmd.Command {
 			if slices.Equal(args, []string{"overdue"}) {
 				list = board.Overdue
 			} else if len(args) > 0 {
-				return "", errors.New(`the only argument is "overdue"`)
+				return "", errors.New(`the only valid argument is "overdue"`)
 			}
 			text, err := json.MarshalIndent(list(), "", "  ")
 			return string(text), err
@@ -28,7 +28,7 @@ func tasksCommand(board *tasks.Board) remotecmd.Command {
 }
 
 var overdueTasks = prometheus.NewDesc("arion_background_tasks_overdue",
-	"Recurring tasks that keep failing or do not run.", []string{"task"}, nil)
+	"Recurring background tasks that are failing repeatedly or are not running.", []string{"task"}, nil)
 
 // taskMetrics is a prometheus.Collector.
 type taskMetrics struct{ board *tasks.Board }

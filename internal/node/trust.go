@@ -32,9 +32,13 @@ func OpenTrust(c config.TLS) (Trust, error) {
 	case err != nil:
 		return Trust{}, fmt.Errorf("tls.certs: %w", err)
 	case !store.Self().Node:
-		return Trust{}, fmt.Errorf("tls.certs: %s holds the certificate of the client %q; `arion cert node` makes one for a server", c.Certs, store.Self().Name)
+		return Trust{}, fmt.Errorf(
+			"tls.certs: %s holds the certificate of the client %q; create a server certificate with `arion cert node`",
+			c.Certs, store.Self().Name)
 	case len(store.GossipKeys()) == 0:
-		return Trust{}, fmt.Errorf("tls.certs: %s lacks %s, the key that all nodes share: `arion cert node` puts it there", c.Certs, cert.GossipFile)
+		return Trust{}, fmt.Errorf(
+			"tls.certs: %s does not contain %s, the key that all nodes share: run `arion cert node` to add it", c.Certs,
+			cert.GossipFile)
 	}
 	return Trust{Certs: store, Mode: c.Mode, onlyTLS13: c.MinVersion == config.TLSVersion13}, nil
 }
