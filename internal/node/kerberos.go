@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/internal/sasl"
 )
 
-// openKerberos returns what checks the tickets of clients, or nil if there is no keytab.
+// openKerberos returns the acceptor that verifies clients' Kerberos tickets, or nil if no keytab is
+// configured.
 func openKerberos(c config.Kerberos) (a *kerberos.Acceptor, err error) {
 	if c.Keytab != "" {
 		if a, err = kerberos.NewAcceptor(c.Keytab); err != nil {
@@ -19,7 +20,7 @@ func openKerberos(c config.Kerberos) (a *kerberos.Acceptor, err error) {
 	return a, err
 }
 
-// negotiation returns rpc.Options.Negotiate, which is nil without Kerberos.
+// negotiation returns the value for rpc.Options.Negotiate, or nil if Kerberos is not configured.
 func (n *Node) negotiation() func() rpc.Handler {
 	if n.kerberos == nil {
 		return nil

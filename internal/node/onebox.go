@@ -9,22 +9,24 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 )
 
-// OneboxReadyPath answers with status 200 while a whole onebox serves. Other servers do not have it.
+// OneboxReadyPath is the HTTP path that returns status 200 while the whole onebox is ready. Servers outside a
+// onebox do not serve it.
 const OneboxReadyPath = "/onebox/readyz"
 
-// Onebox is what a server gets from the onebox that it is part of. Other servers have the zero value.
+// Onebox holds the options that a onebox passes to each of its servers. It is the zero value for a standalone
+// server.
 type Onebox struct {
-	// Ready answers at OneboxReadyPath.
+	// Ready is the readiness check behind OneboxReadyPath.
 	Ready func() error
-	// Open says that the onebox listens beyond loopback.
+	// Open is true if the onebox listens on a non-loopback address.
 	Open bool
-	// Loopback is an address to serve besides rpc.listen, or empty.
+	// Loopback is an optional address to listen on in addition to rpc.listen.
 	Loopback string
-	// IsOutside is auth.Guard.IsOutside.
+	// IsOutside is the value for auth.Guard.IsOutside.
 	IsOutside func(netip.Addr) bool
 }
 
-// ServeLoopback opens Onebox.Loopback, if it is set. It closes with s.
+// ServeLoopback listens on Onebox.Loopback, if it is set. The listener is closed when s is closed.
 func (n *Node) ServeLoopback(s *listen.Server) error {
 	if n.Onebox.Loopback == "" {
 		return nil
@@ -32,8 +34,8 @@ func (n *Node) ServeLoopback(s *listen.Server) error {
 	return n.serveAt(s, n.Onebox.Loopback, "the loopback port")
 }
 
-// oneboxPages adds OneboxReadyPath to the pages of a onebox, and keeps callers from outside away from those that
-// administer.
+// oneboxPages wraps the HTTP handler of a onebox. It adds OneboxReadyPath, and denies external callers access
+// to the administrative pages.
 func (n *Node) oneboxPages(pages http.Handler) http.Handler {
 	if n.Onebox.Ready == nil {
 		return pages

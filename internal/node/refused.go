@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// refusalMemory is how long a refused server is reported. It tries again every few seconds.
+	// refusalMemory is how long a rejected server stays in the metric. Such a server retries every few seconds.
 	refusalMemory = time.Minute
-	// maxRefused bounds the series of the metric, since anybody can cause a refusal.
+	// maxRefused limits the number of time series in the metric, because any client can trigger a rejection.
 	maxRefused = 64
 )
 
@@ -23,15 +23,15 @@ var refusedServer = prometheus.NewDesc("arion_refused_servers",
 	"1 for each machine from which a replica server without a server certificate tried to contact this server in the "+
 		"last minute.", []string{"address"}, nil)
 
-// refusedServers remembers the machines whose replica servers were refused for lack of a certificate.
-// Such a server never becomes a node, so the doctor would otherwise not know of it. It is a
+// refusedServers tracks the machines whose replica servers were rejected because they had no certificate.
+// Such a server never registers as a node, so the doctor command could not detect it otherwise. It implements
 // prometheus.Collector.
 type refusedServers struct {
 	mu   sync.Mutex
 	last map[string]time.Time // by IP address
 }
 
-// observe notes the event if it is the refusal of a replica server's periodic report.
+// observe records e if it is the rejection of a replica server's periodic report.
 func (s *refusedServers) observe(e auth.Event) {
 	if e.Call != frame.RPCArionSync || !e.Refused() {
 		return

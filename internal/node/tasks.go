@@ -30,7 +30,7 @@ func tasksCommand(board *tasks.Board) remotecmd.Command {
 var overdueTasks = prometheus.NewDesc("arion_background_tasks_overdue",
 	"Recurring background tasks that are failing repeatedly or are not running.", []string{"task"}, nil)
 
-// taskMetrics is a prometheus.Collector.
+// taskMetrics is a prometheus.Collector that exports the number of overdue background tasks.
 type taskMetrics struct{ board *tasks.Board }
 
 func (taskMetrics) Describe(out chan<- *prometheus.Desc) { out <- overdueTasks }
