@@ -14,7 +14,8 @@ import (
 func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 	h.Route(pattern, help, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := browserHeader(r, h.strict); name != "" {
-			http.Error(w, "not from a browser (header "+name+"): use curl or the shell", http.StatusForbidden)
+			http.Error(w, "this request is not allowed from a browser (header "+name+"): use curl or the shell",
+				http.StatusForbidden)
 			return
 		}
 		handler.ServeHTTP(w, r)

@@ -59,8 +59,9 @@ func NewHTTP(o HTTPOptions) *HTTP {
 	started := cmp.Or(o.Start, time.Now()).Format(time.DateTime)
 	h.mux.HandleFunc(indexPattern, h.index)
 	h.help["/"] = "this index"
-	h.Route("/healthz", "200 while the process is fit to live", verdict(o.Health, nil))
-	h.Route("/readyz", "200 while the server can serve requests; below, what it cannot serve", verdict(o.Ready, o.Notes))
+	h.Route("/healthz", "200 while the process is healthy", verdict(o.Health, nil))
+	h.Route("/readyz", "200 while the server can serve requests; the body lists anything that it cannot serve",
+		verdict(o.Ready, o.Notes))
 	h.Route("/version", "version and commit", fixed(struct{ Version, GitCommit string }{o.Version, o.GitCommit}))
 	h.Route("/recentStartTime", "when the server was started", fixed(struct{ RecentStartTime string }{started}))
 	if o.Registry != nil {
@@ -98,7 +99,7 @@ func (h *HTTP) routeProfiles() {
 // RouteConsole adds the web console, to which browsers are sent from /.
 func (h *HTTP) RouteConsole(console http.Handler) {
 	h.Route("/console/", "the web console", console)
-	h.Route("/api/v1/", "the calls of the web console, described at /api/v1/openapi.yaml", console)
+	h.Route("/api/v1/", "the web console's API, described at /api/v1/openapi.yaml", console)
 	h.console.Store(true)
 }
 
