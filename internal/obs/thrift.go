@@ -8,11 +8,11 @@ import (
 	"github.com/arionkv/arion/idl/thrift/dialect"
 )
 
-// thriftHeaderBytes bounds what is read to find the method and the sequence number of a refused call.
+// thriftHeaderBytes limits how much of a rejected call is read to find its method name and sequence number.
 const thriftHeaderBytes = 1 << 10
 
-// isThriftCall reports whether r comes from Thrift's HTTP transport. A request to one of the routes does not, since the
-// value of a record may have Thrift's content type.
+// isThriftCall reports whether r comes from Thrift's HTTP transport. Requests to registered routes are
+// excluded, because a record's value may be uploaded with a Thrift content type.
 func (h *HTTP) isThriftCall(r *http.Request) bool {
 	if r.Method != http.MethodPost || !strings.Contains(r.Header.Get("Content-Type"), "thrift") {
 		return false
@@ -21,7 +21,8 @@ func (h *HTTP) isThriftCall(r *http.Request) bool {
 	return pattern == "" || pattern == indexPattern
 }
 
-// refuseThriftCall answers with a Thrift exception if it can, because Python's client ignores the status.
+// refuseThriftCall rejects a Thrift call over HTTP. It replies with a Thrift exception if possible, because
+// the Python client ignores the HTTP status.
 func refuseThriftCall(w http.ResponseWriter, r *http.Request) {
 	advice := "Thrift is not served over HTTP: open a socket to a replica server, and " + dialect.ErrUnknown.Error()
 	exception := dialect.Refusal(io.LimitReader(r.Body, thriftHeaderBytes), advice)
@@ -31,5 +32,5 @@ func refuseThriftCall(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/x-thrift")
 	w.WriteHeader(http.StatusUnsupportedMediaType)
-	_, _ = w.Write(exception) // the peer may be gone
+	_, _ = w.Write(exception) // the client may have disconnected
 }
