@@ -1,12 +1,14 @@
-// Package overload holds the rules by which a server stays useful when it is offered more work than it can do.
-// docs/design/0045-admission.md explains them.
+// Package overload implements admission control and fair scheduling, which keep a server responsive when it
+// receives more work than it can handle. See docs/design/0045-admission.md.
 //
-//   - A Queue admits a request by how long it would wait, and Late drops one that has waited too long after all.
-//   - Turns and Workers have one Queue for each table. They serve them in turn, by known cost and by running time.
-//   - A Window bounds what one table has in the log while others need the log too.
-//   - Transit tells how long a request was on its way, in buffers that the server cannot see.
+//   - A Queue admits a request based on its expected wait, and Late identifies admitted requests that have
+//     waited too long anyway.
+//   - Turns and Workers keep one Queue per table and serve the tables fairly: Turns by known cost, Workers by
+//     running time.
+//   - A Window limits how many bytes one table has in flight in the log, which it shares with other tables.
+//   - Transit estimates how long a request spent in buffers that the server cannot observe.
 //
-// The rules have no settings. They scale with the time that each caller says it waits.
+// None of these is configurable. The limits scale with each caller's timeout.
 package overload
 
 import (
@@ -17,54 +19,59 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Both errors have the class kv.ErrBusy: nothing was done.
+// Both errors wrap kv.ErrBusy, which means that the request had no effect.
 var (
-	// ErrOverloaded rejects a request on its arrival.
+	// ErrOverloaded is returned for a request that is rejected on arrival.
 	ErrOverloaded = fmt.Errorf("%w: the table gets more requests than this server can answer in time", kv.ErrBusy)
-	// ErrLate ends a request that has waited.
+	// ErrLate is returned for a request that was queued for too long.
 	ErrLate = fmt.Errorf("%w: the deadline passed before the request could be run", kv.ErrBusy)
 )
 
 const (
-	// MaxWait is the longest expected wait with which any request is admitted. Callers without a deadline have a
-	// bounded number of requests on each connection, so only a great many connections can make a queue this slow.
+	// MaxWait is the maximum expected wait at which a request is still admitted. Callers without a deadline
+	// have a limited number of outstanding requests per connection, so it takes a very large number of
+	// connections to make a queue this slow.
 	MaxWait = 5 * time.Second
-	// maxMargin bounds the time that Late sets aside for running a request and answering it.
+	// maxMargin is the maximum time that Late reserves for executing a request and sending the reply.
 	maxMargin = 100 * time.Millisecond
-	// rateMemory is about how far back the measured rate of a Queue reaches.
+	// rateMemory is the approximate period over which a Queue measures its throughput.
 	rateMemory = 250 * time.Millisecond
-	// maxIdleItems bounds the room that an empty Queue keeps.
+	// maxIdleItems is the maximum capacity that an empty Queue retains.
 	maxIdleItems = 4096
 )
 
-// Ticket has the terms on which a request waits. The zero Ticket is for a patient caller.
+// Ticket describes how a request is to be queued. The zero Ticket represents a caller without a deadline.
 type Ticket struct {
-	// Deadline, unless zero, is when the caller stops waiting.
+	// Deadline is the time at which the caller stops waiting, or zero if there is none.
 	Deadline time.Time
-	// Vital marks work that is admitted however long it has to wait.
+	// Vital marks work that is always admitted, regardless of the expected wait.
 	Vital bool
-	// Followed marks a write whose caller is about to add another one to the same queue, and waits for both.
+	// Followed marks a write whose caller is about to add another write to the same queue, and will wait for
+	// both.
 	Followed bool
-	// Line, if set, is a comparable value shared by writes that must keep their order even if they are postponed.
+	// Line, if set, is a comparable value that identifies a sequence of writes whose order must be preserved
+	// even if some are postponed.
 	Line any
-	// Window, if set, is shared by the writes of the request's table.
+	// Window, if set, limits the bytes in flight for all writes to the request's table.
 	Window *Window
 }
 
-// Late reports whether a request that has waited since a time is no longer worth running. A server that is slow to
-// start a request is slow to finish it too, so a third of the wait must be left.
+// Late reports whether a request that was queued at since is too close to its deadline to be worth running. A
+// server that is slow to start a request is also slow to finish it, so the remaining time must exceed a third
+// of the wait so far, capped at maxMargin.
 func (t Ticket) Late(since, now time.Time) bool {
 	return !t.Deadline.IsZero() && t.Deadline.Sub(now) <= min(now.Sub(since)/3, maxMargin)
 }
 
-// Queue is a first-in, first-out queue that knows how fast it moves. The zero Queue is empty. It is not safe for
-// concurrent use.
+// Queue is a FIFO queue that measures its own throughput. The zero value is an empty queue. It is not safe
+// for concurrent use.
 type Queue[T any] struct {
 	items []item[T]
 	head  int
-	cost  int64 // of the items
+	cost  int64 // total cost of the queued items
 
-	// Since it was last empty: when an item last left, and how much has left in how much time until then.
+	// Throughput since the queue was last empty: moved is the time of the last Pop, served is the cost popped,
+	// and took is the time that this took.
 	moved  time.Time
 	served int64
 	took   time.Duration
@@ -76,17 +83,18 @@ type item[T any] struct {
 	since time.Time
 }
 
-// Len is the number of items.
+// Len returns the number of queued items.
 func (q *Queue[T]) Len() int { return len(q.items) - q.head }
 
 // Cost returns the sum of the costs of the queued items.
 func (q *Queue[T]) Cost() int64 { return q.cost }
 
-// Admits reports whether a request may join the queue. It may if it would wait for less than half of the time that
-// its caller has left.
+// Admits reports whether a request may join the queue, which is the case if its expected wait is less than
+// half of the time until its deadline.
 //
-// The age of the oldest item shows a slow queue only after too many have joined it. So once that age is notable,
-// the wait is also estimated from the queue's rate. Before that a burst could distort the estimate.
+// The age of the oldest item reveals a slow queue only after too many items have joined. Once that age
+// becomes significant, the wait is therefore also estimated from the queue's throughput. Any earlier, a burst
+// could distort the estimate.
 func (q *Queue[T]) Admits(t Ticket, now time.Time) bool {
 	if q.Len() == 0 || t.Vital {
 		return true
@@ -102,7 +110,7 @@ func (q *Queue[T]) Admits(t Ticket, now time.Time) bool {
 	return wait < allowed
 }
 
-// Stalled returns for how long items have been waiting without any leaving.
+// Stalled returns how long the queue has been non-empty without any item being removed.
 func (q *Queue[T]) Stalled(now time.Time) time.Duration {
 	if q.Len() == 0 {
 		return 0
@@ -110,7 +118,8 @@ func (q *Queue[T]) Stalled(now time.Time) time.Duration {
 	return max(0, now.Sub(q.moved))
 }
 
-// Push appends an item. Its cost is positive, and in any unit that is about proportional to the work.
+// Push appends an item. cost must be positive, and may be in any unit that is roughly proportional to the
+// work.
 func (q *Queue[T]) Push(value T, cost int, now time.Time) {
 	if q.Len() == 0 {
 		q.moved, q.served, q.took = now, 0, 0
@@ -124,12 +133,13 @@ func (q *Queue[T]) Push(value T, cost int, now time.Time) {
 	q.cost += int64(cost)
 }
 
-// Peek returns the oldest item, which must exist, and when it was pushed. The pointer is valid until the queue changes.
+// Peek returns the oldest item and the time at which it was pushed. The queue must not be empty. The pointer
+// is valid until the queue is modified.
 func (q *Queue[T]) Peek() (value *T, since time.Time) {
 	return &q.items[q.head].value, q.items[q.head].since
 }
 
-// All yields the values from the oldest on. The pointers are valid until the queue changes.
+// All iterates over the values, oldest first. The pointers are valid until the queue is modified.
 func (q *Queue[T]) All() iter.Seq[*T] {
 	return func(yield func(*T) bool) {
 		for i := q.head; i < len(q.items); i++ {
@@ -140,7 +150,7 @@ func (q *Queue[T]) All() iter.Seq[*T] {
 	}
 }
 
-// Pop removes the oldest item, which must exist.
+// Pop removes and returns the oldest item. The queue must not be empty.
 func (q *Queue[T]) Pop(now time.Time) T {
 	first := q.items[q.head]
 	q.items[q.head] = item[T]{}

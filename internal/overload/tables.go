@@ -2,26 +2,27 @@ package overload
 
 import "slices"
 
-// maxSpareQueues bounds the empty queues that are kept for their memory.
+// maxSpareQueues is the maximum number of empty queues that are kept for reuse.
 const maxSpareQueues = 16
 
-// tables keeps a Queue for each table that has work. Turns and Workers differ in which of them they serve next.
+// tables holds a Queue for each table that has pending work. It is used by both Turns and Workers, which
+// differ in how they choose the next queue.
 type tables[T any] struct {
 	byID   map[uint64]*tableQueue[T]
-	active []*tableQueue[T] // in the order in which they were opened
+	active []*tableQueue[T] // in order of creation
 	spare  []*tableQueue[T]
 }
 
 type tableQueue[T any] struct {
 	Queue[T]
 	id uint64
-	// used is how much service the table has had, in the unit of the scheduler.
+	// used is the amount of service that the table has received: cost for Turns, running time for Workers.
 	used int64
-	// running counts the items that have left the queue and are not done yet.
+	// running is the number of items that have been dequeued but have not finished.
 	running int
 }
 
-// open returns the queue of a table, which is empty if the table had none.
+// open returns the queue of a table, creating it if necessary.
 func (t *tables[T]) open(id uint64) *tableQueue[T] {
 	q := t.byID[id]
 	if q != nil {

@@ -3,42 +3,49 @@ package overload
 import "time"
 
 const (
-	// resolution is that of the sender's clock as it is sent.
+	// resolution is the granularity of the timestamps that the sender transmits.
 	resolution = time.Millisecond
-	// driftDivisor allows for a sender's clock that is slower by one part in so many, ten times a poor crystal's error.
+	// driftDivisor compensates for a sender's clock that runs slow by up to 1/driftDivisor, which is ten times
+	// the error of a poor quartz oscillator.
 	driftDivisor = 1000
-	// A backlog stands when no request has come faster than standingDelay for standingFor. These are CoDel's
-	// target and interval (RFC 8289), the first doubled for the clock's resolution.
+	// A backlog is considered standing (persistent) if every request during standingFor was delayed by more
+	// than standingDelay. These are CoDel's target and interval (RFC 8289), with the target doubled to allow
+	// for the timestamps' resolution.
 	standingDelay, standingFor = 10 * time.Millisecond, 100 * time.Millisecond
-	// A delay that stays within steadyWithin for steadyFor, although requests are rejected for it, is no backlog.
+	// If the delay changes by at most steadyWithin during steadyFor even though requests are being rejected, it
+	// is not caused by a backlog.
 	steadyWithin, steadyFor = 25 * time.Millisecond, 500 * time.Millisecond
-	// forgetAfter is the silence after which nothing is assumed about the sender's clock.
+	// forgetAfter is the idle time after which the estimate of the sender's clock is discarded.
 	forgetAfter = time.Minute
 )
 
-// Transit finds out when the requests of one connection were sent, by the server's clock. Under overload they wait in
-// the socket buffers of both sides and in the sender's own queue, and their timeouts have partly passed when they are read.
+// Transit estimates when the requests on one connection were sent, in terms of the server's clock. Under
+// overload, requests wait in the sender's queue and in the socket buffers on both sides, so part of their
+// timeout has already elapsed when the server reads them.
 //
-// Each request carries a reading of the sender's monotonic clock. The two clocks need not agree: the fastest request so
-// far is taken to have had no delay, as in LEDBAT (RFC 6817). So the delay is never overestimated while both clocks run.
+// Each request carries a timestamp from the sender's monotonic clock. The two clocks do not need to be
+// synchronised: as in LEDBAT (RFC 6817), the fastest request so far is assumed to have had zero delay. The
+// delay is therefore never overestimated as long as both clocks keep running.
 //
-// All times are those of one monotonic clock of the server. The zero Transit is ready. It is not safe for concurrent use.
+// All times must come from the same monotonic clock on the server. The zero value is ready for use. It is not
+// safe for concurrent use.
 type Transit struct {
 	known      bool
-	sentMS     uint32        // of the last request, by the sender's clock
-	sent, read time.Duration // of the last request
-	slow       bool          // its delay was above standingDelay
-	slowSince  time.Duration // when the first of such requests in a row was read
+	sentMS     uint32        // timestamp of the last request, by the sender's clock
+	sent, read time.Duration // when the last request was sent and read
+	slow       bool          // the last request's delay exceeded standingDelay
+	slowSince  time.Duration // when the current run of slow requests started
 
-	// The first rejection of a series: its time, its delay and the most that it was allowed. limit is 0 outside a series.
+	// The time, the delay and the delay limit of the first request in the current series of rejections. limit
+	// is 0 if there is no such series.
 	rejected, delay, limit time.Duration
 }
 
-// Deadline returns when the sender of a request that is read now stops waiting. sentMS is the sender's clock, of which
-// the low 31 bits count.
+// Deadline returns the time at which the sender of a request, read at now, stops waiting. sentMS is the
+// sender's timestamp; only its low 31 bits are used.
 //
-// Behind a standing backlog, a request that has used up half of its time gets a deadline that has passed. Rejecting
-// those keeps the backlog short enough for the others to be answered in time.
+// If there is a standing backlog, a request that has already used half of its timeout gets an expired
+// deadline. Rejecting such requests keeps the backlog short enough for the others to be answered in time.
 func (t *Transit) Deadline(sentMS uint32, timeout, now time.Duration) time.Duration {
 	t.advance(sentMS, now)
 	delay, limit := now-t.sent, timeout/2+resolution
@@ -51,14 +58,14 @@ func (t *Transit) Deadline(sentMS uint32, timeout, now time.Duration) time.Durat
 	return t.sent + timeout
 }
 
-// advance computes when the next request was sent.
+// advance updates the estimated send time for a newly read request.
 func (t *Transit) advance(sentMS uint32, now time.Duration) {
 	silence := now - t.read
 	if !t.known || silence > forgetAfter {
 		*t = Transit{known: true, sent: now}
 	} else {
 		t.sent += time.Duration(int32((sentMS-t.sentMS)<<1)>>1) * time.Millisecond
-		if !t.slow { // the allowance would hide a lasting backlog bit by bit
+		if !t.slow { // during a backlog, drift compensation would gradually hide it
 			t.sent += silence / driftDivisor
 		}
 	}
@@ -69,9 +76,9 @@ func (t *Transit) advance(sentMS uint32, now time.Duration) {
 	t.slow = now-t.sent > standingDelay
 }
 
-// senderPaused is called for a request that has taken too long. If the sender's clock has stood still, as in a suspended
-// virtual machine, all requests seem to. A real backlog grows, or shrinks when its requests are rejected. So a
-// delay that does neither is forgotten.
+// senderPaused reports whether a request's excessive delay is an artefact of the sender's clock having
+// stopped, as in a suspended virtual machine, which makes all later requests appear delayed. A real backlog
+// either grows, or shrinks when requests are rejected. If the delay does neither, the estimate is reset.
 func (t *Transit) senderPaused(delay, limit, now time.Duration) bool {
 	if t.limit != 0 && now-t.rejected < steadyFor {
 		return false

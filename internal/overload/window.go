@@ -6,47 +6,51 @@ import (
 )
 
 const (
-	// minWindow keeps a table's writes going when entries are slow for other reasons than their number.
+	// minWindow is the minimum window size. It keeps a table's writes flowing when log entries are slow for
+	// reasons other than load.
 	minWindow = 512 << 10
-	// maxWindow fills a fast link to a distant follower.
+	// maxWindow is the maximum window size, which is enough to saturate a fast link to a distant follower.
 	maxWindow = 32 << 20
-	// minEntry and maxEntry bound the size at which an entry takes no further write. Tables take turns in the
-	// log entry by entry, so a light table waits for a few entries of a heavy one.
+	// minEntry and maxEntry are the bounds of the size at which a log entry stops accepting further writes.
+	// Tables share the log one entry at a time, so a lightly loaded table waits for a few entries of a heavily
+	// loaded one.
 	minEntry, maxEntry = 64 << 10, 256 << 10
-	// queueTarget is how long entries may wait for each other in the log, on the links and in apply.
+	// queueTarget is the acceptable queueing delay of an entry in the log, on the network and in apply.
 	queueTarget = 10 * time.Millisecond
 )
 
-// Window bounds the bytes that the shards of one table on one server have proposed and not yet applied. What the
-// table asks beyond it waits in its own queues, where it delays no other table and can still be rejected.
+// Window limits the bytes that one table's shards on one server have proposed but not yet applied. Writes
+// beyond the limit wait in the table's own queues, where they do not delay other tables and can still be
+// rejected.
 //
-// The size follows the delay, like a congestion window: it grows while entries are fast, and shrinks while they
-// are slow. Tables that share a bottleneck see the same delay, so their windows become equal.
+// Like a congestion window, it grows while latency is low and shrinks while latency is high. Tables that
+// share a bottleneck observe the same latency, so their windows converge to the same size.
 //
-// The zero Window is ready, and it is safe for concurrent use.
+// The zero value is ready for use, and is safe for concurrent use.
 type Window struct {
 	inFlight atomic.Int64
-	extra    atomic.Int64 // the size beyond minWindow
+	extra    atomic.Int64 // window size minus minWindow
 }
 
-// Room returns how large the next entry may be, and whether the window is open. A shard without entries in flight
-// proposes even if it is not, so that it never depends on another shard.
+// Room returns the maximum size of the next entry, and whether the window has space left. A shard with no
+// entries in flight proposes even if the window is full, so that its progress never depends on another shard.
 func (w *Window) Room() (entryBytes int, open bool) {
 	free := minWindow + w.extra.Load() - w.inFlight.Load()
 	return int(min(max(free, minEntry), maxEntry)), free > 0
 }
 
-// Begin counts an entry that is proposed.
+// Begin adds a proposed entry to the bytes in flight.
 func (w *Window) Begin(bytes int) { w.inFlight.Add(int64(bytes)) }
 
-// End takes an entry out of the count, whatever has become of it.
+// End removes an entry from the bytes in flight, whether or not it was applied.
 func (w *Window) End(bytes int) { w.inFlight.Add(-int64(bytes)) }
 
-// Applied adjusts the size by the time that an entry took. unloaded is the time of an entry that waits for no other.
-// In one round trip the window shrinks by a quarter, or grows by minEntry if it is at least half used. On a long
-// way that would take many seconds, so there it grows by half while entries hardly wait.
+// Applied adjusts the window size based on an entry's latency, took. unloaded is the latency without
+// queueing. Per round trip, the window shrinks by a quarter if latency is high, and otherwise grows by
+// minEntry if it is at least half full. On a high-latency link such growth would take many seconds, so there
+// the window grows by half as long as there is little queueing.
 func (w *Window) Applied(bytes int, took, unloaded time.Duration) {
-	extra := w.extra.Load() // a concurrent adjustment may be lost, which only delays the next
+	extra := w.extra.Load() // a concurrent update may be lost, which only slows adaptation
 	switch size := minWindow + extra; {
 	case took > 2*unloaded+queueTarget:
 		w.extra.Store(max(extra-int64(bytes)/4, 0))

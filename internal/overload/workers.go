@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// maxTasks bounds the waiting tasks of one table, for the time before their queue is seen to be slow.
+	// maxTasks limits the queued tasks per table. It protects the server until the queue's measurements show
+	// that it is slow.
 	maxTasks = 1 << 16
-	// yieldEvery is how long a worker goes from task to task before it lets other goroutines run. Go would give
-	// each worker 10 ms, during which requests are neither read nor rejected, and replies are not sent.
+	// yieldEvery is how long a worker runs tasks before it yields to other goroutines. Go would otherwise let
+	// each worker run for 10 ms, during which no requests are read or rejected and no replies are sent.
 	yieldEvery = 500 * time.Microsecond
 )
 
-// Workers run tasks on a fixed number of goroutines. Each table has a Queue of its own, so a table that asks too much
-// has only its own requests rejected. The next task is taken from the table that has had the least running time
-// (start-time fair queueing); Turns would have to know the cost of a task beforehand. A running task cannot be
-// interrupted, so one table never gets all of the goroutines.
+// Workers runs tasks on a fixed number of goroutines. Each table has its own Queue, so an overloaded table
+// causes only its own requests to be rejected. The next task comes from the table that has used the least
+// running time (start-time fair queueing); Turns is unsuitable here because it needs each task's cost in
+// advance. Running tasks cannot be preempted, so a single table is never given all of the goroutines.
 type Workers[T any] struct {
 	run      func(task T, now time.Time)
 	perTable int
@@ -28,12 +29,13 @@ type Workers[T any] struct {
 
 	mu     sync.Mutex
 	queued sync.Cond
-	tables tables[T] // that have waiting or running tasks; their service is running time in ns
-	clock  int64     // the most running time with which a table has had its turn
+	tables tables[T] // tables with queued or running tasks; used is running time in ns
+	clock  int64     // virtual time: the highest value of used at which a task has started
 	closed bool
 }
 
-// NewWorkers starts workers that call run, for at most so many tasks of one table at once. Close ends them.
+// NewWorkers starts workers that call run for each task, with at most perTable concurrent tasks per table.
+// Call Close to stop them.
 func NewWorkers[T any](perTable int, run func(task T, now time.Time)) *Workers[T] {
 	w := &Workers[T]{run: run, perTable: perTable}
 	w.queued.L = &w.mu
@@ -55,7 +57,7 @@ func (w *Workers[T]) Add(table int32, task T, ticket Ticket, now time.Time) erro
 		return ErrOverloaded
 	}
 	if t.Len() == 0 {
-		t.used = max(t.used, w.clock) // time that it has not asked for is not saved up
+		t.used = max(t.used, w.clock) // an idle table does not accumulate credit
 	}
 	t.Push(task, 1, now)
 	if t.running+t.Len() <= w.perTable {
@@ -64,7 +66,7 @@ func (w *Workers[T]) Add(table int32, task T, ticket Ticket, now time.Time) erro
 	return nil
 }
 
-// nextLocked returns the table whose turn it is, or nil if none may start a task.
+// nextLocked returns the queue to serve next, or nil if no table may start a task.
 func (w *Workers[T]) nextLocked() (next *tableQueue[T]) {
 	for _, t := range w.tables.active {
 		if t.Len() > 0 && t.running < w.perTable && (next == nil || t.used < next.used) {
@@ -98,7 +100,7 @@ func (w *Workers[T]) work() {
 	}
 }
 
-// runAndRelock runs the oldest task of a table, and returns when that has ended.
+// runAndRelock runs a table's oldest task with w.mu released, and returns the time at which it finished.
 func (w *Workers[T]) runAndRelock(t *tableQueue[T], began time.Time) (ended time.Time) {
 	task := t.Pop(began)
 	t.running++
@@ -114,7 +116,7 @@ func (w *Workers[T]) runAndRelock(t *tableQueue[T], began time.Time) (ended time
 	return ended
 }
 
-// Close refuses further tasks, and returns when the queued ones have run.
+// Close rejects further tasks, and waits for the queued tasks to finish.
 func (w *Workers[T]) Close() {
 	w.mu.Lock()
 	w.closed = true
