@@ -1,7 +1,8 @@
-// Package panics confines a panic to the request that has met it.
+// Package panics confines a panic to the request that triggered it.
 //
-// A goroutine that owns a request defers Contain. One that only helps another goroutine hands its panic over, with a
-// WaitGroup or a Relay. Loops that own shared state, such as raft's log, recover nothing: that state may be broken.
+// A goroutine that owns a request defers Contain. A helper goroutine instead forwards its panic to the owner,
+// using a WaitGroup or a Relay. Loops that own shared state, such as the raft log, do not recover from
+// panics, because the state may be corrupt.
 package panics
 
 import (
@@ -13,19 +14,21 @@ import (
 	"sync/atomic"
 )
 
-// ErrInternal is what a client learns of a panic. The panic's value may hold other users' data.
+// ErrInternal is the error that a client receives after a panic. It omits the panic value, which may contain
+// other users' data.
 var ErrInternal = errors.New("the request has met a bug in the server, whose log has the details")
 
 // Panic is a recovered panic.
 type Panic struct {
 	Value any
-	Stack []byte // of the goroutine on which it began
+	Stack []byte // stack of the goroutine that originally panicked
 }
 
-// Error implements error, so that a Panic which nobody recovers still shows where it began.
+// Error implements error, so that an unrecovered Panic still prints its original stack.
 func (p *Panic) Error() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }
 
-// Of describes a result of recover. Call it from the deferred function, while the stack still shows the panic.
+// Of converts a result of recover to a Panic. Call it from the deferred function, while the stack still
+// contains the panicking frames.
 func Of(recovered any) *Panic {
 	if p, ok := recovered.(*Panic); ok {
 		return p
@@ -35,11 +38,11 @@ func Of(recovered any) *Panic {
 
 var reporter atomic.Pointer[func(where string, p *Panic)]
 
-// ReportTo sets the function that logs and counts the contained panics of the process. Until then they go to the
-// standard logger.
+// ReportTo sets the process-wide function that logs and counts recovered panics. By default they are written
+// to the standard logger.
 func ReportTo(report func(where string, p *Panic)) { reporter.Store(&report) }
 
-// Contain stops a panic, reports it, and calls fail unless that is nil. It must be deferred directly.
+// Contain recovers from a panic, reports it, and calls fail if fail is not nil. It must be deferred directly.
 func Contain(where string, fail func()) {
 	recovered := recover()
 	if recovered == nil {
@@ -55,7 +58,7 @@ func Contain(where string, fail func()) {
 	}
 }
 
-// AsError returns a function that calls work, and fails with ErrInternal if that panics.
+// AsError wraps work in a function that returns ErrInternal if work panics.
 func AsError(where string, work func() error) func() error {
 	return func() (err error) {
 		defer Contain(where, func() { err = ErrInternal })
@@ -63,17 +66,18 @@ func AsError(where string, work func() error) func() error {
 	}
 }
 
-// Relay carries the first panic of some goroutines to the one that waits for them. The zero value is ready for use.
+// Relay forwards the first panic in a set of goroutines to the goroutine that waits for them. The zero value
+// is ready for use.
 type Relay struct{ first atomic.Pointer[Panic] }
 
-// Catch stops a panic and keeps it for Raise. It must be deferred directly.
+// Catch recovers from a panic and saves it for Raise. It must be deferred directly.
 func (r *Relay) Catch() {
 	if recovered := recover(); recovered != nil {
 		r.first.CompareAndSwap(nil, Of(recovered))
 	}
 }
 
-// Raise continues the panic that was caught, if there is one.
+// Raise panics again with the saved panic, if there is one.
 func (r *Relay) Raise() {
 	if p := r.first.Load(); p != nil {
 		panic(p)
@@ -94,7 +98,7 @@ func (g *WaitGroup) Go(task func()) {
 	})
 }
 
-// Wait returns when all tasks have ended. If one of them has panicked, Wait panics instead.
+// Wait waits for all tasks to finish. If any task panicked, Wait then re-raises the first panic.
 func (g *WaitGroup) Wait() {
 	g.tasks.Wait()
 	g.relay.Raise()
