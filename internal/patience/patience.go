@@ -1,4 +1,4 @@
-// Package patience decides how long a tool waits for an answer that it can do without.
+// Package patience computes the timeout with which a tool waits for an optional reply.
 package patience
 
 import (
@@ -7,14 +7,17 @@ import (
 )
 
 const (
-	// share leaves time for several such waits, and for the rest of the work.
+	// share is the divisor applied to the overall timeout. It leaves time for several such waits and for the
+	// remaining work.
 	share = 5
-	// longest keeps a timeout of hours, which is meant for a job, from being spent on a dead server.
+	// longest caps the wait, so that a timeout of hours, intended for a long job, is not spent on a dead
+	// server.
 	longest = 15 * time.Second
 )
 
-// For returns a fifth of the user's timeout, or of the time that ctx has left if that is less. The result lies between
-// least and 15 seconds. So a dead server costs little by default, and a longer timeout lets a slow one be heard.
+// For returns a fifth of timeout, or of the time until ctx's deadline if that is shorter, clamped between
+// least and 15 seconds. A dead server thus causes little delay by default, while a longer timeout gives a
+// slow server time to respond.
 func For(ctx context.Context, timeout, least time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(end))
