@@ -1,4 +1,4 @@
-// Package plural writes a number with its noun, for messages.
+// Package plural formats a count with the singular or plural form of a noun.
 package plural
 
 import (
@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Count returns n and the noun in the form that goes with it, as in "1 record" and "2 indexes".
+// Count returns n followed by the singular or plural form of noun, as in "1 record" and "2 indexes".
 func Count[N int | int32 | int64 | uint64](n N, noun string) string {
 	switch {
 	case n == 1:
