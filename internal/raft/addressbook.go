@@ -79,7 +79,7 @@ func (b *AddressBook) Set(addrs map[Target]string) error {
 	changed := false
 	for t, a := range addrs {
 		if !proto.ValidAddress(a) {
-			return fmt.Errorf("address book: %q of %s is no host:port", a, t)
+			return fmt.Errorf("address book: the address %q of %s is not in the form host:port", a, t)
 		}
 		changed = changed || b.addrs[t] != a
 	}

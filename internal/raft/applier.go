@@ -121,7 +121,7 @@ func (g *Group) sync() {
 	err := guarded(g.machine.Sync)
 	switch {
 	case errors.Is(err, errTryLater):
-		g.log.WithError(err).Warn("the raft log is truncated later")
+		g.log.WithError(err).Warn("postponing truncation of the raft log")
 	case err != nil:
 		g.Fail(err)
 	}

@@ -29,9 +29,11 @@ import (
 var ErrNotConverted = errors.New("its raft log has the format of an earlier release and must be converted")
 
 func notConverted(dir string) error {
-	return fmt.Errorf("%s: %w. Nothing was changed. Servers of the two releases cannot work together, and the earlier one cannot open a converted directory. "+
-		"To upgrade: (1) stop every server of the cluster, (2) copy each server's directories if you want a way back, "+
-		"(3) start every server of this release once with --convert. To put that off, start the earlier release again. See docs/reference/retired-builds.md", dir, ErrNotConverted)
+	return fmt.Errorf("%s: %w. Nothing was changed. Servers of the two releases cannot work together, and the "+
+		"earlier release cannot open a converted directory. To upgrade: (1) stop every server of the cluster, (2) copy "+
+		"each server's directories if you want to be able to roll back, (3) start every server of this release once "+
+		"with --convert. To postpone the upgrade, start the earlier release again. See docs/reference/retired-builds.md",
+		dir, ErrNotConverted)
 }
 
 // NeedsConversion reports whether a raft directory has the format of an earlier release. It only
@@ -124,7 +126,8 @@ func neededFormerFiles(dir string, s settings) (files []formerFile, err error) {
 	}
 	deployments := deploymentsIn(dir)
 	if len(deployments) == 0 {
-		return nil, &wal.DamageError{Dir: dir, File: hostDir, Offset: -1, Found: "there is no log, although there was one"}
+		return nil,
+			&wal.DamageError{Dir: dir, File: hostDir, Offset: -1, Found: "the log is missing, although it existed before"}
 	}
 	// Only meta servers are named by their address. The catalog is nowhere but in its snapshot,
 	// whereas a shard's data is in its engine unless the file has some.
@@ -151,7 +154,7 @@ func neededFormerFiles(dir string, s settings) (files []formerFile, err error) {
 			case size > snapfile.EmptyFormerSize:
 				files = append(files, f)
 			case !hasShards && !s.Converting:
-				return nil, fmt.Errorf("the snapshot of the catalog at index %d is missing from %s, or cut short", index, d)
+				return nil, fmt.Errorf("the snapshot of the catalog at index %d is missing from %s, or is truncated", index, d)
 			}
 		}
 	}
@@ -189,7 +192,7 @@ func sizeOf(path string) (int64, error) {
 func finishConversion(dir string, s settings, files []formerFile) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("the conversion of %s is not finished, and goes on at the next start: %w", dir, err)
+			err = fmt.Errorf("the conversion of %s is not finished, and will resume at the next start: %w", dir, err)
 		}
 	}()
 	deployments := deploymentsIn(dir)

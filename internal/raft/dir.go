@@ -70,10 +70,11 @@ func readSettings(dir string) (s settings, found bool, err error) {
 	case s.Format == partitionsFormat:
 		return settings{}, false, fmt.Errorf("%s was written by an earlier release, whose data must be copied: see docs/reference/retired-builds.md", path)
 	case s.Format > settingsFormat:
-		return settings{}, false, fmt.Errorf("%s has format %d, this build knows up to %d: start the node with the newer release",
-			path, s.Format, settingsFormat)
+		return settings{}, false,
+			fmt.Errorf("%s has format %d, but this build supports formats up to %d: start the node with the newer release",
+				path, s.Format, settingsFormat)
 	case s.Format < 1, s.Format == settingsFormat && s.Started && !s.Owner.Valid():
-		return settings{}, false, fmt.Errorf("%s makes no sense: %s", path, raw)
+		return settings{}, false, fmt.Errorf("%s has invalid content: %s", path, raw)
 	}
 	return s, true, nil
 }
@@ -195,16 +196,19 @@ func (h *Host) checkDir(s settings, found bool) error {
 	dir := h.o.Dir
 	switch logs := deploymentsIn(dir); {
 	case !found && len(logs) > 0:
-		return fmt.Errorf("%s holds a raft log but no %s: restore that file, or move the node's directory away and start it empty", dir, settingsFile)
+		return fmt.Errorf("%s holds a raft log but no %s: restore that file, or move the node's directory aside and "+
+			"start the node with an empty directory", dir, settingsFile)
 	case s.Format == formerFormat:
 		return notConverted(dir)
 	case !s.Started:
 		return nil
 	case s.Owner != h.self:
-		return fmt.Errorf("raft log in %s is that of another server, with the raft address %s, and this is %s: "+
-			"give each server its own directory back, and a meta server the address that it had", dir, h.book.Lookup(s.Owner), h.o.Address)
+		return fmt.Errorf("raft log in %s belongs to another server, with the raft address %s, but this server is %s: "+
+			"start each server with its own directory, and each meta server with its original address", dir,
+			h.book.Lookup(s.Owner), h.o.Address)
 	case len(logs) > 0 && !wal.Holds(h.deployment().path(LogDir)):
-		return fmt.Errorf("raft log in %s belongs to a cluster whose name is not %q: give node.cluster the value that it had", dir, h.o.Cluster)
+		return fmt.Errorf(
+			"raft log in %s belongs to a cluster whose name is not %q: set node.cluster to its previous value", dir, h.o.Cluster)
 	}
 	return nil
 }
