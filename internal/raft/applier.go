@@ -8,28 +8,29 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Each group has its own queue of tasks for its machine, and borrows a worker for as long as the queue
-// is not empty. A machine that stalls therefore delays no other. The core bounds the queue.
+// Each group has its own task queue for its state machine, and uses a worker goroutine only while the queue
+// is not empty. A stalled state machine therefore does not delay other groups. The core limits the length of
+// the queue.
 
-// task is an Apply of the core, or the request for a checkpoint.
+// task is either a core.Apply or a request for a checkpoint.
 type task struct {
 	core.Apply
-	// checkpoint, if not nil, takes the result of a checkpoint.
+	// checkpoint, if not nil, receives the requested checkpoint.
 	checkpoint chan<- checkpoint
-	// abandoned is closed when nobody waits for the checkpoint any more.
+	// abandoned is closed when the requester stops waiting for the checkpoint.
 	abandoned <-chan struct{}
 }
 
 func (t *task) appliesCommands() bool { return t.checkpoint == nil && t.Install == 0 }
 
-// checkpoint is the state of a machine with its place in the log.
+// checkpoint is a state machine's Checkpoint together with its log position.
 type checkpoint struct {
 	Checkpoint
 	snapshot proto.Snapshot
 	err      error
 }
 
-// maxIdleCommands bounds the commands for which a group keeps room between two runs.
+// maxIdleCommands is the maximum capacity of the command buffer that a group retains between batches.
 const maxIdleCommands = 64
 
 func (g *Group) enqueueLocked(t task) {
@@ -41,7 +42,7 @@ func (g *Group) enqueueLocked(t task) {
 	}
 }
 
-// applyQueued runs the tasks until there are none.
+// applyQueued runs tasks until the queue is empty.
 func (g *Group) applyQueued() {
 	defer g.users.Done()
 	b := batches.Get().(*batch)
@@ -67,8 +68,8 @@ func (g *Group) applyQueued() {
 	}
 }
 
-// nextTasks takes the first task. If that applies commands, it takes all such that follow too, and
-// gathers their commands in g.commands. A count of 0 ends the worker.
+// nextTasks dequeues the first task. If that task applies commands, it also dequeues all directly following
+// tasks that do, and collects their commands in g.commands. A count of 0 means that the worker must exit.
 func (g *Group) nextTasks() (first task, count int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -100,7 +101,8 @@ func (g *Group) apply(t task) error {
 	return nil
 }
 
-// makeCheckpoint runs between two other tasks, so the core knows exactly what the machine has applied.
+// makeCheckpoint creates a checkpoint. It runs between other tasks, so the core's position matches exactly
+// what the state machine has applied.
 func (g *Group) makeCheckpoint(t task) {
 	c := checkpoint{snapshot: inspect(g, (*core.Core).Position)}
 	c.err = guarded(func() (err error) {
@@ -116,7 +118,7 @@ func (g *Group) makeCheckpoint(t task) {
 	}
 }
 
-// sync makes the machine durable for a truncation of the log, beside the commands that are being applied.
+// sync makes the state machine durable before a log truncation. It runs concurrently with Apply.
 func (g *Group) sync() {
 	err := guarded(g.machine.Sync)
 	switch {

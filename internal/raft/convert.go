@@ -14,16 +14,16 @@ import (
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
-// A directory of the former format is converted in place, and its log is not rewritten:
+// A directory in the legacy format is converted in place, without rewriting its log:
 //
-//  1. Everything that is still needed is read and verified. A refusal here changes nothing.
-//  2. settings.json is replaced by one of the present format, with Converting set. This is the point
-//     of no return: earlier releases refuse the directory from here on.
-//  3. Snapshot files that hold data and the markers of removed replicas move to their new places,
-//     the other former files are deleted, and Converting is cleared. After a crash this step is
-//     repeated. The log is not opened for writing before it is complete.
+//  1. All data that is still needed is read and verified. A failure in this step changes nothing.
+//  2. settings.json is rewritten in the current format, with Converting set. This is the point of no return:
+//     from here on, earlier releases refuse to open the directory.
+//  3. Non-empty snapshot files and the markers of removed replicas are moved to their new locations, the
+//     other legacy files are deleted, and Converting is cleared. This step is repeated after a crash. The log
+//     is not opened for writing until the step is complete.
 //
-// A moved snapshot file is read when its replica next starts, by installFormer.
+// installFormer reads a moved snapshot file when its replica next starts.
 
 // ErrNotConverted means that a raft directory has the format of an earlier release.
 var ErrNotConverted = errors.New("its raft log has the format of an earlier release and must be converted")
@@ -36,14 +36,15 @@ func notConverted(dir string) error {
 		dir, ErrNotConverted)
 }
 
-// NeedsConversion reports whether a raft directory has the format of an earlier release. It only
-// reads. A directory that is missing or damaged needs none; opening it reports that.
+// NeedsConversion reports whether a raft directory has the format of an earlier release. It modifies nothing.
+// It returns false for a missing or damaged directory; that problem is reported when the directory is opened.
 func NeedsConversion(dir string) bool {
 	s, _, err := readSettings(dir)
 	return err == nil && s.Format == formerFormat
 }
 
-// CheckConverted returns an ErrNotConverted that names the steps of the upgrade, if dir NeedsConversion.
+// CheckConverted returns an error if dir needs conversion. The error wraps ErrNotConverted and lists the
+// upgrade steps.
 func CheckConverted(dir string) error {
 	if NeedsConversion(dir) {
 		return notConverted(dir)
@@ -51,9 +52,9 @@ func CheckConverted(dir string) error {
 	return nil
 }
 
-// Convert brings raft directories of an earlier release to the present format, and does nothing to
-// others. It verifies all before it changes any. No process may be using them. A crash at any point is
-// harmless: each directory is either unchanged, or its next Open completes the conversion.
+// Convert converts raft directories of an earlier release to the current format, and skips all other
+// directories. It verifies all directories before it changes any. They must not be in use. Convert is
+// crash-safe: each directory is either unchanged, or its conversion is completed by the next Open.
 func Convert(dirs ...string) error {
 	type verified struct {
 		dir      string
@@ -87,10 +88,10 @@ func Convert(dirs ...string) error {
 	return nil
 }
 
-// verifyFormer reads all that the conversion depends on. It returns s with its owner, and the
-// snapshot files to keep.
+// verifyFormer reads and verifies everything that the conversion depends on. It returns s with Owner filled
+// in, and the snapshot files to keep.
 func verifyFormer(dir string, s settings) (_ settings, files []formerFile, err error) {
-	if !s.Started { // the first start never ended, so there is no replica
+	if !s.Started { // the first startup never completed, so there are no replicas
 		return s, nil, nil
 	}
 	if s.Owner, err = formerOwner(dir); err != nil {
@@ -116,10 +117,11 @@ func resumeConversion(dir string, s settings) error {
 	return finishConversion(dir, s, files)
 }
 
-// formerFile is a snapshot file that holds data, with its former and its new path.
+// formerFile holds the old and the new path of a non-empty legacy snapshot file.
 type formerFile struct{ from, to string }
 
-// neededFormerFiles returns the files that hold the data of the log's snapshots and have not been moved yet.
+// neededFormerFiles returns the legacy files that contain the data of the log's snapshots and have not been
+// moved yet.
 func neededFormerFiles(dir string, s settings) (files []formerFile, err error) {
 	if !s.Started {
 		return nil, nil
@@ -129,8 +131,8 @@ func neededFormerFiles(dir string, s settings) (files []formerFile, err error) {
 		return nil,
 			&wal.DamageError{Dir: dir, File: hostDir, Offset: -1, Found: "the log is missing, although it existed before"}
 	}
-	// Only meta servers are named by their address. The catalog is nowhere but in its snapshot,
-	// whereas a shard's data is in its engine unless the file has some.
+	// Only meta servers are identified by address rather than node id. The catalog is stored only in its
+	// snapshot file, whereas a shard's data is in its engine unless the snapshot file is non-empty.
 	_, hasShards := s.Owner.NodeID()
 	for _, d := range deployments {
 		indexes, err := d.snapshotIndexes()
@@ -176,7 +178,7 @@ func (d deployment) snapshotIndexes() (map[proto.ID]uint64, error) {
 	return indexes, log.Close()
 }
 
-// sizeOf returns the size of a file, 0 if there is none.
+// sizeOf returns the size of a file, or 0 if it does not exist.
 func sizeOf(path string) (int64, error) {
 	info, err := fsys.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -188,7 +190,8 @@ func sizeOf(path string) (int64, error) {
 	return info.Size(), nil
 }
 
-// finishConversion is step 3. All that is kept is durable in its new place before anything is deleted.
+// finishConversion performs step 3 of the conversion. All retained files are durable in their new locations
+// before anything is deleted.
 func finishConversion(dir string, s settings, files []formerFile) (err error) {
 	defer func() {
 		if err != nil {
@@ -221,8 +224,8 @@ func finishConversion(dir string, s settings, files []formerFile) (err error) {
 	return writeSettings(dir, s)
 }
 
-// installFormer gives a starting replica the data of its snapshot s from a file of the former format,
-// if there is one and m lacks that data. The file is then deleted.
+// installFormer loads snapshot s into m from a legacy snapshot file when a replica starts, if such a file
+// exists and m does not have the data yet. It then deletes the file.
 func (h *Host) installFormer(id proto.ID, s proto.Snapshot, m Machine) error {
 	path := h.deployment().indexedFile(id, s.Index, snapfile.FormerExt)
 	if size, err := sizeOf(path); size == 0 {
@@ -235,7 +238,7 @@ func (h *Host) installFormer(id proto.ID, s proto.Snapshot, m Machine) error {
 		if err := m.Install(s.Index); err != nil {
 			return err
 		}
-	} else if err := m.Sync(); err != nil { // after a crash of the process, what m has may not be durable
+	} else if err := m.Sync(); err != nil { // after a process crash, m's state may not be durable yet
 		return err
 	}
 	return errors.Join(fsys.Remove(path), durable.SyncDir(filepath.Dir(path)))

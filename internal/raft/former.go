@@ -14,13 +14,14 @@ import (
 	"github.com/arionkv/arion/internal/raft/snapfile"
 )
 
-// What dragonboat, the raft library of earlier releases, kept in a raft directory beside our files:
+// Earlier releases used the raft library dragonboat, which kept these files in a raft directory alongside
+// Arion's own:
 //
-//	NODEHOST.ID            the owner
-//	dragonboat.ds, LOCK    its settings and its lock
+//	NODEHOST.ID            the owner of the directory
+//	dragonboat.ds, LOCK    dragonboat's settings and lock file
 //	<host name>            a link to host, for each name that the machine has had
 //	host/<deployment>/snapshot-part-<n>/snapshot-<shard>-<replica>/
-//	  DELETED.dragonboat   the replica must not start again
+//	  DELETED.dragonboat   marks a replica that must not start again
 //	  snapshot-<index>/snapshot-<index>.gbsnap
 const (
 	formerOwnerFile  = "NODEHOST.ID"
@@ -28,7 +29,8 @@ const (
 	formerPartPrefix = "snapshot-part-"
 )
 
-// formerOwner reads the owner's file: the second half of an MD5 sum, then the 16 bytes of the target that it covers.
+// formerOwner reads the directory's owner from dragonboat's NODEHOST.ID. The file contains the second half of
+// the target's MD5 sum, followed by the 16 bytes of the target.
 func formerOwner(dir string) (Target, error) {
 	path := filepath.Join(dir, formerOwnerFile)
 	raw, err := fsys.ReadFile(path)
@@ -50,7 +52,7 @@ func formerSnapshotFile(replicaDir string, index uint64) string {
 	return filepath.Join(replicaDir, name, name+snapfile.FormerExt)
 }
 
-// formerParts returns the directories among which those of the replicas were spread.
+// formerParts returns dragonboat's snapshot-part directories, which contain the per-replica directories.
 func (d deployment) formerParts() (parts []string, err error) {
 	entries, err := fsys.ReadDir(string(d))
 	for _, e := range entries {
@@ -61,8 +63,8 @@ func (d deployment) formerParts() (parts []string, err error) {
 	return parts, err
 }
 
-// formerReplicaDirs returns the directory of each replica that has ever been started. Unlike
-// durable.Glob it fails on a directory that it cannot read, whose content would otherwise be lost.
+// formerReplicaDirs returns the legacy directory of every replica that has ever been started. Unlike
+// durable.Glob, it fails on an unreadable directory, whose contents would otherwise be lost.
 func (d deployment) formerReplicaDirs() (map[proto.ID]string, error) {
 	parts, err := d.formerParts()
 	if err != nil {
@@ -84,7 +86,7 @@ func (d deployment) formerReplicaDirs() (map[proto.ID]string, error) {
 	return dirs, nil
 }
 
-// carryOverMarkers marks the replicas as removed that have a former marker.
+// carryOverMarkers marks as removed every replica that has a legacy deletion marker.
 func (d deployment) carryOverMarkers() error {
 	dirs, err := d.formerReplicaDirs()
 	if err != nil {
@@ -105,7 +107,7 @@ func (d deployment) carryOverMarkers() error {
 	return d.markRemoved(removed...)
 }
 
-// removeFormerDirs durably deletes the former directories of all replicas.
+// removeFormerDirs durably deletes the legacy directories of all replicas.
 func (d deployment) removeFormerDirs() error {
 	parts, err := d.formerParts()
 	if err != nil {
@@ -119,7 +121,7 @@ func (d deployment) removeFormerDirs() error {
 	return durable.SyncDir(string(d))
 }
 
-// removeFormerFiles durably deletes the former files and links at the top of a raft directory.
+// removeFormerFiles durably deletes the legacy files and links at the top level of a raft directory.
 func removeFormerFiles(dir string) error {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -133,7 +135,7 @@ func removeFormerFiles(dir string) error {
 			former = true
 		}
 		if e.Type()&fs.ModeSymlink != 0 {
-			to, _ := fsys.Readlink(path) // a link that cannot be read stays
+			to, _ := fsys.Readlink(path) // an unreadable link is kept
 			former = to == hostDir
 		}
 		if former {
