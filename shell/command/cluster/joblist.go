@@ -16,11 +16,11 @@ import (
 func JobVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "job list", Short: "list what runs in the background: splits, compactions, drains, backups, restores",
+			Use: "job list", Short: "list the background jobs: splits, compactions, drains, backups and restores",
 			Example: "job list\njob list -o json",
 			Run:     cli.Inspect(runJobList), Related: []string{"job wait", "job cancel", "cluster status"},
 		}, {
-			Use: "job show <job>", Short: "show one job, named as job list names it",
+			Use: "job show <job>", Short: "show one job; use the name from job list",
 			Example: "job show split:temp.0\njob show drain:127.0.0.1:34803 -o json",
 			Min:     1, Max: 1, Run: onJob(runJobShow),
 		}, {
@@ -28,7 +28,7 @@ func JobVerbs() []cli.Verb {
 			Example: "job wait split:temp.0\njob wait drain:127.0.0.1:34803",
 			Min:     1, Max: 1, Run: onJob(runJobWait),
 		}, {
-			Use: "job cancel <job>", Short: "give up a split, a drain, a backup or a restore",
+			Use: "job cancel <job>", Short: "cancel a split, a drain, a backup or a restore",
 			Example: "job cancel split:temp.0 --dry-run\njob cancel drain:127.0.0.1:34803 --dry-run",
 			Min:     1, Max: 1, Run: onJob(runJobCancel), Changes: true,
 		},
@@ -45,7 +45,7 @@ func showJobs(ctx context.Context, c *cli.Run, a *admin.Admin, jobs ...admin.Job
 		c.Row(j.Name(), c.ForPeople(admin.DescribeState(j.State), j.State), cli.PercentCell(j.Percent), cli.OrNil(c.ForPeople(cli.Singulars(j.Left), j.Left)))
 	}
 	if len(jobs) == 0 {
-		return c.Done(render.Summary{Text: "nothing runs in the background"})
+		return c.Done(render.Summary{Text: "no background jobs are running"})
 	}
 	return c.Done(render.Summary{})
 }
@@ -56,7 +56,8 @@ func onJob(run func(ctx context.Context, c *cli.Run, kind, object string) error)
 	return func(ctx context.Context, c *cli.Run) error {
 		kind, object, _ := strings.Cut(c.Text(0), ":")
 		if object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load", "index"}, kind) {
-			return cli.Usagef(cli.Quoted(c.Text(0)) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE, bulk_load:TABLE or index:TABLE/INDEX, as job list shows them")
+			return cli.Usagef(cli.Quoted(c.Text(0)) + " is not a job name; use split:TABLE.SHARD, compact:TABLE, " +
+				"drain:NODE, backup:PLAN, restore:TABLE, bulk_load:TABLE or index:TABLE/INDEX, as shown by job list")
 		}
 		return run(ctx, c, kind, object)
 	}
@@ -131,7 +132,8 @@ func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) er
 	case err != nil:
 		return err
 	case !ran:
-		return c.Done(cli.SummaryWith("no split of "+name+" is under way; it has the slots "+s.Slots(), "slots", s.Slots()))
+		return c.Done(cli.SummaryWith("no split of "+name+" is in progress; the shard has the slots "+s.Slots(), "slots",
+			s.Slots()))
 	}
 	return c.Done(cli.SummaryWith(c.Text(0)+" is done", "slots", s.Slots()))
 }
@@ -142,13 +144,13 @@ func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	p := cli.Plan{Act: "cancel " + c.Text(0), Object: object}
 	switch kind {
 	case admin.JobBulkLoad:
-		return cli.Usagef("bulk_load cancel " + object + " ends it")
+		return cli.Usagef("to cancel a bulk load, run: bulk_load cancel " + object + " ends it")
 	case admin.JobIndex:
-		return cli.Usagef("index drop " + strings.Replace(object, "/", " ", 1) + " ends it")
+		return cli.Usagef("to cancel an index build, run: index drop " + strings.Replace(object, "/", " ", 1) + " ends it")
 	case admin.JobCompact:
-		return cli.Usagef("a compaction cannot be cancelled; it ends by itself, and job wait " + c.Text(0) + " waits for it")
+		return cli.Usagef("a compaction cannot be cancelled; run job wait " + c.Text(0) + " to wait until it finishes")
 	case admin.JobBackup:
-		p.Radius = "its plan ends too, and makes no further backups"
+		p.Radius = "the backup plan is cancelled too, and creates no further backups"
 	}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.CancelJob(ctx, kind, object)) })
 }

@@ -17,7 +17,8 @@ import (
 func MetaVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "cluster events [subject]", Short: "show failures, elections, moves and changes, of the cluster or of one table or node",
+			Use:     "cluster events [subject]",
+			Short:   "show the failures, elections, moves and changes of the cluster, or of one table or node",
 			Example: "cluster events\ncluster events temp\ncluster events 127.0.0.1:34801 -n 0",
 			Max:     1, Flags: eventsFlags, Run: cli.Inspect(runEvents), Related: []string{"doctor"},
 		}, {
@@ -25,19 +26,22 @@ func MetaVerbs() []cli.Verb {
 			Example: "cluster versions\ncluster versions -o json",
 			Run:     cli.Inspect(runVersions), Related: []string{"cluster finalize", "cluster restart"},
 		}, {
-			Use: "cluster finalize", Short: "finish an upgrade by turning on new formats; no server can be downgraded afterwards",
+			Use:     "cluster finalize",
+			Short:   "finish an upgrade by enabling the new formats; no server can be downgraded afterwards",
 			Example: "cluster finalize --dry-run\ncluster finalize --dry-run -o json",
 			Run:     runFinalize, Changes: true, Related: []string{"cluster versions"},
 		}, {
-			Use: "cluster metas", Short: "list the meta servers, and which one leads",
+			Use: "cluster metas", Short: "list the meta servers and show which one is the leader",
 			Example: "cluster metas\ncluster metas -o json",
 			Run:     cli.Inspect(runMetas), Related: []string{"cluster add_meta", "cluster remove_meta"},
 		}, {
-			Use: "cluster add_meta <address>", Short: "add a meta server to the group; then start it with meta.join = true",
+			Use:     "cluster add_meta <address>",
+			Short:   "add a meta server to the raft group; afterwards, start it with meta.join = true",
 			Example: "cluster add_meta 10.0.0.4:34601 --dry-run\ncluster add_meta 10.0.0.4:34601 --dry-run -o json",
 			Min:     1, Max: 1, Run: runAddMeta, Changes: true,
 		}, {
-			Use: "cluster remove_meta <address>", Short: "take a meta server out of the group, alive or dead",
+			Use:     "cluster remove_meta <address>",
+			Short:   "remove a meta server from the raft group, whether it is running or not",
 			Example: "cluster remove_meta 10.0.0.4:34601 --dry-run\ncluster remove_meta 10.0.0.4:34601 --dry-run -o json",
 			Min:     1, Max: 1, Run: runRemoveMeta, Changes: true,
 		},
@@ -74,7 +78,8 @@ func runMetas(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 func runFinalize(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can go back to the former release", Object: "finalize", Lost: true, Check: dryRun{c}.finalize}
+	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can be downgraded to the previous release afterwards",
+		Object: "finalize", Lost: true, Check: dryRun{c}.finalize}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.FinalizeUpgrade(ctx)) })
 }
 
@@ -107,10 +112,10 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		err = c.Message(text, err)
 		if refused, ok := errors.AsType[*admin.Refusal](err); ok { // for each shard on a line of its own
 			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
-			refused.Try = "doctor tells what each waits for"
+			refused.Try = "run doctor to see what each shard is waiting for"
 		}
 		if err == nil {
-			c.Say("make a backup now: older ones cannot be restored to a moment after a shard was formed anew")
+			c.Say("create a backup now: older backups cannot be restored to a point in time after a shard was rebuilt")
 		}
 		return err
 	})
@@ -155,12 +160,13 @@ func changeMetas(
 	ctx context.Context, c *cli.Run, act string,
 	check func(context.Context, *admin.Admin, *cli.Plan) error, change func(context.Context, *admin.Admin) (string, error),
 ) error {
-	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "the majority of the group changes", Object: c.Text(0),
-		Check: check, Unchecked: "whether the group can make this change now"}
+	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "this changes the quorum of the meta servers",
+		Object: c.Text(0),
+		Check:  check, Unchecked: "whether the meta servers can change their membership now"}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		text, err := change(ctx, a)
 		if refused, ok := errors.AsType[*admin.Refusal](err); ok {
-			refused.Try = "cluster metas shows whether another change is under way: there is one at a time"
+			refused.Try = "only one membership change can run at a time; run cluster metas to see whether another is in progress"
 		}
 		return c.Message(text, err)
 	})

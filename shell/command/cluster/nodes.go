@@ -22,31 +22,36 @@ import (
 func NodeVerbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
-			Use: "node list", Short: "list the replica servers and their zones; -d with what they hold, their disk and latency",
+			Use: "node list", Short: "list the replica servers and their zones; -d adds replica counts, disk usage and latency",
 			Example: "node list -d\nnodes -s dead\nnode list -d --sort -leaders",
 			Aliases: []string{"nodes"}, Flags: nodesFlags, Run: runNodes, Related: []string{"doctor", "top"},
 		}, {
-			Use: "node drain <node>", Short: "move all replicas off a node before removing it, or with --leaders only its leaders before a restart",
+			Use:     "node drain <node>",
+			Short:   "move all replicas off a node before removing it; with --leaders, move only its leaders before a restart",
 			Example: "node drain 127.0.0.1:34803 --dry-run\nnode drain 127.0.0.1:34803 --leaders --dry-run",
 			Min:     1, Max: 1, Flags: drainFlags, Run: runDrain, Changes: true, Related: []string{"node resume", "node drain_status"},
 		}, {
-			Use: "node resume <node>", Short: "take a drained node back into service",
+			Use: "node resume <node>", Short: "return a drained node to service",
 			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("take back into service", false, nil, (*admin.Admin).ResumeNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("return to service the node", false, nil, (*admin.Admin).ResumeNode),
+			Changes: true,
 		}, {
 			Use: "node drain_status [node]", Short: "show the progress of drains",
 			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
 			Max:     1, Run: cli.Inspect(runDrainStatus),
 		}, {
-			Use: "node check_stop [server]", Short: "check that every shard, and the meta group, keeps a majority without a server, or without any one",
+			Use:     "node check_stop [server]",
+			Short:   "check that all shards and the meta servers keep a quorum if the given server, or any single server, stops",
 			Example: "node check_stop\nnode check_stop 127.0.0.1:34803 --wait_for 10m",
 			Max:     1, Flags: checkStopFlags, Run: runCheckStop, Related: []string{"node drain", "cluster restart"},
 		}, {
-			Use: "node replace <node>", Short: "give up the lost disk of a server that started empty, and rebuild what it held",
+			Use:     "node replace <node>",
+			Short:   "declare the old disk of a server that restarted empty as lost, and rebuild its replicas",
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, dryRun.replace, (*admin.Admin).ReplaceNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("permanently discard the disk of the previous node at", true, dryRun.replace,
+				(*admin.Admin).ReplaceNode), Changes: true,
 		}, {
-			Use: "node forget <node>", Short: "remove from the catalog a dead node that has no replicas left",
+			Use: "node forget <node>", Short: "remove a dead node that has no replicas left from the catalog",
 			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
 			Min:     1, Max: 1, Run: nodeVerb("forget", true, dryRun.forget, (*admin.Admin).ForgetNode), Changes: true,
 		}, {
@@ -59,10 +64,10 @@ func NodeVerbs() []cli.Verb {
 
 func nodesFlags(f *pflag.FlagSet) {
 	f.StringP("status", "s", "all", "all, alive or dead; unalive is the same as dead")
-	f.BoolP("detailed", "d", false, "show replicas, leaders, disk, latency of a call, version")
+	f.BoolP("detailed", "d", false, "also show replicas, leaders, disk usage, call latency and version")
 	cli.JSONFlag(f)
-	f.BoolP("resource_usage", "u", false, "the same as -d")
-	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
+	f.BoolP("resource_usage", "u", false, "same as -d")
+	f.BoolP("resolve_ip", "r", false, "ignored; accepted for compatibility with old scripts")
 }
 
 // runNodes asks only the meta servers unless details are wanted, so a hanging node does not delay
@@ -166,8 +171,8 @@ func nodeRows(
 }
 
 func drainFlags(f *pflag.FlagSet) {
-	f.Bool("leaders", false, "move only the leaders: enough before a restart")
-	f.BoolP("wait", "w", false, "wait until it is done, and show its progress")
+	f.Bool("leaders", false, "move only the leaders, which is enough before a restart")
+	f.BoolP("wait", "w", false, "wait until the drain has finished, and show progress")
 }
 
 // nodeChange runs a change to the node named by the first argument, with a plan that says how many
@@ -216,11 +221,13 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 				c.Say("%s", warning)
 			}
 			if text, err = a.WaitDrained(ctx, node); err != nil && !errors.Is(err, admin.ErrStuck) {
-				return c.AfterStart(err, "drain:"+node+" has started, but was not seen to end", "job wait "+cli.AsWord("drain:"+node)+" goes on waiting")
+				return c.AfterStart(err, "drain:"+node+" has started, but its completion could not be confirmed", "job wait "+
+					cli.AsWord("drain:"+node)+" resumes waiting")
 			}
 		}
 		if c.FlagOn("leaders") && !c.FlagOn("wait") {
-			c.Say("do not stop it yet: job wait %s ends when its leaders have left and every shard can spare it", cli.AsWord("drain:"+node))
+			c.Say("do not stop the node yet: job wait %s returns once its leaders have moved and every shard keeps a "+
+				"quorum without it", cli.AsWord("drain:"+node))
 		}
 		summary := cli.SummaryWith(cli.Multiline(text), "message", text)
 		if errors.Is(err, admin.ErrStuck) { // who waited must not go on as if the node were empty
@@ -233,7 +240,8 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 
 // sayStuck tells a person what to do about a drain that cannot go on.
 func sayStuck(c *cli.Run, node string) {
-	c.Say("%s is stuck: no other node in service can take its replicas. Add a node, or lower the replica count with table replicas. Before a restart, node drain --leaders is enough. node resume cancels the drain", node)
+	c.Say("%s is stuck: no other active node can take its replicas. Add a node, or lower the replica count with "+
+		"table replicas. Before a restart, node drain --leaders is enough. To cancel the drain, run node resume", node)
 }
 
 // nodeVerb returns the run function of a change that takes only the node, and whose result is a report.
@@ -261,8 +269,8 @@ func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 func diskFlags(f *pflag.FlagSet) {
-	f.StringP("node", "n", "", "only this node, as admin-cli has it")
-	f.Bool("shards", false, "show on which disk each replica of a shard is")
+	f.StringP("node", "n", "", "show only this node (for compatibility with admin-cli)")
+	f.Bool("shards", false, "show which disk holds each replica")
 }
 
 // runDisks leaves a node that does not answer out of the list of all, like a dead one.

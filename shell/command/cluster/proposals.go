@@ -24,11 +24,11 @@ import (
 func ProposalVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "balance", Short: "move a leader or a replica from one node to another, as the Pegasus shell has it",
+			Use: "balance", Short: "move a leader or a replica from one node to another (Pegasus shell syntax)",
 			Example: "balance -g 1.0 -p move_pri -f 127.0.0.1:34801 -t 127.0.0.1:34802 --dry-run\nbalance -g 1.0 -p copy_sec -f 127.0.0.1:34802 -t 127.0.0.1:34804 --dry-run",
 			Flags:   balanceFlags, Run: runBalance, Changes: true, Related: []string{"shard lead", "cluster plan"},
 		}, {
-			Use: "propose", Short: "send one step of a proposal, as the Pegasus shell has it",
+			Use: "propose", Short: "send a single step that changes a partition's replicas (Pegasus shell syntax)",
 			Example: "propose -g 1.0 -p ADD_SECONDARY -t 127.0.0.1:34801 -n 127.0.0.1:34802 --dry-run\npropose -g 1.0 -p DOWNGRADE_TO_INACTIVE -t 127.0.0.1:34801 -n 127.0.0.1:34803 --dry-run",
 			Flags:   proposeFlags, Run: runPropose, Changes: true,
 		},
@@ -41,7 +41,8 @@ func partitionID(text string) (admin.PartitionID, error) {
 	t, err := strconv.ParseInt(table, 10, 32)
 	i, err2 := strconv.ParseInt(index, 10, 32)
 	if !ok || err != nil || err2 != nil || t < 0 || i < 0 {
-		return admin.PartitionID{}, cli.Usagef(fmt.Sprintf("%q is not a partition; it is written table.partition or table_id.partition, such as temp.7 or 2.7; ls shows the ids", text))
+		return admin.PartitionID{}, cli.Usagef(fmt.Sprintf(
+			"%q is not a partition; use table.partition or table_id.partition, such as temp.7 or 2.7; ls shows the ids", text))
 	}
 	return admin.PartitionID{Table: int32(t), Index: int32(i)}, nil
 }
@@ -78,7 +79,8 @@ func ReplicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admi
 			continue
 		}
 		if err == nil && int(id.Index) >= len(r.Partitions) {
-			err = cli.Usagef(fmt.Sprintf("table %s has %s, counted from 0", cli.Quoted(t.Name), plural.Count(len(r.Partitions), "partition")))
+			err = cli.Usagef(fmt.Sprintf("table %s has %s, numbered from 0", cli.Quoted(t.Name),
+				plural.Count(len(r.Partitions), "partition")))
 		}
 		if err != nil {
 			return t, admin.Partition{}, err
@@ -147,10 +149,10 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 }
 
 func balanceFlags(f *pflag.FlagSet) {
-	f.StringP("gpid", "g", "", "partition, table_id.index (required)")
+	f.StringP("gpid", "g", "", "partition, as table_id.index (required)")
 	f.StringP("type", "p", "", "move_pri, copy_pri or copy_sec (required)")
-	f.StringP("from", "f", "", "node it leaves (required)")
-	f.StringP("to", "t", "", "node it comes to (required)")
+	f.StringP("from", "f", "", "source node (required)")
+	f.StringP("to", "t", "", "destination node (required)")
 }
 
 // runBalance expands the three moves of the Pegasus shell into steps. move_pri passes the
@@ -179,11 +181,14 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		follows := slices.Contains(p.Followers, from)
 		switch {
 		case kind == "copy_sec" && !follows:
-			return nil, cli.Usagef(from + " has no follower of it; followers are " + strings.Join(p.Followers, ", "))
+			return nil,
+				cli.Usagef(from + " is not a follower of this partition; the followers are " + strings.Join(p.Followers, ", "))
 		case kind != "copy_sec" && p.Leader != from:
-			return nil, cli.Usagef(from + " does not lead it; the leader is " + p.Leader)
+			return nil, cli.Usagef(from + " is not the leader of this partition; the leader is " + p.Leader)
 		case kind == "move_pri" && !slices.Contains(p.Followers, to):
-			return nil, cli.Usagef(to + " has no replica of it to lead with, or one that has not caught up; followers are " + strings.Join(p.Followers, ", "))
+			return nil, cli.Usagef(to +
+				" has no up-to-date replica of this partition, so it cannot become the leader; the followers are " +
+				strings.Join(p.Followers, ", "))
 		}
 		return balanceSteps(kind, from, to), nil
 	})
@@ -209,11 +214,11 @@ var StepKinds = map[string]admin.StepKind{
 }
 
 func proposeFlags(f *pflag.FlagSet) {
-	f.BoolP("force", "f", false, "although other steps are under way")
-	f.StringP("gpid", "g", "", "partition, table_id.index (required)")
+	f.BoolP("force", "f", false, "send the step even if other steps are in progress")
+	f.StringP("gpid", "g", "", "partition, as table_id.index (required)")
 	f.StringP("type", "p", "", "ASSIGN_PRIMARY, UPGRADE_TO_PRIMARY, DOWNGRADE_TO_SECONDARY, ADD_SECONDARY, DOWNGRADE_TO_INACTIVE (required)")
-	f.StringP("target", "t", "", "node that carries it out (required)")
-	f.StringP("node", "n", "", "node that it is about (required)")
+	f.StringP("target", "t", "", "node that executes the step (required)")
+	f.StringP("node", "n", "", "node that the step applies to (required)")
 }
 
 // runPropose sends one step as it is given. Unlike runBalance it does not check the placement
@@ -229,7 +234,7 @@ func runPropose(ctx context.Context, c *cli.Run) error {
 	name := strings.TrimPrefix(c.FlagText("type"), "CT_")
 	kind, ok := StepKinds[name]
 	if !ok {
-		return cli.Usagef(fmt.Sprintf("--type is %q; help propose lists them", name))
+		return cli.Usagef(fmt.Sprintf("--type is %q; see help propose for the valid types", name))
 	}
 	step := admin.Step{Kind: kind, Target: c.FlagText("target"), Node: c.FlagText("node")}
 	p := cli.Plan{Act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}

@@ -40,16 +40,16 @@ func describeRepairs(s ops.RepairStatus) string {
 	if s.Unhealthy == 0 {
 		return s.Headline()
 	}
-	shards, servers := fmt.Sprintf("%d shards are not as they", s.Unhealthy), fmt.Sprintf("%d replica servers do", s.Refused)
+	shards, servers := fmt.Sprintf("%d shards are", s.Unhealthy), fmt.Sprintf("%d replica servers reject", s.Refused)
 	if s.Unhealthy == 1 {
-		shards = "1 shard is not as it"
+		shards = "1 shard is"
 	}
 	if s.Refused == 1 {
-		servers = "1 replica server does"
+		servers = "1 replica server rejects"
 	}
-	text := shards + " should be; the meta level is " + s.Level
+	text := shards + " unhealthy; the meta level is " + s.Level
 	if s.Refused > 0 {
-		text += "; " + servers + " not obey these metas, which comes first: `doctor` says why, and what to do"
+		text += "; " + servers + " these meta servers; fix that first: `doctor` shows the cause and what to do"
 	}
 	return text
 }

@@ -25,7 +25,8 @@ func ShardVerbs() []cli.Verb {
 			Example: "shard split temp.0 --dry-run\nshard split temp.0 4000 --dry-run",
 			Min:     1, Max: 2, Run: runShardSplit, Changes: true, Related: []string{"shard list", "job wait"},
 		}, {
-			Use: "shard lead <table.shard> <node>", Short: "move the leader of a shard to a node that has a replica",
+			Use:     "shard lead <table.shard> <node>",
+			Short:   "transfer the leadership of a shard to a node that has a replica of it",
 			Example: "shard lead 1.0 127.0.0.1:34802 --dry-run\nshard lead temp.0 127.0.0.1:34803 --dry-run",
 			Min:     2, Max: 2, Run: runLead, Changes: true, Related: []string{"shard list", "balance"},
 		}, {
@@ -33,11 +34,12 @@ func ShardVerbs() []cli.Verb {
 			Example: "shard add 1.0 127.0.0.1:34804 --dry-run\nshard add temp.0 127.0.0.1:34804 --dry-run",
 			Min:     2, Max: 2, Run: runAddReplica, Changes: true,
 		}, {
-			Use: "shard remove <table.shard> <node>", Short: "take the replica of a shard off a node",
+			Use: "shard remove <table.shard> <node>", Short: "remove a shard's replica from a node",
 			Example: "shard remove 1.0 127.0.0.1:34803 --dry-run\nshard remove temp.0 127.0.0.1:34801 --dry-run",
 			Min:     2, Max: 2, Run: runRemoveReplica, Changes: true,
 		}, {
-			Use: "shard recover <all|table|table.shard>", Short: "recover shards that have permanently lost their majority, or have stopped at a log entry; may lose writes",
+			Use:     "shard recover <all|table|table.shard>",
+			Short:   "recover shards that have permanently lost their quorum or are stuck at a log entry; may lose writes",
 			Example: "shard recover all --dry-run\nshard recover temp.0 --dry-run",
 			Min:     1, Max: 1, Run: runRecover, Changes: true, Related: []string{"ddd_diagnose", "cluster status"},
 		},
@@ -63,8 +65,9 @@ func runShards(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 func runShardSplit(ctx context.Context, c *cli.Run) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		s, err := a.Shard(ctx, c.Text(0))
-		radius := fmt.Sprintf("%s; writes to it pause for a moment", plural.Count(s.Partitions, "partition"))
-		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius, Unchecked: "whether it can be split there now"}, err
+		radius := fmt.Sprintf("%s; writes to the shard pause briefly", plural.Count(s.Partitions, "partition"))
+		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius,
+			Unchecked: "whether the shard can be split at that slot now"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)
