@@ -144,9 +144,9 @@ func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	p := cli.Plan{Act: "cancel " + c.Text(0), Object: object}
 	switch kind {
 	case admin.JobBulkLoad:
-		return cli.Usagef("to cancel a bulk load, run: bulk_load cancel " + object + " ends it")
+		return cli.Usagef("to cancel a bulk load, run: bulk_load cancel " + object)
 	case admin.JobIndex:
-		return cli.Usagef("to cancel an index build, run: index drop " + strings.Replace(object, "/", " ", 1) + " ends it")
+		return cli.Usagef("to cancel an index build, run: index drop " + strings.Replace(object, "/", " ", 1))
 	case admin.JobCompact:
 		return cli.Usagef("a compaction cannot be cancelled; run job wait " + c.Text(0) + " to wait until it finishes")
 	case admin.JobBackup:
