@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// JobVerbs show all that the cluster works at in the background, of whatever kind.
-// A job is named by its kind and its object: there is one of a kind at a time.
+// JobVerbs returns the commands that manage the cluster's background jobs of all kinds. A job is named by its
+// kind and its object, which is unique because an object has at most one job of each kind at a time.
 func JobVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -50,8 +50,8 @@ func showJobs(ctx context.Context, c *cli.Run, a *admin.Admin, jobs ...admin.Job
 	return c.Done(render.Summary{})
 }
 
-// onJob returns the run function of a verb whose argument names a job. That is kind:object, split at the
-// first colon, since the object may be host:port.
+// onJob returns the run function of a command whose argument is a job name of the form kind:object. The name
+// is split at the first colon, since the object may be host:port.
 func onJob(run func(ctx context.Context, c *cli.Run, kind, object string) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		kind, object, _ := strings.Cut(c.Text(0), ":")
@@ -88,7 +88,8 @@ func runJobShow(ctx context.Context, c *cli.Run, kind, object string) error {
 	})
 }
 
-// jobObject returns the object as job list names it, which for a drain is the advertised address of the node.
+// jobObject returns the name of a job's object as job list shows it. For a drain, that is the node's
+// advertised address.
 func jobObject(ctx context.Context, a *admin.Admin, kind, object string) (string, error) {
 	if kind != admin.JobDrain {
 		return object, nil
@@ -97,7 +98,7 @@ func jobObject(ctx context.Context, a *admin.Admin, kind, object string) (string
 	return node.Name, err
 }
 
-// noJob ends the result with the answer that there is no such job. It does not stop a script.
+// noJob reports that the job does not exist and sets the status ExitNotFound. This does not stop a script.
 func noJob(c *cli.Run) error {
 	c.Exit = cli.ExitNotFound
 	return c.Done(render.Summary{Code: cli.CodeNotFound, Text: "no job " + c.Text(0) + " is running"})
@@ -124,8 +125,8 @@ func runJobWait(ctx context.Context, c *cli.Run, kind, object string) error {
 	})
 }
 
-// awaitSplit ends the result with the slots of the shard. A split leaves no record, so if none is under
-// way, nothing more can be said.
+// awaitSplit waits for the split of a shard and prints the shard's slots. Finished splits leave no record, so
+// if no split is in progress it cannot report whether one has happened.
 func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) error {
 	s, ran, err := a.WaitSplit(ctx, name)
 	switch {
@@ -138,8 +139,8 @@ func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) er
 	return c.Done(cli.SummaryWith(c.Text(0)+" is done", "slots", s.Slots()))
 }
 
-// runJobCancel does not look for the job first: the meta servers decide whether it is too late. Bulk
-// loads have a verb of their own, because cancelling one may need --forced.
+// runJobCancel cancels a job. It does not look the job up first, because the meta servers decide whether it
+// can still be cancelled. Bulk loads have their own command, because cancelling one may need --forced.
 func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	p := cli.Plan{Act: "cancel " + c.Text(0), Object: object}
 	switch kind {

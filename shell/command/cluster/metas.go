@@ -13,7 +13,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// MetaVerbs ask the meta servers about the cluster, and change their group.
+// MetaVerbs returns the commands that show cluster events and versions, finalize an upgrade, and manage the
+// raft group of the meta servers.
 func MetaVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -48,7 +49,8 @@ func MetaVerbs() []cli.Verb {
 	}
 }
 
-// runVersions writes numbers and booleans as strings, because programs that read its JSON expect strings.
+// runVersions lists the version and release level of each server. It formats numbers and booleans as strings,
+// because programs that read its JSON output expect strings.
 func runVersions(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	versions, err := a.Versions(ctx)
 	if err != nil {
@@ -83,11 +85,13 @@ func runFinalize(ctx context.Context, c *cli.Run) error {
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.FinalizeUpgrade(ctx)) })
 }
 
-// recoverTimeout replaces the default timeout for a recovery, which has to wait for silent servers of both roles.
+// recoverTimeout is the default timeout of shard recovery. It is longer than usual because recovery must wait
+// for unresponsive meta and replica servers to time out.
 const recoverTimeout = 6 * cli.DefaultTimeout
 
-// runRecover sends shard.recover twice. Without the argument "yes" the meta servers only describe
-// what they would do, and that becomes the plan. In a dry run their refusal is shown as the answer.
+// runRecover sends shard.recover twice. The first call omits the argument "yes", so the meta servers only
+// describe what they would do, and that description becomes the plan. In a dry run, a refusal by the meta
+// servers is shown as the result rather than as an error.
 func runRecover(ctx context.Context, c *cli.Run) error {
 	if c.Session.Timeout == cli.DefaultTimeout {
 		c.Session.Timeout = recoverTimeout
@@ -110,7 +114,7 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 			text = withShardNames(ctx, c, a, text)
 		}
 		err = c.Message(text, err)
-		if refused, ok := errors.AsType[*admin.Refusal](err); ok { // for each shard on a line of its own
+		if refused, ok := errors.AsType[*admin.Refusal](err); ok { // the refusal has one line per shard
 			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
 			refused.Try = "run doctor to see what each shard is waiting for"
 		}
@@ -121,15 +125,17 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// withShardNames gives people the table's name in place of its id, in each line that begins with a shard.
+// withShardNames replaces the table id with the table name in each line of text that starts with a shard id.
+// Machine-readable output keeps the ids.
 func withShardNames(ctx context.Context, c *cli.Run, a *admin.Admin, text string) string {
 	return leadingShard.ReplaceAllStringFunc(text, c.ShardNames(ctx, a))
 }
 
 var leadingShard = regexp.MustCompile(`(?m)^\d+\.\d+\b`)
 
-// describeRecovery turns the servers' preview, which has a line for each shard and a closing one, into the parts of a
-// plan. People get the lines of several shards one by one, since they must read them all before they agree.
+// describeRecovery converts the meta servers' preview, which has one line per shard and a closing line, into
+// the radius and notes of a plan. For human-readable output, each of several shards gets its own note,
+// because the operator must read them all before confirming.
 func describeRecovery(preview string, people bool) (radius string, notes []string) {
 	for line := range strings.Lines(strings.TrimSpace(preview)) {
 		notes = append(notes, strings.Join(strings.Fields(line), " "))
@@ -143,7 +149,8 @@ func describeRecovery(preview string, people bool) (radius string, notes []strin
 	return "several shards have no leader", notes
 }
 
-// runAddMeta also prints the meta.servers that the new one must be started with: the present voters and itself.
+// runAddMeta adds a meta server to the raft group. It also prints the value of meta.servers with which the
+// new server must be started: the current voters and the new server itself.
 func runAddMeta(ctx context.Context, c *cli.Run) error {
 	return changeMetas(ctx, c, "add", dryRun{c}.addMeta, func(ctx context.Context, a *admin.Admin) (string, error) {
 		before := a.VotingMetas(ctx)

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// NodeVerbs returns the commands about nodes.
+// NodeVerbs returns the commands that manage replica servers and their disks.
 func NodeVerbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
@@ -70,8 +70,8 @@ func nodesFlags(f *pflag.FlagSet) {
 	f.BoolP("resolve_ip", "r", false, "ignored; accepted for compatibility with old scripts")
 }
 
-// runNodes asks only the meta servers unless details are wanted, so a hanging node does not delay
-// it.
+// runNodes lists the replica servers. Without -d it queries only the meta servers, so an unresponsive node
+// does not delay it.
 func runNodes(ctx context.Context, c *cli.Run) error {
 	status := c.FlagText("status")
 	if status == "dead" {
@@ -96,8 +96,8 @@ func runNodes(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// showNodes adds what each node reports about itself. For a dead or silent node the replica counts
-// come from the meta servers, and the other cells stay empty.
+// showNodes lists the nodes with the details that each node reports about itself. For a dead or unresponsive
+// node, the replica counts come from the meta servers and the other cells are empty.
 func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) error {
 	now, err := a.Snapshot(ctx, admin.Detail{Disks: true, Shards: true})
 	if err != nil {
@@ -107,7 +107,7 @@ func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) e
 	columns := render.Columns("node", "status", "replicas", "leaders", "followers", "data", "disk_free", "disk_total", "latency_ms", "version", "+error")
 	return nodeRows(ctx, c, a, now.Nodes, status, columns, func(n *ops.Node) []any {
 		if n.Replicas == nil && n.Err != nil || !n.Alive {
-			h := n.HeldIn(held) // all that is known of a server that does not tell
+			h := n.HeldIn(held) // fall back to the catalog's counts
 			return []any{h.Leaders + h.Followers, h.Leaders, h.Followers, nil, nil, nil, nil, nil, errorText(n.Err)}
 		}
 		var data int64
@@ -127,14 +127,14 @@ func errorText(err error) any {
 	return err.Error()
 }
 
-// nodeRows lists the nodes that have the status; more supplies the cells between status and zone.
-// The summary counts all nodes, whatever the filter.
+// nodeRows prints the nodes that have the given status. more returns the cells between the status and zone
+// columns. The summary counts all nodes, regardless of the status filter.
 func nodeRows(
 	ctx context.Context, c *cli.Run, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
-	zones, _ := a.Zones(ctx) // Apache Pegasus knows none
+	zones, _ := a.Zones(ctx) // Apache Pegasus has no zones
 	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
-		// Scripts read these formats by position, so they get the zone and the name only from --columns.
+		// Scripts read these formats by column position, so zone and name appear only if --columns requests them.
 		defer func(former []string) { p.View.Without = former }(p.View.Without)
 		p.View.Without = append(slices.Clone(p.View.Without), "zone", "name")
 	}
@@ -150,7 +150,7 @@ func nodeRows(
 		if status != "all" && status != state {
 			continue
 		}
-		if p := c.Session.Printer; !n.Alive && p.People() && p.Screen != nil { // scripts read Pegasus's word
+		if p := c.Session.Printer; !n.Alive && p.People() && p.Screen != nil { // scripts expect Pegasus's word "unalive"
 			state = "dead"
 		}
 		c.Row(slices.Concat([]any{n.Addr, state}, more(n), []any{cli.OrNil(zones[n.Advertised()]), n.Advertised()})...)
@@ -159,7 +159,8 @@ func nodeRows(
 		Text:   fmt.Sprintf("%s, %d alive", plural.Count(len(nodes), "node"), alive),
 		Fields: []render.Field{{Name: "total", Value: len(nodes)}, {Name: "alive", Value: alive}},
 	}
-	if drains, err := a.Drains(ctx); err == nil && len(drains) > 0 { // servers that do not know the question drain nothing
+	// servers that do not support this call have no drains
+	if drains, err := a.Drains(ctx); err == nil && len(drains) > 0 {
 		states := map[string]string{}
 		for _, d := range drains {
 			summary.Text += fmt.Sprintf(", drain of %s: %s", d.Object, d.State)
@@ -175,8 +176,8 @@ func drainFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until the drain has finished, and show progress")
 }
 
-// nodeChange runs a change to the node named by the first argument, with a plan that says how many
-// replicas it holds. If asking is set, an interactive user must confirm by typing the address.
+// nodeChange applies a change to the node named by the first argument. Its plan shows how many replicas the
+// node holds. If asking is set, an interactive user must confirm by typing the node's address.
 func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check nodeCheck, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		p := cli.Plan{Act: act + " " + c.Text(0)}
@@ -204,8 +205,8 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 	return c.ChangeFor(ctx, cli.JobWait, look, then)
 }
 
-// runDrain takes a node out of service until node resume, whatever becomes of the shell. With --wait a stuck
-// drain has status ExitNotFound and, unlike other unmet conditions, stops a script.
+// runDrain takes a node out of service until node resume is run, even if the shell exits. With --wait, a
+// stuck drain has the status ExitNotFound and, unlike other unmet conditions, stops a script.
 func runDrain(ctx context.Context, c *cli.Run) error {
 	node, act := c.Text(0), "move all replicas off"
 	if c.FlagOn("leaders") {
@@ -230,7 +231,7 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 				"quorum without it", cli.AsWord("drain:"+node))
 		}
 		summary := cli.SummaryWith(cli.Multiline(text), "message", text)
-		if errors.Is(err, admin.ErrStuck) { // who waited must not go on as if the node were empty
+		if errors.Is(err, admin.ErrStuck) { // a script must not continue as if the node were drained
 			sayStuck(c, node)
 			c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
 		}
@@ -238,21 +239,22 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// sayStuck tells a person what to do about a drain that cannot go on.
+// sayStuck prints advice for a drain that cannot make progress.
 func sayStuck(c *cli.Run, node string) {
 	c.Say("%s is stuck: no other active node can take its replicas. Add a node, or lower the replica count with "+
 		"table replicas. Before a restart, node drain --leaders is enough. To cancel the drain, run node resume", node)
 }
 
-// nodeVerb returns the run function of a change that takes only the node, and whose result is a report.
+// nodeVerb returns the run function of a command that changes the node named by its only argument and prints
+// the servers' reply.
 func nodeVerb(act string, asking bool, check nodeCheck, change func(*admin.Admin, context.Context, string) (string, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		return nodeChange(ctx, c, act, asking, check, func(ctx context.Context, a *admin.Admin) error { return c.Message(change(a, ctx, c.Text(0))) })
 	}
 }
 
-// runDrainStatus shows the text form of the reply. Each line ends with a state of admin.Drains,
-// or with "active". Unlike a wait, it succeeds even if a drain is stuck.
+// runDrainStatus prints the status of drains as text. Each line ends with one of the states of admin.Drains,
+// or with "active". Unlike waiting for a drain, it succeeds even if the drain is stuck.
 func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	drains, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, c.Texts(0)...)
 	if err != nil {
@@ -273,7 +275,8 @@ func diskFlags(f *pflag.FlagSet) {
 	f.Bool("shards", false, "show which disk holds each replica")
 }
 
-// runDisks leaves a node that does not answer out of the list of all, like a dead one.
+// runDisks lists the disks of one node or of all nodes. When listing all nodes, it omits those that are dead
+// or unresponsive.
 func runDisks(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	only, err := c.ArgumentOrFlag(0, "node")
 	if err != nil {

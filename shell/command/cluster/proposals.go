@@ -15,12 +15,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// A proposal is Pegasus's way to change a replica set: a list of steps for one partition. Arion
-// stores partitions in shards, so a proposal moves the whole shard that holds the partition.
-// Success means that the meta servers have accepted it, not that the move is complete.
+// In Pegasus, a replica set is changed by a proposal, which is a list of steps for one partition. Arion
+// stores partitions in shards, so a proposal moves the whole shard that holds the partition. Success means
+// that the meta servers have accepted the proposal, not that the move is complete.
 
-// ProposalVerbs are the Pegasus shell's words for changing where partitions live. The
-// meta servers carry a proposal out; at level lively the balancer may undo it.
+// ProposalVerbs returns the Pegasus shell's commands for moving partitions. The meta servers execute the
+// proposals. At the level lively, the balancer may undo them.
 func ProposalVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -35,7 +35,7 @@ func ProposalVerbs() []cli.Verb {
 	}
 }
 
-// partitionID reads 2.7: table id and partition.
+// partitionID parses a table id and a partition index separated by a dot, such as "2.7".
 func partitionID(text string) (admin.PartitionID, error) {
 	table, index, ok := strings.Cut(text, ".")
 	t, err := strconv.ParseInt(table, 10, 32)
@@ -47,7 +47,7 @@ func partitionID(text string) (admin.PartitionID, error) {
 	return admin.PartitionID{Table: int32(t), Index: int32(i)}, nil
 }
 
-// namedPartition reads 2.7 or temp.7.
+// namedPartition parses a partition that is given by table id, as in "2.7", or by table name, as in "temp.7".
 func namedPartition(ctx context.Context, a *admin.Admin, text string) (admin.PartitionID, error) {
 	id, err := partitionID(text)
 	dot := strings.LastIndexByte(text, '.')
@@ -62,13 +62,13 @@ func namedPartition(ctx context.Context, a *admin.Admin, text string) (admin.Par
 	return admin.PartitionID{Table: t.ID, Index: int32(index)}, err
 }
 
-// ReplicasOf finds the table and the present place of a partition.
+// ReplicasOf returns the table of the partition id and the current locations of the partition's replicas.
 func ReplicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admin.Table, admin.Partition, error) {
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	if err != nil {
 		return admin.Table{}, admin.Partition{}, err
 	}
-	// An id that no table has in the list may be that of its routes, after a doubling.
+	// After a table's partitions have been doubled, its routing id may differ from the id in the table list.
 	listed := slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id.Table })
 	for _, t := range tables {
 		if listed && t.ID != id.Table {
@@ -90,18 +90,18 @@ func ReplicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admi
 	return admin.Table{}, admin.Partition{}, cli.Usagef(fmt.Sprintf("there is no table with id %d; ls shows the ids", id.Table))
 }
 
-// location is where a partition or a shard lives, and what to call it.
+// location is the placement of a partition or shard, together with its name for use in messages.
 type location struct {
 	admin.Placement
-	subject string // "shard users.0"
+	subject string // for example "shard users.0"
 }
 
 func (l location) has(addr string) bool {
 	return l.Leader == addr || slices.Contains(l.Followers, addr)
 }
 
-// nodeAddr returns the address by which the location lists the node that an argument names: shards are listed by name,
-// and partitions by IP address. An argument that the location lists needs no lookup.
+// nodeAddr resolves the node argument typed to the form of address that l uses: shards list nodes by name,
+// and partitions by IP address. No lookup is needed if l already lists typed.
 func (l location) nodeAddr(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	if l.has(typed) {
 		return typed, nil
@@ -124,9 +124,9 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 
 const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
-// proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and
-// steps derives the proposal from its current placement. what is a format with one %s for its name.
-// The verb does not poll for the completion of the steps.
+// proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and steps
+// builds the proposal from its current placement. what is a format string for the plan, with one %s for the
+// name of the partition or shard. proposeSteps does not wait for the steps to complete.
 func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
 	var todo []admin.Step
@@ -155,9 +155,9 @@ func balanceFlags(f *pflag.FlagSet) {
 	f.StringP("to", "t", "", "destination node (required)")
 }
 
-// runBalance expands the three moves of the Pegasus shell into steps. move_pri passes the
-// leadership to a follower, copy_pri does so to a new replica, and copy_sec moves a follower,
-// adding the new replica before it removes the old.
+// runBalance expands the three kinds of move of the Pegasus shell into steps. move_pri transfers leadership
+// to a follower. copy_pri adds a replica and transfers leadership to it. copy_sec moves a follower, adding
+// the new replica before removing the old one.
 func runBalance(ctx context.Context, c *cli.Run) error {
 	if err := c.Need("gpid", "type", "from", "to"); err != nil {
 		return err
@@ -207,7 +207,7 @@ func balanceSteps(kind, from, to string) []admin.Step {
 	return move
 }
 
-// StepKinds maps Pegasus's proposal types to the steps they ask for.
+// StepKinds maps Pegasus's proposal types to the corresponding kinds of step.
 var StepKinds = map[string]admin.StepKind{
 	"ASSIGN_PRIMARY": admin.StepAssign, "UPGRADE_TO_PRIMARY": admin.StepLead, "DOWNGRADE_TO_SECONDARY": admin.StepUnlead,
 	"ADD_SECONDARY": admin.StepAdd, "ADD_SECONDARY_FOR_LB": admin.StepCopy, "DOWNGRADE_TO_INACTIVE": admin.StepRemove,
@@ -221,8 +221,8 @@ func proposeFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "node that the step applies to (required)")
 }
 
-// runPropose sends one step as it is given. Unlike runBalance it does not check the placement
-// first.
+// runPropose sends a single step exactly as specified. Unlike runBalance, it does not check the current
+// placement first.
 func runPropose(ctx context.Context, c *cli.Run) error {
 	if err := c.Need("gpid", "type", "target", "node"); err != nil {
 		return err
@@ -240,7 +240,7 @@ func runPropose(ctx context.Context, c *cli.Run) error {
 	p := cli.Plan{Act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		for _, typed := range []*string{&step.Target, &step.Node} {
-			if cli.IsNodeID(*typed) { // a proposal can carry only addresses, which the meta servers resolve
+			if cli.IsNodeID(*typed) { // proposals cannot carry node ids, only addresses
 				n, err := cli.FindNode(ctx, a, *typed)
 				if err != nil {
 					return err

@@ -35,7 +35,7 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return showReport(c, status, summary, []string{"shard", "trouble"}, rows)
 }
 
-// describeRepairs is the headline of a status for people.
+// describeRepairs returns a human-readable summary of the repair status.
 func describeRepairs(s ops.RepairStatus) string {
 	if s.Unhealthy == 0 {
 		return s.Headline()
@@ -68,14 +68,14 @@ func runPlan(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return showReport(c, plan, summary, []string{"what", "shard", "from", "to", "why"}, rows)
 }
 
-// report is a reply whose text has a headline, and a line for each shard below it.
+// report is a reply from the meta servers whose text consists of a headline followed by one line per shard.
 type report interface {
 	Headline() string
 	Text() string
 }
 
-// showReport shows the rows of a report, and a summary for people. Programs written for the first release
-// find the whole text of the report in the first row, and its headline in the summary.
+// showReport prints the rows of a report and a human-readable summary. For programs written against the first
+// release, it also puts the report's full text in the first row and its headline in the summary.
 func showReport(c *cli.Run, r report, summary string, columns []string, rows [][]any) error {
 	c.ColumnsWithFormer([]string{"message"}, columns...)
 	var whole any = strings.TrimSpace(r.Text())

@@ -12,8 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ShardVerbs are about how the data of a table is stored: shards are what moves, splits
-// and is lost together.
+// ShardVerbs returns the commands that list, split, move and recover shards.
 func ShardVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -46,8 +45,8 @@ func ShardVerbs() []cli.Verb {
 	}
 }
 
-// runShards lists the shards of the named table, or else of the current one. Only without either
-// does it list all.
+// runShards lists the shards of the named table, or else of the current table. If there is neither, it lists
+// the shards of all tables.
 func runShards(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	shards, err := a.Shards(ctx, c.Optional(0, c.Session.Table))
 	if err != nil {
@@ -71,15 +70,16 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)
-		if len(c.Args) > 1 && (err != nil || slot == 0) { // the word cancel, or a mistake that the meta servers explain
+		// either "cancel" or an invalid slot, which the meta servers report
+		if len(c.Args) > 1 && (err != nil || slot == 0) {
 			return c.Message(admin.Call(ctx, a, metacmd.ShardSplit, c.Texts(0)...))
 		}
 		return c.Message(a.SplitShard(ctx, c.Text(0), uint16(slot)))
 	})
 }
 
-// changeShard makes the run function of a verb that changes a shard on the node of its second argument.
-// what is a format with a %s for the shard.
+// changeShard returns the run function of a command whose arguments are a shard and a node. what is a format
+// string for the plan, with one %s for the shard.
 func changeShard(what string, change func(admin.Placement, string) ([]admin.Step, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		var node string
