@@ -53,9 +53,10 @@ func runBundle(ctx context.Context, c *cli.Run) error {
 	if err = errors.Join(err, b.out.Close(), zipped.Close(), durable.Commit(file, path)); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	text := fmt.Sprintf("%s in %s; it shows names of tables, servers and users, no records", plural.Count(b.files, "file"), path)
+	text := fmt.Sprintf("%s in %s; the bundle contains the names of tables, servers and users, but no records",
+		plural.Count(b.files, "file"), path)
 	if b.missing > 0 {
-		text += fmt.Sprintf("; %d could not be collected, and the bundle says why", b.missing)
+		text += fmt.Sprintf("; %d could not be collected, and contain the error instead", b.missing)
 	}
 	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "file", Value: path}, {Name: "files", Value: b.files}, {Name: "missing", Value: b.missing}}})
 }

@@ -19,15 +19,17 @@ import (
 func DiagnosisVerbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
-			Use: "doctor", Short: "look for what is wrong: each finding with severity, evidence and the next command",
+			Use:     "doctor",
+			Short:   "check the cluster for problems, and show the severity, evidence and suggested next command for each",
 			Example: "doctor\ndoctor -o json\ndoctor --like critical",
 			Flags:   doctorFlags, Run: runDoctor, Related: []string{"cluster status", "node list", "top"},
 		}, {
-			Use: "debug bundle [file]", Short: "gather what helps to find a fault into one file: states, settings, metrics and profiles, no records",
+			Use:     "debug bundle [file]",
+			Short:   "collect diagnostics into one file: status, settings, metrics and profiles, but no records",
 			Example: "debug bundle\ndebug bundle /tmp/arion.tar.gz",
 			Max:     1, Run: runBundle, Related: []string{"doctor"},
 		}, {
-			Use: "detect_hotkey", Short: "find the hash key of a partition that is used most",
+			Use: "detect_hotkey", Short: "find the most frequently accessed hash key of a partition",
 			Example: "detect_hotkey -a 1 -p 0 -t read -c start -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c query -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c stop -d 127.0.0.1:34801",
 			Flags:   hotkeyFlags, Run: runHotkey, Related: []string{"top", "table stat"},
 		}, {
@@ -43,7 +45,7 @@ func hotkeyFlags(f *pflag.FlagSet) {
 	f.Int32P("partition_index", "p", 0, "partition (required)")
 	f.StringP("hotkey_type", "t", "read", "read or write")
 	f.StringP("detect_action", "c", "query", "start, stop or query")
-	f.StringP("address", "d", "", "node to ask; default: the leader of the partition")
+	f.StringP("address", "d", "", "node to query; default: the leader of the partition")
 }
 
 // runHotkey drives Pegasus's hot key detection: start, query, stop. The verb hot_keys needs no such
@@ -58,7 +60,7 @@ func runHotkey(ctx context.Context, c *cli.Run) error {
 	kind, action := c.FlagText("hotkey_type"), c.FlagText("detect_action")
 	what, ok := map[string]admin.HotkeyAction{"start": admin.HotkeyStart, "stop": admin.HotkeyStop, "query": admin.HotkeyQuery}[action]
 	if !ok || kind != "read" && kind != "write" {
-		return cli.Usagef("--detect_action is start, stop or query; --hotkey_type is read or write")
+		return cli.Usagef("--detect_action must be start, stop or query, and --hotkey_type must be read or write")
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		addr := c.FlagText("address")
@@ -87,18 +89,18 @@ func hotkeySaid(c *cli.Run, id admin.PartitionID, kind, action, addr, key string
 	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
 	switch action {
 	case "start":
-		s.Text = "detection started; ask with: " + again + "query"
+		s.Text = "detection started; get the result with: " + again + "query"
 	case "stop":
 		s.Text = "detection stopped"
 	default:
-		s.Text = "hot " + kind + " key: " + key + "\nend with: " + again + "stop"
+		s.Text = "hot " + kind + " key: " + key + "\nstop detection with: " + again + "stop"
 		s.Fields = append(s.Fields, render.Field{Name: "hot_key", Value: key})
 	}
 	return c.Done(s)
 }
 
 func diagnoseFlags(f *pflag.FlagSet) {
-	f.StringP("gpid", "g", "", "only this table or shard, table_id or table_id.number")
+	f.StringP("gpid", "g", "", "only this table or shard, as table_id or table_id.number")
 }
 
 // runDiagnose lists the shards that cannot elect a leader. The call is Pegasus's and names

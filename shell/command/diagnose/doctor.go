@@ -15,7 +15,7 @@ import (
 )
 
 func doctorFlags(f *pflag.FlagSet) {
-	f.Duration("watch_for", time.Second, "how long to watch for hot shards and slow disks; 0 = do not")
+	f.Duration("watch_for", time.Second, "how long to sample for hot shards and slow disks; 0 skips these checks")
 }
 
 // runDoctor takes two snapshots and shows their findings. Each snapshot may wait admin.ProbeTimeout

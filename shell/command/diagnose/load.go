@@ -20,23 +20,26 @@ import (
 func LoadVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "table rates [table[.shard]]", Short: "show reads and writes per second of tables, or of the shards of one",
+			Use:     "table rates [table[.shard]]",
+			Short:   "show the reads and writes per second of each table, or of each shard of one table",
 			Example: "table rates\ntable rates temp --sort -writes",
 			Max:     1, Run: runRates, Related: []string{"table stat", "hot_keys", "top"},
 		}, {
-			Use: "hot_keys [table[.shard]]", Short: "show the hash keys used most in the last seconds",
+			Use: "hot_keys [table[.shard]]", Short: "show the most frequently accessed hash keys of the last few seconds",
 			Example: "hot_keys\nhot_keys temp --like write\nhot_keys temp.1",
 			Max:     1, Run: runHotKeys, Related: []string{"detect_hotkey", "table rates"},
 		}, {
-			Use: "hot_clients [table[.shard]]", Short: "show the machines that sent most requests in the last seconds",
+			Use:     "hot_clients [table[.shard]]",
+			Short:   "show the client machines that sent the most requests in the last few seconds",
 			Example: "hot_clients\nhot_clients temp.1",
 			Max:     1, Run: runHotClients, Related: []string{"hot_keys", "slow_log"},
 		}, {
-			Use: "hot_queries [table]", Short: "rank the kinds of query by their total cost",
+			Use: "hot_queries [table]", Short: "rank query patterns by their total cost",
 			Example: "hot_queries\nhot_queries temp --during 1s",
 			Max:     1, Flags: hotQueriesFlags, Run: runHotQueries, Related: []string{"slow_log", "index list", "doctor"},
 		}, {
-			Use: "slow_log [table[.shard]]", Short: "show the last slow requests, newest first, with their hash keys and where the time went",
+			Use:     "slow_log [table[.shard]]",
+			Short:   "show recent slow requests, newest first, with their hash keys and the time spent in each stage",
 			Example: "slow_log\nslow_log temp --like put\nslow_log temp.1 --sort -took_ms",
 			Max:     1, Run: runSlowLog, Related: []string{"envs set", "hot_keys", "doctor"},
 		},

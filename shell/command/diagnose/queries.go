@@ -13,7 +13,8 @@ import (
 )
 
 func hotQueriesFlags(f *pflag.FlagSet) {
-	f.Duration("during", 0, "wait this long, and count only the queries in between; default: since the servers started")
+	f.Duration("during", 0,
+		"sample for this long, and count only the queries in that period; default: all since the servers started")
 }
 
 func runHotQueries(ctx context.Context, c *cli.Run) error {

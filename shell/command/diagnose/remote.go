@@ -26,7 +26,8 @@ import (
 func remoteVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "remote_command <command> [argument ...]", Short: "run a text command on servers; help lists what they know",
+			Use:     "remote_command <command> [argument ...]",
+			Short:   "run a text command on servers; the text command help lists the available ones",
 			Example: "remote_command -t replica-server help\nremote_command -t meta-server repair.status\nremote_command -t all server-stat",
 			Aliases: []string{"remote", "remote_command meta", "remote_command replica"},
 			Min:     1, Max: cli.Unlimited, Flags: remoteFlags, Run: cli.Inspect(runRemote),
@@ -36,15 +37,15 @@ func remoteVerbs() []cli.Verb {
 			Example: "server_info\nserver_info -t meta-server",
 			Flags:   remoteFlags, Run: remoteOf("server-info"),
 		}, {
-			Use: "server_stat", Short: "show a short status of servers",
+			Use: "server_stat", Short: "show a brief status of each server",
 			Example: "server_stat\nserver_stat -t replica-server",
 			Flags:   remoteFlags, Run: remoteOf("server-stat"),
 		}, {
-			Use: "flush_log", Short: "ask replica servers to write out their log files",
+			Use: "flush_log", Short: "flush the log files of replica servers",
 			Example: "flush_log\nflush_log -l 127.0.0.1:34801",
 			Flags:   flushFlags, Run: remoteOf("flush-log"),
 		}, {
-			Use: "server_config", Short: "show the settings in force of servers",
+			Use: "server_config", Short: "show the effective settings of servers",
 			Example: "server_config -t meta-server\nserver_config -t replica-server -o jsonl",
 			Aliases: []string{"server_config meta", "server_config replica"}, Flags: remoteFlags, Run: remoteOf("config-dump"),
 		},
@@ -53,10 +54,10 @@ func remoteVerbs() []cli.Verb {
 
 func remoteFlags(f *pflag.FlagSet) {
 	f.StringP("node_type", "t", "all", "all, meta-server or replica-server")
-	f.StringP("node_list", "l", "", "only these servers, host:port, separated by commas")
-	f.StringP("node", "n", "", "only this server, as admin-cli has it")
-	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
-	f.IntP("sample_interval_ms", "i", 0, "accepted for old scripts")
+	f.StringP("node_list", "l", "", "only these servers, as a comma-separated list of host:port")
+	f.StringP("node", "n", "", "only this server (for compatibility with admin-cli)")
+	f.BoolP("resolve_ip", "r", false, "ignored; accepted for compatibility with old scripts")
+	f.IntP("sample_interval_ms", "i", 0, "ignored; accepted for compatibility with old scripts")
 }
 
 // flushFlags: meta servers hold no log back, so they know no such command.
@@ -111,7 +112,7 @@ func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 		}
 		for addr := range strings.SplitSeq(c.FlagText(flag), ",") {
 			if addr = strings.TrimSpace(addr); addr == "" {
-				return nil, cli.Usagef("--" + flag + " has an empty address; to ask all servers, leave the flag out")
+				return nil, cli.Usagef("--" + flag + " contains an empty address; to query all servers, omit the flag")
 			}
 			list = append(list, server{userSpecified, addr})
 		}

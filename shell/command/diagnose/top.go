@@ -18,8 +18,8 @@ import (
 )
 
 func topFlags(f *pflag.FlagSet) {
-	f.DurationP("interval", "i", 2*time.Second, "time between two updates")
-	f.IntP("times", "n", 0, "end after so many pages; 0 = at q or Ctrl-C")
+	f.DurationP("interval", "i", 2*time.Second, "time between updates")
+	f.IntP("times", "n", 0, "exit after this many updates; 0 = run until q or Ctrl-C")
 }
 
 // runTop takes a snapshot after every interval and shows the difference from the one before, so the
@@ -28,7 +28,7 @@ func topFlags(f *pflag.FlagSet) {
 func runTop(ctx context.Context, c *cli.Run) error {
 	every := c.FlagDuration("interval")
 	if every < 100*time.Millisecond {
-		return cli.Usagef("--interval is below 100ms")
+		return cli.Usagef("--interval must be at least 100ms")
 	}
 	before, err := takeLook(ctx, c)
 	if err != nil {
@@ -104,7 +104,7 @@ func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text str
 			alive++
 		}
 	}
-	return fmt.Sprintf("arion top    %s    %d of %s alive, %s    q or Ctrl-C ends",
+	return fmt.Sprintf("arion top    %s    %d of %s alive, %s    q or Ctrl-C quits",
 		after.At.Format(time.TimeOnly), alive, plural.Count(len(after.Nodes), "node"), plural.Count(len(after.Tables), "table")), out.String()
 }
 

@@ -20,11 +20,12 @@ import (
 func LiveVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "watch <interval> <command> [argument ...]", Short: "repeat a command and mark what has changed, until you press q",
+			Use:     "watch <interval> <command> [argument ...]",
+			Short:   "repeat a command and highlight the changes, until you press q",
 			Example: "watch 2s table stat -n 1\nwatch 500ms cluster status -n 2\nwatch 1s get user1 visits -n 1",
 			Min:     2, Max: cli.Unlimited, Flags: watchFlags, Run: runWatch, Related: []string{"top"},
 		}, {
-			Use: "top", Short: "a live page of nodes and tables with rates and latencies; q ends it",
+			Use: "top", Short: "show a live view of nodes and tables with rates and latencies; press q to quit",
 			Example: "top\ntop -i 5s\ntop -n 1",
 			Flags:   topFlags, Run: runTop, Related: []string{"table stat", "node list", "watch"},
 		},
@@ -51,7 +52,7 @@ func runWatch(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef("watch cannot run inside watch")
 	}
 	if texts := parse.Texts(words); cli.Changes(texts) {
-		return cli.Usagef("watch runs only commands that change nothing; " + cli.Quoted(cli.Name(texts)) + " administers")
+		return cli.Usagef("watch runs only read-only commands, but " + cli.Quoted(cli.Name(texts)) + " makes changes")
 	}
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()
@@ -73,7 +74,7 @@ func runWatch(ctx context.Context, c *cli.Run) error {
 func watched(args []string) (words []parse.Word, times int, err error) {
 	if n := len(args); n > 2 && args[n-2] == "-n" {
 		if _, err := fmt.Sscanf(args[n-1], "%d", &times); err != nil || times < 1 {
-			return nil, 0, cli.Usagef("-n takes the number of times")
+			return nil, 0, cli.Usagef("-n must be a positive number of times to run the command")
 		}
 		args = args[:n-2]
 	}

@@ -28,6 +28,6 @@ func explainEvidence(evidence string) string {
 	if !strings.Contains(evidence, "DAMAGED says") {
 		return evidence
 	}
-	const staysClosed = "a replica with a DAMAGED file does not open again by itself"
+	const staysClosed = "a replica with a DAMAGED file is not reopened automatically"
 	return strings.NewReplacer(ops.Reopens, staysClosed+"; only "+ops.Reopens, "\n", "").Replace(evidence)
 }
