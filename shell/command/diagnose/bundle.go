@@ -21,7 +21,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// What a bundle holds: the output of these commands, and these pages of every server. None shows keys, values or secrets.
+// A debug bundle contains the output of these commands and these HTTP pages from every server. None of them
+// reveals keys, values or secrets.
 var (
 	bundled = []string{
 		"cluster status", "cluster info", "doctor", "node list -d", "cluster metas", "cluster settings", "table list", "table stat", "job list", "ddd_diagnose",
@@ -34,12 +35,12 @@ var (
 	}
 )
 
-// maxBundledPage bounds what a server may send.
+// maxBundledPage is the maximum number of bytes read from one HTTP page.
 const maxBundledPage = 64 << 20
 
-// runBundle writes a support archive that only its owner can read. It never overwrites a file, and
-// removes an archive that it could not finish. There is no overall timeout: each command and page
-// has its own.
+// runBundle writes a support archive that only the file's owner can read. It never overwrites an existing
+// file, and removes the archive if it cannot be completed. There is no overall timeout; each command and HTTP
+// page has its own.
 func runBundle(ctx context.Context, c *cli.Run) error {
 	path := c.Optional(0, "arion-debug-"+time.Now().UTC().Format("20060102-150405")+".tar.gz")
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -61,7 +62,7 @@ func runBundle(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "file", Value: path}, {Name: "files", Value: b.files}, {Name: "missing", Value: b.missing}}})
 }
 
-// bundle is the archive that is being written.
+// bundle is a support archive that is being written.
 type bundle struct {
 	c              *cli.Run
 	out            *tar.Writer
@@ -79,7 +80,7 @@ func (b *bundle) fill(ctx context.Context, a *admin.Admin) error {
 		}
 	}
 	servers := a.MetaServers(ctx)
-	nodes, _ := a.ListNodes(ctx) // cluster/node_list.txt has the reason
+	nodes, _ := a.ListNodes(ctx) // the error is already in the bundle's node list output
 	for _, n := range nodes {
 		servers = append(servers, n.Addr)
 	}
@@ -97,8 +98,8 @@ func (b *bundle) fill(ctx context.Context, a *admin.Admin) error {
 	return ctx.Err()
 }
 
-// output runs a command in a session of its own and returns what it printed. The user's output
-// format and current table thus have no effect on the bundle.
+// output runs a command line in a separate session and returns its output, so that the user's output format
+// and current table do not affect the bundle.
 func (b *bundle) output(ctx context.Context, line string) (text []byte, ok bool) {
 	from := b.c.Session
 	var out bytes.Buffer
@@ -130,7 +131,8 @@ func (b *bundle) page(ctx context.Context, a *admin.Admin, addr, path string) ([
 	return body, err
 }
 
-// add writes one file. If ok is false, body explains a failure and the file counts as missing.
+// add writes one file to the archive. If ok is false, body is an error message and the file is counted as
+// missing.
 func (b *bundle) add(name string, body []byte, ok bool) error {
 	if b.files++; !ok {
 		b.missing++

@@ -48,13 +48,13 @@ func hotkeyFlags(f *pflag.FlagSet) {
 	f.StringP("address", "d", "", "node to query; default: the leader of the partition")
 }
 
-// runHotkey drives Pegasus's hot key detection: start, query, stop. The verb hot_keys needs no such
-// steps.
+// runHotkey starts, queries or stops Pegasus-style hot key detection. The hot_keys command shows hot keys
+// without these steps.
 func runHotkey(ctx context.Context, c *cli.Run) error {
 	if err := c.Need("app_id", "partition_index"); err != nil {
 		return err
 	}
-	table, _ := c.Flags.GetInt32("app_id") // parsed by pflag
+	table, _ := c.Flags.GetInt32("app_id") // pflag has already validated the flag
 	index, _ := c.Flags.GetInt32("partition_index")
 	id := admin.PartitionID{Table: table, Index: index}
 	kind, action := c.FlagText("hotkey_type"), c.FlagText("detect_action")
@@ -82,8 +82,8 @@ func runHotkey(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// hotkeySaid prints the result with the next command to run. That command names the node, because a
-// detection stays where it was started even if the leader moves.
+// hotkeySaid prints the result of detect_hotkey and suggests the next command. That command names the node
+// explicitly, because detection keeps running on the node where it was started even if the leader moves.
 func hotkeySaid(c *cli.Run, id admin.PartitionID, kind, action, addr, key string) error {
 	s := render.Summary{Fields: []render.Field{{Name: "partition_id", Value: fmt.Sprintf("%d.%d", id.Table, id.Index)}, {Name: "hotkey_type", Value: kind}}}
 	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
@@ -103,15 +103,15 @@ func diagnoseFlags(f *pflag.FlagSet) {
 	f.StringP("gpid", "g", "", "only this table or shard, as table_id or table_id.number")
 }
 
-// runDiagnose lists the shards that cannot elect a leader. The call is Pegasus's and names
-// partitions, which are translated to shards here.
+// runDiagnose lists the shards that cannot elect a leader. It uses a Pegasus call that reports partitions,
+// and translates them to shards.
 func runDiagnose(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	only := c.FlagText("gpid")
 	found, err := a.Diagnose(ctx)
 	if err != nil {
 		return err
 	}
-	shards, _ := a.Shards(ctx, "") // without them partitions count as shards
+	shards, _ := a.Shards(ctx, "") // on error, each partition is treated as a shard
 	c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
 	stuck, named := 0, c.ShardNames(ctx, a)
 	for _, s := range found {

@@ -1,2 +1,2 @@
-// Package diagnose has the commands that look for faults and watch the load.
+// Package diagnose implements the shell commands that diagnose problems and monitor load.
 package diagnose

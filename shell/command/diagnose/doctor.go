@@ -18,8 +18,9 @@ func doctorFlags(f *pflag.FlagSet) {
 	f.Duration("watch_for", time.Second, "how long to sample for hot shards and slow disks; 0 skips these checks")
 }
 
-// runDoctor takes two snapshots and shows their findings. Each snapshot may wait admin.ProbeTimeout
-// for a silent meta server and again for a silent node, so four of those are added to the timeout.
+// runDoctor takes two snapshots of the cluster and shows the resulting findings. Each snapshot may wait
+// admin.ProbeTimeout for an unresponsive meta server and again for an unresponsive node, so the timeout is
+// extended by four probe timeouts.
 func runDoctor(ctx context.Context, c *cli.Run) error {
 	watch := c.FlagDuration("watch_for")
 	return c.AdministerFor(ctx, c.Session.Timeout+watch+4*admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
@@ -31,8 +32,8 @@ func runDoctor(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// ShowFindings ends the result. Only a critical finding changes the exit status, so that monitoring
-// can page on it.
+// ShowFindings prints the findings and a summary. Only a critical finding causes a non-zero exit status, so
+// that monitoring can alert on the status.
 func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
 	c.Open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// LoadVerbs show what the nodes measure themselves, all the time.
+// LoadVerbs returns the commands that show the load statistics that the nodes collect continuously.
 func LoadVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -46,9 +46,9 @@ func LoadVerbs() []cli.Verb {
 	}
 }
 
-// chosenShards returns a predicate on shard names such as "2.7" that selects the table or shard named by
-// the first argument, or everything if there is none. The shell filters because replica servers
-// accept only IDs and reject those of which they have no replica.
+// chosenShards returns a predicate on shard names, such as "2.7", that matches the table or shard named by
+// the first argument, or every shard if there is no argument. The shell does the filtering because replica
+// servers accept only ids, and reject the id of a shard that they do not host.
 func chosenShards(ctx context.Context, c *cli.Run, a *admin.Admin) (func(shard string) bool, error) {
 	if len(c.Args) == 0 {
 		return func(string) bool { return true }, nil
@@ -64,8 +64,8 @@ func chosenShards(ctx context.Context, c *cli.Run, a *admin.Admin) (func(shard s
 	return func(shard string) bool { return shard == s.Name }, err
 }
 
-// gather returns the items of fetch whose shard the first argument chooses. shardOf points to the shard
-// of an item, which is given the name that people type.
+// gather calls fetch and returns the items that belong to the shards selected by the first argument. shardOf
+// returns a pointer to an item's shard field, which gather rewrites to the display name, such as "users.7".
 func gather[T any](ctx context.Context, c *cli.Run, fetch func(*admin.Admin, context.Context) ([]T, error), shardOf func(*T) *string) (all []T, err error) {
 	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := chosenShards(ctx, c, a)
@@ -85,8 +85,8 @@ func gather[T any](ctx context.Context, c *cli.Run, fetch func(*admin.Admin, con
 	return all, err
 }
 
-// runRates shows the busiest tables or shards first. Only leaders count, so that a shard has one
-// row and not one for each replica.
+// runRates shows request rates, with the busiest tables or shards first. It counts only leaders, so that each
+// shard has one row rather than one per replica.
 func runRates(ctx context.Context, c *cli.Run) error {
 	all, err := gather(ctx, c, (*admin.Admin).Traffic, func(x *admin.Traffic) *string { return &x.Shard })
 	if err != nil {
@@ -104,8 +104,8 @@ func runRates(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// runHotKeys sorts by the number of requests rather than by the share, so that the only key of a
-// quiet shard does not come first.
+// runHotKeys lists the hot keys. It sorts them by request count rather than by share, so that the only active
+// key of a quiet shard does not come first.
 func runHotKeys(ctx context.Context, c *cli.Run) error {
 	all, err := gather(ctx, c, (*admin.Admin).HotKeys, func(x *admin.HotKey) *string { return &x.Shard })
 	if err != nil {
@@ -119,8 +119,8 @@ func runHotKeys(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// shownKey hides a key if the session may not see records. That happens before the row is built, so
-// that --like and --sort cannot reveal it either.
+// shownKey returns key, or a placeholder if the session may not see records. It is applied before the row is
+// built, so that --like and --sort cannot reveal the key either.
 func shownKey(c *cli.Run, key string) string {
 	if c.Session.HideKeys {
 		return "(hidden)"
@@ -141,8 +141,8 @@ func runHotClients(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// runSlowLog merges the slow requests of all nodes, newest first. Each node stamps them with its
-// own clock, so the order across nodes is only as exact as their clocks.
+// runSlowLog merges the slow requests of all nodes, newest first. Each node timestamps requests with its own
+// clock, so the order across nodes is subject to clock skew.
 func runSlowLog(ctx context.Context, c *cli.Run) error {
 	all, err := gather(ctx, c, (*admin.Admin).SlowRequests, func(x *admin.SlowRequest) *string { return &x.Shard })
 	if err != nil {

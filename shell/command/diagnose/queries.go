@@ -39,7 +39,8 @@ func runHotQueries(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// chosenTables returns the name of the table of the first argument, or of all tables, by their ids.
+// chosenTables returns a map from table id to name for the table named by the first argument, or for all
+// tables if there is no argument.
 func chosenTables(ctx context.Context, c *cli.Run) (map[int32]string, error) {
 	names := map[int32]string{}
 	return names, c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {

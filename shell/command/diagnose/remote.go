@@ -18,11 +18,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// A text command is a name with string arguments, answered by a string: a sentence, a table or
-// JSON. The verbs here send it to many servers and show each answer. The shell does not know what
-// the command does, so there is no plan or confirmation; the servers check rights.
+// A text command consists of a name and string arguments, and its reply is a string that contains a message,
+// a table or JSON. The commands in this file send a text command to several servers and show each reply. The
+// shell cannot determine what a text command does, so there is no plan or confirmation. The servers check the
+// caller's rights.
 
-// remoteVerbs run text commands on servers.
+// remoteVerbs returns the commands that run text commands on servers.
 func remoteVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -60,38 +61,42 @@ func remoteFlags(f *pflag.FlagSet) {
 	f.IntP("sample_interval_ms", "i", 0, "ignored; accepted for compatibility with old scripts")
 }
 
-// flushFlags: meta servers hold no log back, so they know no such command.
+// flushFlags is like remoteFlags, but defaults to replica servers only. Meta servers do not buffer their
+// logs, and have no flush-log command.
 func flushFlags(f *pflag.FlagSet) {
 	remoteFlags(f)
 	f.Lookup("node_type").DefValue = "replica-server"
-	_ = f.Lookup("node_type").Value.Set("replica-server") // a text takes any value
+	_ = f.Lookup("node_type").Value.Set("replica-server") // setting a string flag cannot fail
 }
 
-// server is an address with its role.
+// server is the address and role of a target of a text command.
 type server struct{ role, addr string }
 
-// userSpecified is the role of a server whose address the user has given.
+// userSpecified is the role shown for a server whose address was given on the command line.
 const userSpecified = "user-specified"
 
-// isListed reports whether the cluster may count addr as one of its own. The user then means that cluster's server,
-// and not another one that has taken over the address.
+// isListed reports whether addr is a member of the session's cluster, and assumes so if the meta servers
+// cannot be queried. For a member's address, the user means that member and not another cluster's server that
+// has taken over the address.
 func isListed(ctx context.Context, a *admin.Admin, addr string) bool {
 	nodes, err := a.NamedNodes(ctx)
 	isNode := slices.ContainsFunc(nodes, func(n admin.NamedNode) bool { return n.Has(addr) })
 	return err != nil || isNode || slices.Contains(a.MetaServers(ctx), addr)
 }
 
-// otherAddress returns the address of the node that typed names, if failure says that typed itself is nothing that this
-// machine can dial. Typed addresses are tried first, because they must work without the meta servers.
+// otherAddress asks the meta servers for the address of the node typed, if failure shows that typed cannot be
+// dialled directly because it is a node id or an unresolvable host name. It reports whether it found a
+// different address. Callers try the typed address first, because that must work without the meta servers.
 func otherAddress(ctx context.Context, a *admin.Admin, typed string, failure error) (string, bool) {
 	if !errors.As(failure, new(*net.DNSError)) && (failure == nil || !cli.IsNodeID(typed)) {
 		return "", false
 	}
-	node, _ := cli.FindNode(ctx, a, typed) // without an answer, the first failure stands
+	node, _ := cli.FindNode(ctx, a, typed) // if the lookup fails, the caller reports the original failure
 	return node.Target(), node.Target() != typed
 }
 
-// askOtherCluster runs a command on a server that the session's client refuses, such as one whose catalog was lost.
+// askOtherCluster runs a text command on a server that the session's client rejects as belonging to another
+// cluster, such as a server that has lost its catalog.
 func askOtherCluster(ctx context.Context, c *cli.Run, addr, command string, args []string) (string, error) {
 	c.PrintWarnings([]string{addr + " belongs to another cluster"})
 	other, err := c.Session.Open(ctx, []string{addr}, c.Session.Proof)
@@ -102,8 +107,9 @@ func askOtherCluster(ctx context.Context, c *cli.Run, addr, command string, args
 	return admin.New(other).Command(ctx, addr, command, args...)
 }
 
-// chosenServers lists the servers that the flags choose. Addresses that are given win over --node_type,
-// and are not checked against the cluster, so a server that has not joined can be asked.
+// chosenServers returns the servers selected by the flags. Explicit addresses take precedence over
+// --node_type. They are not checked against the cluster's members, so that a server that has not joined yet
+// can be queried.
 func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, error) {
 	var list []server
 	for _, flag := range []string{"node_list", "node"} {
@@ -123,11 +129,12 @@ func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 	return serversByRole(ctx, c, a)
 }
 
-// serversByRole includes dead nodes, so that a command for all servers is seen to have missed them.
+// serversByRole returns the servers selected by --node_type. It includes dead nodes, so that the output shows
+// which servers a command did not reach.
 func serversByRole(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, error) {
 	kind := c.FlagText("node_type")
 	for word, role := range map[string]string{" meta": "meta-server", " replica": "replica-server"} {
-		if strings.HasSuffix(c.Called, word) { // as admin-cli has it
+		if strings.HasSuffix(c.Called, word) { // admin-cli's syntax
 			kind = role
 		}
 	}
@@ -146,7 +153,7 @@ func serversByRole(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 			list = append(list, server{"replica-server", n.Addr})
 		}
 	}
-	if list == nil && kind != "replica-server" { // a cluster may have none yet
+	if list == nil && kind != "replica-server" { // a cluster may have no replica servers yet
 		return nil, cli.Usagef(fmt.Sprintf("--node_type is %q; the choices are all, meta-server and replica-server", kind))
 	}
 	return list, nil
@@ -162,11 +169,12 @@ func runRemote(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return runOnServers(ctx, c, a, c.Text(0), c.Texts(1))
 }
 
-// runOnServers prints one row for each chosen server. If any of them fails, the other answers are still
-// shown and the status is ExitFailed.
+// runOnServers runs a text command on the selected servers and prints one row per server. If any server
+// fails, the other replies are still shown and the status is ExitFailed.
 func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command string, args []string) error {
 	columns := render.Columns("node", "role", "acked", "message")
-	if err := c.Session.Printer.CheckView(columns); err != nil { // the command may change something
+	// validate first, because the command may have side effects
+	if err := c.Session.Printer.CheckView(columns); err != nil {
 		return err
 	}
 	servers, err := chosenServers(ctx, c, a)

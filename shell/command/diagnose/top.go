@@ -22,9 +22,9 @@ func topFlags(f *pflag.FlagSet) {
 	f.IntP("times", "n", 0, "exit after this many updates; 0 = run until q or Ctrl-C")
 }
 
-// runTop takes a snapshot after every interval and shows the difference from the one before, so the
-// first page appears only after one interval. A failing node is shown as such; failing meta servers
-// end the command.
+// runTop takes a snapshot at every interval and shows the difference from the previous snapshot, so the first
+// page appears only after one interval. A node that fails is marked in the output, but a failure of the meta
+// servers stops the command.
 func runTop(ctx context.Context, c *cli.Run) error {
 	every := c.FlagDuration("interval")
 	if every < 100*time.Millisecond {
@@ -60,7 +60,8 @@ func runTop(ctx context.Context, c *cli.Run) error {
 	}
 }
 
-// ShowLoad shows one interval: to people as a page on the screen, to programs as rows of the result.
+// ShowLoad shows the load between two snapshots. It draws a page on screen for human-readable output, and
+// emits result rows for machine-readable output.
 func ShowLoad(c *cli.Run, screen *Screen, before, after *ops.Cluster) error {
 	if printer := *c.Session.Printer; printer.People() {
 		if printer.Screen != nil { // the window may have been resized
@@ -85,17 +86,17 @@ func takeLook(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error) {
 	return now, err
 }
 
-// PageOf renders the tables of nodes and of tables to a string. printer is a copy of the session's,
-// and is redirected to memory.
+// PageOf renders one page of top, with a table of nodes and a table of tables. printer is a copy of the
+// session's printer, and PageOf redirects it to a buffer.
 func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text string) {
 	var out bytes.Buffer
 	printer.Out, printer.Err, printer.Terminal, printer.Quiet, printer.View = &out, &out, false, true, render.View{}
-	printer.Pager = nil // which would get the rows in place of Out
+	printer.Pager = nil // the pager would receive the rows instead of Out
 	if printer.Format != render.Wide {
 		printer.Format = render.Table
 	}
 	width := printer.Width
-	printer.Width = 0 // what does not fit loses columns, rather than being turned on its side
+	printer.Width = 0 // drop columns that do not fit, instead of switching to the vertical layout
 	out.WriteString(fitting(&printer, width, lessOfNodes, func() { nodeTable(&printer, before, after) }))
 	out.WriteString("\n" + fitting(&printer, width, lessOfTables, func() { tableTable(&printer, before, after) }))
 	alive := 0
@@ -108,8 +109,8 @@ func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text str
 		after.At.Format(time.TimeOnly), alive, plural.Count(len(after.Nodes), "node"), plural.Count(len(after.Tables), "table")), out.String()
 }
 
-// Load is one row of the page, for a node or a table. The cells of type any are nil where the
-// figure is unknown or does not apply, so that a node without an answer does not look idle.
+// Load is one row of top, for a node or a table. The fields of type any are nil if the value is unknown or
+// does not apply, so that an unresponsive node does not appear idle.
 type Load struct {
 	kind, name, state             string
 	leaders, replicas             int
@@ -119,17 +120,17 @@ type Load struct {
 	hottest, hottestByName        any
 }
 
-// LoadColumns are those of the rows that programs get.
+// LoadColumns are the column names of top's machine-readable output.
 var LoadColumns = []string{"kind", "name", "state", "leaders", "replicas", "reads", "writes", "scans", "failed", "read_p99_ms", "write_p99_ms",
 	"cpu_percent", "memory_bytes", "disk_free_bytes", "bytes", "hottest", "lag"}
 
-// All returns the cells in the order of loadColumns.
+// All returns the cells of the row in the order of LoadColumns.
 func (l Load) All() []any {
 	return []any{l.kind, l.name, cli.OrNil(l.state), l.leaders, l.replicas, l.reads, l.writes, l.scans, l.failed, l.readP99, l.writeP99,
 		l.cpu, l.memory, l.disk, l.bytes, l.hottest, l.lag}
 }
 
-// NodeLoads returns the load of each node between two surveys.
+// NodeLoads returns the load of each node between two snapshots.
 func NodeLoads(before, after *ops.Cluster) []Load {
 	var all []Load
 	measured := ops.NodeLoads(before, after)
@@ -152,7 +153,7 @@ func NodeLoads(before, after *ops.Cluster) []Load {
 	return all
 }
 
-// rate is a number a second, nothing when it is not known.
+// rate converts a per-second value to a table cell. It returns nil if the value is unknown (NaN).
 func rate(perSecond float64) any {
 	if math.IsNaN(perSecond) {
 		return nil
@@ -160,7 +161,8 @@ func rate(perSecond float64) any {
 	return render.Rate(perSecond)
 }
 
-// Milliseconds has two digits behind the point; nothing when it is not known.
+// Milliseconds converts seconds to milliseconds, rounded to two decimal places. It returns nil if the value
+// is NaN or infinite.
 func Milliseconds(seconds float64) any {
 	if math.IsNaN(seconds) || math.IsInf(seconds, 0) {
 		return nil
@@ -168,8 +170,8 @@ func Milliseconds(seconds float64) any {
 	return math.Round(seconds*1e5) / 100
 }
 
-// tableLoads returns a row for each table of after, in the same order, which tableTable relies on.
-// Its replicas are those that the reported shards should have, not those that they have.
+// tableLoads returns one row per table in after, in the same order, which tableTable relies on. The replicas
+// cell is the number of replicas that the reported shards should have, not the actual number.
 func tableLoads(before, after *ops.Cluster) []Load {
 	var all []Load
 	sizes, requests, loads := ops.Sizes(after.Nodes), ops.RequestRates(before, after, "read", "write"), ops.TableLoads(before, after)
@@ -189,14 +191,14 @@ func tableLoads(before, after *ops.Cluster) []Load {
 	return all
 }
 
-// What a page leaves out where the screen is too narrow, the first to go first.
+// The columns that top drops, in this order, when the screen is too narrow.
 var (
 	lessOfNodes  = []string{"replicas", "failed", "disk_free", "memory", "scans", "cpu_percent", "leaders", "read_p99_ms", "write_p99_ms", "state"}
 	lessOfTables = []string{"led", "lag", "shards", "scans", "bytes", "hottest"}
 )
 
-// fitting renders a table repeatedly, dropping one more of the columns in less each time, until it
-// fits in width or none is left to drop. It overwrites p.Out and p.View.Without.
+// fitting renders a table with draw, dropping the columns in less one at a time until the table fits in width
+// or no more can be dropped. It overwrites p.Out and p.View.Without.
 func fitting(p *render.Printer, width int, less []string, draw func()) string {
 	for gone := 0; ; gone++ {
 		var out bytes.Buffer
@@ -217,7 +219,7 @@ func Widest(text string) int {
 	return most
 }
 
-// nodeTable and tableTable write to memory, which cannot fail.
+// nodeTable renders the nodes of top. Like tableTable, it ignores write errors because it writes to memory.
 func nodeTable(p *render.Printer, before, after *ops.Cluster) {
 	r := p.Begin(render.Shape{Columns: render.Columns("node", "state", "leaders", "replicas", "reads", "writes", "scans", "failed", "read_p99_ms", "write_p99_ms", "cpu_percent", "memory", "disk_free")})
 	for _, l := range NodeLoads(before, after) {

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// LiveVerbs redraw themselves until q or Ctrl-C.
+// LiveVerbs returns the commands that refresh their output until the user presses q or Ctrl-C.
 func LiveVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -33,7 +33,7 @@ func LiveVerbs() []cli.Verb {
 }
 
 func watchFlags(f *pflag.FlagSet) {
-	// What follows the command belongs to it, but for -n at the very end.
+	// All arguments after the watched command belong to that command, except for a trailing -n.
 	f.SetInterspersed(false)
 }
 
@@ -69,8 +69,8 @@ func runWatch(ctx context.Context, c *cli.Run) error {
 	}
 }
 
-// watched separates the command from a last -n COUNT, which is watch's own: the
-// number of times to run it.
+// watched splits args into the command to watch and the count from a trailing "-n COUNT", which sets how many
+// times to run the command.
 func watched(args []string) (words []parse.Word, times int, err error) {
 	if n := len(args); n > 2 && args[n-2] == "-n" {
 		if _, err := fmt.Sscanf(args[n-1], "%d", &times); err != nil || times < 1 {
@@ -84,7 +84,7 @@ func watched(args []string) (words []parse.Word, times int, err error) {
 	return words, times, nil
 }
 
-// showFrame runs the command once and shows what it printed.
+// showFrame runs the watched command once and displays its output on screen.
 func showFrame(ctx context.Context, c *cli.Run, screen *Screen, every time.Duration, words []parse.Word) {
 	var out bytes.Buffer
 	printer := *c.Session.Printer
@@ -96,26 +96,26 @@ func showFrame(ctx context.Context, c *cli.Run, screen *Screen, every time.Durat
 	screen.Show(fmt.Sprintf("every %s: %s    %s", every, render.SafeText(strings.Join(parse.Texts(words), " ")), time.Now().Format(time.TimeOnly)), out.String())
 }
 
-// Screen displays successive pages. On a terminal it redraws the alternate screen in place and
-// highlights changed words in reverse video. Elsewhere it prints one page after another.
+// Screen displays successive pages of output. On a terminal, it redraws the alternate screen in place and
+// highlights changed words in reverse video. Otherwise it prints one page after another.
 type Screen struct {
 	Out      io.Writer
 	Terminal bool
-	data     bool // for a program: no titles
+	data     bool // machine-readable output, without titles
 	Size     func() (width, height int)
 	last     []string
 	begun    bool
 }
 
-// NewScreen returns a screen on the printer's output.
+// NewScreen returns a Screen that writes to p's output.
 func NewScreen(p *render.Printer) *Screen {
 	return &Screen{Out: p.Out, Terminal: p.Terminal && p.People(), data: !p.People(), Size: p.Screen}
 }
 
-// Show presents the next state of what is watched.
+// Show displays the next page.
 func (s *Screen) Show(title, text string) {
 	if s.data {
-		_, _ = io.WriteString(s.Out, text) // a pipe that is gone ends the program otherwise
+		_, _ = io.WriteString(s.Out, text) // a closed pipe terminates the program anyway
 		return
 	}
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
@@ -126,7 +126,7 @@ func (s *Screen) Show(title, text string) {
 	title, lines = s.fit(title, lines)
 	var page strings.Builder
 	if !s.begun {
-		page.WriteString("\x1b[?1049h\x1b[?25l") // the other screen, no cursor
+		page.WriteString("\x1b[?1049h\x1b[?25l") // switch to the alternate screen and hide the cursor
 	}
 	page.WriteString("\x1b[H\x1b[1m" + title + "\x1b[0m\x1b[K\r\n")
 	for i, line := range lines {
@@ -137,17 +137,17 @@ func (s *Screen) Show(title, text string) {
 		page.WriteString(marked(line, before) + "\x1b[K\r\n")
 	}
 	page.WriteString("\x1b[J")
-	_, _ = io.WriteString(s.Out, page.String()) // a terminal that is gone ends the program otherwise
+	_, _ = io.WriteString(s.Out, page.String()) // losing the terminal terminates the program anyway
 	s.last, s.begun = lines, true
 }
 
-// fit cuts a page to the screen, which would scroll otherwise.
+// fit truncates a page to the size of the screen, so that it does not scroll.
 func (s *Screen) fit(title string, lines []string) (string, []string) {
 	if s.Size == nil {
 		return title, lines
 	}
 	width, height := s.Size()
-	if most := height - 2; most > 1 && len(lines) > most { // the title, and the line the cursor is left on
+	if most := height - 2; most > 1 && len(lines) > most { // reserve lines for the title and the cursor
 		more := fmt.Sprintf("… %d more lines: the screen is not tall enough", len(lines)-most+1)
 		lines = append(slices.Clone(lines[:most-1]), more)
 	}
@@ -168,8 +168,8 @@ func (s *Screen) close() {
 	}
 }
 
-// marked highlights the words of line that differ from those of before. If the number of blanks has
-// changed, the words cannot be paired and none is highlighted.
+// marked highlights the words of line that differ from the corresponding words of before. If the number of
+// spaces has changed, the words cannot be paired, and nothing is highlighted.
 func marked(line, before string) string {
 	now, was := strings.SplitAfter(line, " "), strings.SplitAfter(before, " ")
 	if line == before || len(now) != len(was) {

@@ -7,10 +7,11 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Programs get the texts of a finding unchanged. This file adapts them for people.
+// This file adapts the text of doctor's findings for human-readable output. Machine-readable output gets the
+// text unchanged.
 
-// commentOutProse makes advice that begins with commands fit for pasting: the rest of it becomes a comment. verbOf
-// returns the name of the verb that words begin with, or "".
+// commentOutProse makes advice that starts with commands safe to paste into the shell, by turning the prose
+// after the commands into a comment. verbOf returns the name of the command that words start with, or "".
 func commentOutProse(next string, verbOf func(words []string) string) string {
 	steps := strings.Split(next, "; ")
 	prose := slices.IndexFunc(steps, func(step string) bool {
@@ -22,8 +23,8 @@ func commentOutProse(next string, verbOf func(words []string) string) string {
 	return strings.Join(steps[:prose], "; ") + " # " + strings.Join(steps[prose:], "; ")
 }
 
-// explainEvidence keeps an operator from waiting for a replica that its DAMAGED file keeps closed. It also drops the
-// line break with which the text of that file ends.
+// explainEvidence adds a note that a replica with a DAMAGED file stays closed, so that the operator does not
+// wait for it to reopen. It also removes the trailing newline of that file's text.
 func explainEvidence(evidence string) string {
 	if !strings.Contains(evidence, "DAMAGED says") {
 		return evidence
