@@ -1,2 +1,2 @@
-// Package duplication has the commands that send tables to other clusters.
+// Package duplication implements the shell commands that replicate tables to other clusters.
 package duplication
