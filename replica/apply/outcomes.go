@@ -11,37 +11,39 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The writes that one sender has in one entry share a row, which lists their outcomes. A large outcome has a row of
-// its own, so that the search for another one need not read it:
+// This file stores the outcomes of writes that have IDs. The outcomes of one sender's writes in one log entry
+// share a list row. A large outcome gets a separate row, so that a search for a different outcome does not
+// have to read it:
 //
 //	OutcomeRow │ period u32 │ 'l' │ sender u64 │ block u32 │ version u32  ─►  place u16 │ length u8 │ outcome │ …
 //	OutcomeRow │ period u32 │ 'o' │ sender u64 │ block u32 │ place u32    ─►  outcome
 //
-// Block and place are the upper and lower bits of the id's sequence number. An outcome begins with its owner u32. A success
-// at the row's version has nothing else, and without an owner it is empty.
+// block and place are the high and low bits of the ID's sequence number. An outcome starts with its owner
+// u32. A plain success at the row's version contains nothing else, and is empty if it has no owner.
 //
-// The id ends within the period, and the row expires with that. The keys are too short to have a slot, so both
-// halves of a split keep all rows.
+// period is the time window in which the ID expires, and the row expires at the end of that window. The keys
+// are too short to contain a slot, so after a split both shards keep all rows.
 
-// OutcomeRow holds the outcomes of writes with ids.
+// OutcomeRow is the kind of row that stores the outcomes of writes with IDs.
 const OutcomeRow TxnRow = 'i'
 
 const (
-	placeBits  = 10 // bounds the search for an outcome
-	periodBits = 6  // of seconds
-	// outcomeApart is the length in a list that stands for an outcome with a row of its own.
+	placeBits  = 10 // log2 of the IDs per block; limits the search for an outcome
+	periodBits = 6  // log2 of a period's length in seconds
+	// outcomeApart is a special length in a list item. It means that the outcome is stored in a separate row.
 	outcomeApart = 0xFF
 	ownerLen     = 4
 	listItemLen  = 3
 	listedTag    = 'l'
 	apartTag     = 'o'
-	// searchCost is what the search for an outcome counts towards maxMade, beside the rows that it reads.
+	// searchCost is the fixed cost that a search for an outcome charges towards maxMade, in addition to the
+	// rows it reads.
 	searchCost = 4 << 10
-	// maxIdleLists bounds the lists that an Applier keeps for the next entry.
+	// maxIdleLists is the maximum number of lists that an Applier keeps for reuse by the next log entry.
 	maxIdleLists = 64
 )
 
-// idBlock is the ids whose outcomes lie together.
+// An idBlock is a range of one sender's write IDs whose outcomes are stored under a common key prefix.
 type idBlock struct {
 	sender         uint64
 	period, number uint32
@@ -63,11 +65,11 @@ func (b idBlock) appendKey(dst []byte, tag byte, last uint32) []byte {
 	return binary.BigEndian.AppendUint32(b.appendPrefix(dst, tag), last)
 }
 
-// outcomeLists collects the rows of the current entry.
+// outcomeLists collects the outcome lists of the current log entry.
 type outcomeLists struct {
 	lists   []outcomeList
 	indexOf map[idBlock]int
-	stored  blockSummaries // of the rows of earlier entries
+	stored  blockSummaries // summaries of the rows written by earlier entries
 }
 
 type outcomeList struct {
@@ -76,7 +78,7 @@ type outcomeList struct {
 	items   []byte
 }
 
-// of returns the list of a block, and begins it at a version if there is none.
+// of returns the list for block b. If there is none yet, it creates one with the given version.
 func (l *outcomeLists) of(b idBlock, version uint64) *outcomeList {
 	n := len(l.lists)
 	if n > 0 && l.lists[n-1].idBlock == b {
@@ -118,7 +120,7 @@ func (o *op) putOutcomes(b idBlock, tag byte, last uint32, version uint64, value
 	o.putRow(k, o.run.clone(value), record.Header{Expire: (b.period + 1) << periodBits, Index: version, WriteTimeMS: o.stampMS})
 }
 
-// storeOutcomes ends the lists of an entry.
+// storeOutcomes writes the outcome lists at the end of a log entry, and resets them.
 func (o *op) storeOutcomes() {
 	l, held := &o.outcomes, 0
 	for i := range l.lists {
@@ -133,7 +135,8 @@ func (o *op) storeOutcomes() {
 	}
 }
 
-// findOutcome looks for the outcome of a timely id, whose rows therefore have not expired.
+// findOutcome looks up the stored outcome of id. The ID must have passed timely, which guarantees that its
+// rows have not expired.
 func (o *op) findOutcome(id kv.WriteID) (out kv.Outcome, exists bool, err error) {
 	b, place := blockOf(id)
 	var item []byte
@@ -163,7 +166,8 @@ func (o *op) findOutcome(id kv.WriteID) (out kv.Outcome, exists bool, err error)
 	return out, true, nil
 }
 
-// findItem returns the item of a place with the version of its list, or nil.
+// findItem returns the list item for the given position in block b, and the version of its list. It returns
+// nil if there is no such item.
 func (o *op) findItem(b idBlock, place uint16) (item []byte, version uint64, err error) {
 	o.made += searchCost
 	if i, ok := o.outcomes.indexOf[b]; ok {
@@ -185,20 +189,20 @@ func (o *op) findItem(b idBlock, place uint16) (item []byte, version uint64, err
 		return item == nil, nil
 	})
 	o.made += seen.cost
-	if item == nil && err == nil { // the walk has seen all rows
+	if item == nil && err == nil { // all rows were read, so the summary is complete
 		o.outcomes.stored.keep(b, seen)
 	}
 	return item, version, err
 }
 
-// listCost is what the search of a list counts towards maxMade.
+// listCost returns the cost that searching a list charges towards maxMade.
 func listCost(items []byte) int { return overhead + len(items) }
 
 func firstItemLen(items []byte) int {
 	return min(listItemLen+int(items[listItemLen-1]%outcomeApart), len(items))
 }
 
-// itemAt returns the item of a list that has a place, or nil.
+// itemAt returns the item in items for the given position in the block, or nil if there is none.
 func itemAt(items []byte, place uint16) []byte {
 	for len(items) >= listItemLen {
 		end := firstItemLen(items)
@@ -210,8 +214,9 @@ func itemAt(items []byte, place uint16) []byte {
 	return nil
 }
 
-// dropOutcomes follows a move of the clock. Compactions drop expired outcomes, unless a duplication or a deferred rule
-// holds them back. In that case each period is deleted when it ends.
+// dropOutcomes cleans up stored outcomes after the shard's clock has moved from beforeMS. Compactions
+// normally drop expired outcomes. While duplication or a deferred rule prevents compactions from dropping
+// expired rows, dropOutcomes deletes each period's rows when the period ends.
 func (o *op) dropOutcomes(beforeMS uint64) {
 	if o.stampMS < beforeMS || o.nowSec>>periodBits != record.SecondsAt(beforeMS)>>periodBits {
 		o.outcomes.stored = nil

@@ -10,30 +10,32 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// A write that names many records of one hash key would ask the engine for each, and open an iterator for each field
-// that it adds. A row of a walk costs a tenth of that. So such a write reads the hash key from its start, as far as its
-// reads so far have paid for. If the hash key is far larger than the write, that is wasted, but in proportion.
+// A write to many records of one hash key would need an engine lookup per record, and an iterator per added
+// field. Reading a row sequentially costs a tenth as much. Such a write therefore prefetches rows from the
+// start of the hash key, in proportion to the number of reads it has made so far. If the hash key is much
+// larger than the write, the prefetch is wasted, but the waste stays proportional to the write.
 const (
-	// readsBeforeAhead is the number of reads of the engine after which that begins. It goes on whenever they have doubled.
+	// readsBeforeAhead is the number of engine reads after which prefetching starts. More rows are prefetched
+	// each time the number of reads doubles.
 	readsBeforeAhead = 64
-	// What one read pays for.
+	// The number of rows and bytes to prefetch per engine read.
 	aheadRows  = 8
 	aheadBytes = 1 << 10
-	// maxAheadBytes bounds the memory of a write's rows, beside the last page.
+	// maxAheadBytes limits the memory for one write's prefetched rows. The last page may exceed it.
 	maxAheadBytes = 16 << 20
 )
 
-// readAhead has the engine's rows at the start of one hash key, for the time of one write. The engine does not
-// change during a run, so they only save reads and never change an outcome.
+// readAhead caches the engine's first rows of one hash key for the duration of one write. The engine does not
+// change during a run, so the cache only saves reads and never affects a result.
 type readAhead struct {
-	hashKey []byte // empty if nothing is to be read ahead
+	hashKey []byte // empty if prefetching is disabled
 	reads   int
-	rows    *engine.Page   // only ever appended to, since cursors share it
-	byKey   keyindex.Index // of rows
-	covered kv.Span        // by rows
+	rows    *engine.Page   // append-only, because cursors share it
+	byKey   keyindex.Index // hash index of rows
+	covered kv.Span        // the key range that rows covers
 }
 
-// focus names the hash key that the following reads are about.
+// focus sets the hash key that subsequent reads will access. It discards the rows of any other hash key.
 func (a *readAhead) focus(hashKey []byte) {
 	if !bytes.Equal(a.hashKey, hashKey) {
 		*a = readAhead{hashKey: hashKey}
@@ -42,12 +44,12 @@ func (a *readAhead) focus(hashKey []byte) {
 
 func (a *readAhead) covers(key []byte) bool { return a.rows != nil && a.covered.Has(key) }
 
-// search returns the first row whose key is not below the given one.
+// search returns the index of the first prefetched row whose key is greater than or equal to key.
 func (a *readAhead) search(key []byte) int {
 	return sort.Search(a.rows.Len(), func(i int) bool { return bytes.Compare(a.rows.Key(i), key) >= 0 })
 }
 
-// get is Storage.Get.
+// get is like Storage.Get, but uses the prefetched rows if they cover key.
 func (a *readAhead) get(storage Storage, key, dst []byte) (value []byte, found bool, _ error) {
 	if !a.covers(key) {
 		if err := a.count(storage); err != nil {
@@ -61,7 +63,8 @@ func (a *readAhead) get(storage Storage, key, dst []byte) (value []byte, found b
 	return dst, false, nil
 }
 
-// supply gives a walk the rows at its start, and leaves it the rest of its range.
+// supply passes s the prefetched rows at the start of its key range, and narrows the range that s must read
+// from the engine.
 func (a *readAhead) supply(s *stored) error {
 	o := &s.options
 	if o.Reverse || len(o.Skip) > 0 || !a.covers(o.Lower) {
@@ -72,7 +75,7 @@ func (a *readAhead) supply(s *stored) error {
 	return nil
 }
 
-// count notes a read that goes to the engine.
+// count records a read from the engine, and prefetches more rows if the number of reads has doubled.
 func (a *readAhead) count(storage Storage) error {
 	if len(a.hashKey) == 0 {
 		return nil
@@ -86,7 +89,7 @@ func (a *readAhead) count(storage Storage) error {
 	return nil
 }
 
-// extend reads on until there are so many rows or bytes.
+// extend prefetches rows until the cache contains maxRows rows or maxBytes bytes, or the whole hash key.
 func (a *readAhead) extend(storage Storage, maxRows, maxBytes int) error {
 	all := kv.ObjectSpan(a.hashKey, nil)
 	if a.rows == nil {

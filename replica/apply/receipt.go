@@ -13,10 +13,11 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// A receipt makes the id of a transaction count once. It goes wherever the transaction's changes go: by the feed
-// to archives and duplicates. A shard that may lack the receipts of another table does not claim that an id is unused.
+// A receipt stores the outcome of a transaction under its ID, so that the transaction takes effect at most
+// once. Receipts travel with the transaction's changes, through the change feed to archives and other
+// clusters. A shard that may be missing receipts from another table never reports an ID as unused.
 
-// ReceiptRow holds the outcome of a transaction that has an id; see kv.DecodeReceipt.
+// ReceiptRow is the kind of row that stores the outcome of a transaction with an ID; see kv.DecodeReceipt.
 const ReceiptRow TxnRow = 'r'
 
 func receiptName(s *kv.KeyStep) []byte {
@@ -42,7 +43,8 @@ func (o *op) findReceipt(name []byte) (r receipt, exists bool, _ error) {
 	return r, true, nil
 }
 
-// readReceipt answers a step whose transaction has an outcome already.
+// readReceipt checks whether the step's transaction already has a receipt. If so, it copies the stored
+// outcome to out.
 func (o *op) readReceipt(s *kv.KeyStep, out *kv.Outcome) (exists bool, _ error) {
 	if len(s.Receipt) == 0 {
 		return false, nil
@@ -56,7 +58,8 @@ func (o *op) readReceipt(s *kv.KeyStep, out *kv.Outcome) (exists bool, _ error) 
 	return true, o.doubtCancellation(s, &r, out)
 }
 
-// settleID gives an id the verdict of a step, unless it has one.
+// settleID stores the step's verdict as the outcome of its transaction ID, unless the ID already has a
+// receipt.
 func (o *op) settleID(s *kv.KeyStep, out *kv.Outcome) error {
 	if known, err := o.readReceipt(s, out); known || err != nil {
 		return err
@@ -70,8 +73,9 @@ func (o *op) settleID(s *kv.KeyStep, out *kv.Outcome) error {
 	return o.doubtCancellation(s, &receipt{Verdict: v, writtenMS: o.stampMS}, out)
 }
 
-// doubtCancellation makes the status Incomplete if a question has cancelled an id here that another table may have used
-// before.
+// doubtCancellation handles an ID that was cancelled in this shard by a query for its outcome. If another
+// table may have used the ID earlier and its receipt may not have arrived, the status is changed to
+// Incomplete.
 func (o *op) doubtCancellation(s *kv.KeyStep, r *receipt, out *kv.Outcome) error {
 	if r.Status != kv.Late || !o.has(release.SharedReceipts) {
 		return nil
@@ -97,16 +101,18 @@ func (o *op) putReceipt(s *kv.KeyStep, verdict []byte) {
 	o.storeReceipt(receiptName(s), kv.AppendReceipt(nil, s.Fingerprint, verdict), o.nowSec+kv.KeepReceiptSec, 0)
 }
 
-// storeReceipt stores a receipt that the table sender has sent, or with 0 a receipt of this table.
+// storeReceipt stores a receipt and adds it to the change feed. sender is the number of the table that sent
+// the receipt, or 0 if it originates in this table.
 func (o *op) storeReceipt(name, value []byte, expire uint32, sender uint64) {
 	o.putRow(ReceiptRow.Key(name), value, o.header(expire))
 	if o.follow && o.has(release.SharedReceipts) {
-		o.changes.feed.From(feed.Origin{Table: sender}, 0) // so that it is not sent back
+		o.changes.feed.From(feed.Origin{Table: sender}, 0) // prevents sending it back to the sender
 		o.changes.feed.Receipt(name, value, expire)
 	}
 }
 
-// takeReceipts stores the receipts of another table, and notes its supply. transacts says that w has marks.
+// takeReceipts stores the receipts that another table sent in w, and records whether that table is supplying
+// its receipts. transacts is set if w contains transaction marks.
 func (o *op) takeReceipts(w *kv.Duplicate, transacts bool) error {
 	news := false
 	err := w.EachReceipt(func(c *feed.Change) error {
@@ -117,7 +123,8 @@ func (o *op) takeReceipts(w *kv.Duplicate, transacts bool) error {
 	switch t := &w.Track; {
 	case t.Closed && o.hasEarlierPages(t):
 		o.putNote(txn.SupplyNote(w.Table, t.Slots), uint64(txn.SupplyEnded), kv.KeepReceiptSec)
-	case news, t.Receipts && t.SettledMS > 0 && !t.Closed: // also without any so far, since the first may be the one that is lost
+	// even if no receipt has arrived yet, because the first one could be lost
+	case news, t.Receipts && t.SettledMS > 0 && !t.Closed:
 		o.putNote(txn.SupplyNote(w.Table, t.Slots), uint64(txn.SupplyRuns), kv.KeepReceiptSec)
 	case transacts && !t.Receipts && w.Sender == kv.SenderRecords && o.has(release.SharedReceipts):
 		o.putNote(txn.SupplyNote(w.Table, w.Slots), uint64(txn.SupplyMissing), kv.KeepReceiptSec)
@@ -125,7 +132,9 @@ func (o *op) takeReceipts(w *kv.Duplicate, transacts bool) error {
 	return err
 }
 
-// takeReceipt keeps the first outcome of an id, unless only the second is a success: its changes arrive here too.
+// takeReceipt stores a receipt from another table, and reports whether it did. An existing receipt for the
+// same ID wins, unless it is a failure and the new one is a success: the successful transaction's changes are
+// replicated to this table too.
 func (o *op) takeReceipt(c *feed.Change, sender uint64) (taken bool, _ error) {
 	_, sent, err := kv.DecodeReceipt(c.Value)
 	if err != nil || c.Expire <= o.nowSec {
@@ -139,16 +148,18 @@ func (o *op) takeReceipt(c *feed.Change, sender uint64) (taken bool, _ error) {
 	return true, nil
 }
 
-// NoteMissingReceipts is for a restore that has replayed transactions without their receipts, the last of them at a time.
+// NoteMissingReceipts records in b that a restore has replayed transactions without their receipts. lastMS is
+// the time of the last such transaction.
 func NoteMissingReceipts(b *engine.Batch, lastMS uint64) {
 	h := record.Header{Expire: record.SecondsAt(lastMS) + kv.KeepReceiptSec}
 	b.PutHeader(NoteRow.Key(txn.SupplyNote(0, key.AllSlots)), h, binary.BigEndian.AppendUint64(nil, uint64(txn.SupplyMissing)))
 }
 
-// receiptOf returns the verdict of the whole transaction, given the verdict of its commit.
+// receiptOf returns the encoded verdict of the whole transaction, by merging v, the verdict of its commit
+// step, with the results of the other steps.
 func receiptOf(s *kv.KeyStep, v kv.Verdict) []byte {
 	own := v.Results
-	others, _ := kv.DecodeVerdict(s.Verdict) // without any, the results are not kept
+	others, _ := kv.DecodeVerdict(s.Verdict) // if there is no verdict, no results are stored
 	if v.Results = others.Results; v.Status != kv.OK {
 		v.Results = nil
 	}

@@ -5,18 +5,19 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// correctTimes writes records again as they are, with another time. The feed gets them with that time,
-// whatever the shard's clock says, so that all clusters rank them alike.
+// correctTimes rewrites records with a corrected write time, leaving their contents unchanged. The change
+// feed receives the corrected time regardless of the shard's clock, so that all clusters order the writes in
+// the same way.
 //
-// A record that is gone gets a tombstone, also if nothing is stored: the delete that was stamped ahead
-// has still to reach the other clusters, and setting the clock back has removed its tombstone.
+// A deleted record gets a tombstone even if no row is stored for it. The delete with the future timestamp
+// still has to reach the other clusters, and setting the clock back has removed its original tombstone.
 func (o *op) correctTimes(body []byte) error {
 	r, err := command.DecodeRestamp(body)
 	if err != nil {
 		return err
 	}
 	for _, key := range r.Keys {
-		if !o.state.Slots.Owns(key) { // the shard that has it now goes on from an earlier cursor
+		if !o.state.Slots.Owns(key) { // the shard that now owns the key resumes from an earlier cursor
 			continue
 		}
 		o.catchUp(key)
@@ -24,7 +25,7 @@ func (o *op) correctTimes(body []byte) error {
 		if err != nil {
 			return err
 		}
-		stored = stored && o.state.Remembers(rec.Header) // or replicas would differ by their compactions
+		stored = stored && o.state.Remembers(rec.Header) // otherwise the result would depend on each replica's compactions
 		if stored && rec.WriteTimeMS <= r.AfterMS {
 			continue
 		}

@@ -11,15 +11,16 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// These must never change; see EagerLimits.
+// These constants determine what is stored, and must never change; see EagerLimits.
 const (
-	// stepBytes ends a step before it has reached its number of records.
+	// stepBytes is the maximum size of the rows in one step, even if the step has not reached its record limit.
 	stepBytes = 1 << 20
-	// shortSteps take as many records as one step that is not short.
+	// shortSteps is the divisor for the record limit of a short step.
 	shortSteps = 4
 )
 
-// rewrite takes the oldest rule of a hash key one step further. A step for a rule that has ended does nothing.
+// rewrite applies the oldest deferred rule of a hash key to the next batch of stored rows. It does nothing if
+// the rule has already finished.
 func (o *op) rewrite(body []byte) error {
 	c, err := command.DecodeRewrite(body)
 	st := &o.state
@@ -27,7 +28,7 @@ func (o *op) rewrite(body []byte) error {
 	switch {
 	case err != nil || oldest == nil:
 		return err
-	case !st.Slots.Owns(c.Prefix): // until then, another attempt at the split needs the rule as it is
+	case !st.Slots.Owns(c.Prefix): // the rule is kept unchanged until Forget is set, in case the split is retried
 		if c.Forget {
 			st.Deferred = st.Deferred.Without(oldest)
 		}
@@ -39,7 +40,8 @@ func (o *op) rewrite(body []byte) error {
 		return nil
 	case o.dropIfEmpty(oldest):
 		return nil
-	case !oldest.Removes && !oldest.Owed && !oldest.Stamped() && oldest.KeyMS == 0 && oldest.HoldMS == 0: // no record has an expiry to lose
+	// no record has a key expiry to remove
+	case !oldest.Removes && !oldest.Owed && !oldest.Stamped() && oldest.KeyMS == 0 && oldest.HoldMS == 0:
 		st.Deferred = st.Deferred.Without(oldest)
 		return nil
 	}
@@ -63,8 +65,9 @@ func (o *op) rewrite(body []byte) error {
 	}
 	st.Deferred = st.Deferred.Edit(r.Lower, func(list []deferred.Rule) []deferred.Rule {
 		for i := range list {
-			// Earlier releases go by the version alone, and so lose a rule of a restored table. A leader of this
-			// release proposes no such step, but must apply theirs as they do.
+			// Earlier releases match rules by version only, which can overwrite a rule of a restored table. Leaders
+			// of this release never propose such a step, but steps from older leaders must be applied in the old
+			// way.
 			if list[i].Is(&r) || list[i].Version == r.Version && !o.has(release.StampedRules) {
 				list[i] = r
 			}
@@ -74,10 +77,10 @@ func (o *op) rewrite(body []byte) error {
 	return nil
 }
 
-// step goes over the next records of a pass, and returns where to go on, or nil at the end. It passes over
-// the rows that a compaction may have dropped on another replica.
+// step processes the next records covered by r. It returns the key at which to resume, or nil at the end of
+// the span. It skips rows that a compaction may already have dropped on another replica.
 func (o *op) step(r *deferred.Rule, records int) (next []byte, err error) {
-	var rows []pending // written only after the walk, which would have to sort each write into the overlay
+	var rows []pending // written after the iteration, which would otherwise have to merge each write into the overlay
 	size := 0
 	rest := engine.IterOptions{Lower: r.Cursor, Upper: r.Upper, GoneAtMS: record.StartMS(max(o.state.PurgeSec(), 1) - 1)}
 	err = o.walkRows(rest, func(k []byte, rec found) (bool, error) {
@@ -104,8 +107,10 @@ func (o *op) step(r *deferred.Rule, records int) (next []byte, err error) {
 	return next, err
 }
 
-// rewriteRecord stores a record as all rules leave it, and tells the feed if one of them owes that. Readers see
-// no change, except for a new version from an owed rule without a stamp. Key and value must stay unchanged until the run ends.
+// rewriteRecord stores a record with all deferred rules applied, and adds the change to the feed if a rule
+// has not reported it yet. Readers see no difference, except that such a rule gives the record a new version
+// if the rule has no timestamp. key and the value must not be modified until the current run has been
+// applied.
 func (o *op) rewriteRecord(key []byte, rec found) {
 	before := rec.Header
 	e := o.state.Deferred.Resolve(key, &rec.Header, o.state.Wipes())
@@ -126,7 +131,7 @@ func (o *op) rewriteRecord(key []byte, rec found) {
 		return
 	}
 	h := o.header(o.nowSec)
-	if keepsDeletes { // it must lose against what other clusters have written since the rule was made
+	if keepsDeletes { // use the rule's time, so that later writes from other clusters win
 		h.WriteTimeMS, h.Origin = min(e.Owed.SinceMS, o.stampMS-1), record.Origin{Table: o.Number, Version: e.Owed.Version}
 	}
 	c := change{key: key, header: h, removes: gone, tombstone: keepsDeletes, cause: owed, existed: true, origin: h.Origin}
@@ -136,14 +141,16 @@ func (o *op) rewriteRecord(key []byte, rec found) {
 	o.change(&c)
 }
 
-// deliver stores a record that a rule has written or removed, and gives the feed the change that an eager write would
-// have given it, with the rule's time. Only a put that has been wiped since is left out.
+// deliver stores a record that a deferred rule has changed or removed. It adds the same change to the feed as
+// an immediate write would have, with the rule's timestamp. The only exception is a put that has since been
+// wiped, which is not reported.
 func (o *op) deliver(key []byte, rec found, removed bool) {
 	c := change{key: key, value: rec.value, header: rec.Header, cause: owed, existed: true}
 	switch {
 	case removed:
 		c.value, c.removes, c.tombstone = nil, true, o.state.DeletesFrom > 0
-		c.header = o.header(o.nowSec) // with the rule's version, a later rule would take the tombstone for a record
+		// if the tombstone had the rule's version, a later rule would treat it as a live record
+		c.header = o.header(o.nowSec)
 		c.header.WriteTimeMS, c.header.Origin = rec.WriteTimeMS, record.Origin{Table: o.Number, Version: rec.Index}
 	case o.state.Drops.Wiped(key, rec.Index, rec.WriteTimeMS):
 		o.purge(key)
@@ -155,7 +162,7 @@ func (o *op) deliver(key []byte, rec found, removed bool) {
 	o.change(&c)
 }
 
-// endRule drops a rule whose records have all been rewritten.
+// endRule removes a deferred rule after all its records have been rewritten.
 func (o *op) endRule(r *deferred.Rule) error {
 	o.state.Deferred = o.state.Deferred.Without(r)
 	if !r.Owed || !o.follow {

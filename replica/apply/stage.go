@@ -6,19 +6,21 @@ import (
 	"github.com/arionkv/arion/replica/eval"
 )
 
-// stage is the shard as an eval.Step reads it.
+// stage is the read-only view of the shard against which an eval.Step is evaluated.
 type stage struct {
 	*hashStore
 	step   eval.Step
 	vacant clearedSpans
-	// costlyKeys counts the hash keys that are left to rules because of their index entries.
+	// costlyKeys counts the hash keys that are handled by deferred rules because their index entries are too
+	// expensive to update immediately.
 	costlyKeys int
 }
 
-// maxCostlyKeys keeps those rules from using up the work that a step may do. It must never change.
+// maxCostlyKeys limits stage.costlyKeys, so that the deferred rules do not exhaust a step's work budget. It
+// must never change.
 const maxCostlyKeys = 32
 
-// stageAll evaluates parts of w and changes nothing; see eval.Step.Run.
+// stageAll evaluates the given parts of w without changing any record; see eval.Step.Run.
 func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) ([]eval.Evaluated, kv.Verdict, error) {
 	s := &o.stage
 	s.step = eval.Step{Shard: s, Moment: o.moment(), Rules: eval.RulesOf(w, o.level), MaxValue: int(maxValue), MaxResults: int(maxResults)}
@@ -29,7 +31,8 @@ func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) 
 	return done, v, err
 }
 
-// stageStep is stageAll with a verdict that names a part by its place in the transaction.
+// stageStep evaluates the parts of s like stageAll, and also checks the size limits. If a part fails, the
+// verdict contains the part's index in the whole transaction.
 func (o *op) stageStep(s *kv.KeyStep) ([]eval.Evaluated, kv.Verdict, error) {
 	done, v, err := o.stageAll(s, s.Parts, s.MaxValue, s.MaxResults)
 	if o.losesOldValues(s, done) || !o.effectsFit(s.Parts, done) {
@@ -50,7 +53,8 @@ func (s *stage) Open(p *kv.Part) eval.Base {
 	return s
 }
 
-// Walk also shows what has expired within this second, which a step counts as work.
+// Walk iterates over the records of the hash key. It includes records that expired during the current second,
+// because a step counts them as work.
 func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool) error {
 	return s.walk(sight{ms: s.o.stampMS, vacant: &s.vacant}, from, true, visit)
 }
@@ -64,7 +68,7 @@ func (s *stage) EagerLimit(expiry bool) int {
 	return limit
 }
 
-// recordLimit is EagerLimit without regard to index entries.
+// recordLimit is like EagerLimit, but ignores the cost of index entries.
 func (s *stage) recordLimit(expiry bool) int {
 	switch limits, rules := s.o.limits, s.step.Rules; {
 	case !expiry:
@@ -72,7 +76,9 @@ func (s *stage) recordLimit(expiry bool) int {
 	case rules.Has(eval.NoLargeExpiry):
 		return limits.Expiries
 	case rules.Has(eval.LazyExpiry) && !s.o.state.Deferred.Full(fieldsOf(s.hashKey).Lower):
-		return 2 * limits.Records // with less, rules would use up a step's work sooner than rewrites use up its effects
+		// with a lower limit, deferred rules would exhaust a step's work budget before direct rewrites exhaust
+		// its effect limit
+		return 2 * limits.Records
 	}
 	return 0
 }

@@ -16,41 +16,44 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// In a table that reports expiries, each record with a TTL has a timer until its expiry is in the feed:
+// In a table that reports expiries, each record with a TTL has a timer row until its expiry has been added to
+// the change feed:
 //
 //	FF FF FF FF "timer" │ expire u32 BE │ stored key  ─►  a header without a value
 //
-// Compactions keep an expired record until the timers have passed its second (State.PurgeSec), so all replicas
-// report the same. A timer whose record is gone or has another expiry is dropped without a report.
+// Compactions keep an expired record until all timers for its expiry second have fired (State.PurgeSec), so
+// all replicas report the same events. If a timer's record has been deleted or has a different expiry, the
+// timer is dropped without an event.
 
 var (
 	timerPrefix = internalKey("timer")
-	// detailsKey holds Timers: Sec u32 BE │ length of Key u32 BE │ Key │ Search.
+	// detailsKey is the key of the row that stores Timers: Sec u32 BE │ length of Key u32 BE │ Key │ Search.
 	detailsKey = internalKey("details")
 )
 
-// Timers is how far a shard has reported expiries. It never changes. It is nil if the feed has never had details, and
-// zero while the table reports no expiries.
+// Timers records a shard's progress in reporting expiries to the change feed. Values are immutable. The
+// pointer is nil if the feed has never included old values or expiries, and the value is zero while expiry
+// reporting is off.
 type Timers struct {
-	// Sec and Key name the first timer that may not have fired.
+	// Sec and Key identify the first timer that may not have fired yet.
 	Sec uint32
 	Key []byte
-	// Search is the stored key from which on records may lack their timers, since they are older than the setting or
-	// were loaded in bulk. It is empty if none does.
+	// Search is the first stored key whose record may still lack a timer, because it was bulk-loaded or written
+	// before expiry reporting was enabled. It is empty if all records have their timers.
 	Search []byte
 }
 
-// Run reports whether the shard reports expiries.
+// Run reports whether expiry reporting is enabled in the shard.
 func (t *Timers) Run() bool { return t != nil && t.Sec != 0 }
 
-// Due returns the rows of the timers that are to fire by a second.
+// Due returns the key span of the timers that are due at or before nowSec.
 func (t *Timers) Due(nowSec uint32) kv.Span {
 	return kv.Span{Lower: timerName(t.Key, t.Sec), Upper: timerName(nil, nextSecond(nowSec))}
 }
 
 func nextSecond(sec uint32) uint32 { return min(sec, math.MaxUint32-1) + 1 }
 
-// AllTimers returns the rows of all timers.
+// AllTimers returns the key span of all timers.
 func AllTimers() kv.Span { return kv.Span{Lower: timerPrefix, Upper: key.Successor(timerPrefix)} }
 
 // IsTimer reports whether a row is a timer.
@@ -76,11 +79,12 @@ func (o *op) storeTimers(t Timers) {
 	o.batch.PutHeader(detailsKey, record.Header{}, slices.Concat(head, t.Key, t.Search))
 }
 
-// switchDetails starts or stops the timers as an entry says. They begin anew with the feed, as after a restore.
+// switchDetails starts or stops the timers according to the feed options in e. The timers restart from
+// scratch whenever the change feed does, for example after a restore.
 func (o *op) switchDetails(e command.Entry) {
 	st := &o.state
 	if e.Kind == command.KindLoad && e.Follow == (st.ChangesFrom > 0) {
-		return // its batch may be ingested, and can then delete nothing
+		return // a bulk load's batch may be ingested as a file, and then cannot delete rows
 	}
 	if e.Follow {
 		o.details = e.Details
@@ -103,7 +107,7 @@ func (o *op) switchDetails(e command.Entry) {
 	}
 }
 
-// searchAnew has all records checked for their timers.
+// searchAnew restarts the scan that creates missing timers, from the first record.
 func (o *op) searchAnew() {
 	if t := o.state.Timers; t.Run() {
 		o.storeTimers(Timers{Sec: t.Sec, Key: t.Key, Search: make([]byte, key.SlotLen)})
@@ -118,14 +122,14 @@ func (o *op) setTimer(stored []byte, expire uint32) {
 
 func (o *op) cancelTimer(stored []byte, expire uint32) {
 	if expire != 0 && o.state.Timers.Run() {
-		made := o.made // the setting must not bring a write nearer to its limits
+		made := o.made // enabling expiry reporting must not use up a write's work budget
 		o.deleteRow(timerName(stored, expire))
 		o.made = made
 	}
 }
 
-// endTimer deletes a timer. alive says that it existed, and that nothing but this expiry has ended its record. The value
-// is valid until the next peek.
+// endTimer deletes a record's timer. alive is true if the timer existed and the record was not already
+// deleted, wiped or given a different expiry. The value is valid until the next call of peek.
 func (o *op) endTimer(stored []byte, expire uint32) (value []byte, alive bool) {
 	if _, set := o.peek(timerName(stored, expire)); !set {
 		return nil, false
@@ -138,7 +142,8 @@ func (o *op) endTimer(stored []byte, expire uint32) (value []byte, alive bool) {
 	return rec.value, !o.state.Drops.Wiped(stored, rec.Index, rec.WriteTimeMS)
 }
 
-// fireTimer ends a timer, and reports the expiry if the record still has it. It returns the bytes read.
+// fireTimer deletes a record's timer, and adds the expiry to the change feed if the record still has that
+// expiry. It returns the number of value bytes read.
 func (o *op) fireTimer(stored []byte, expire uint32) int {
 	value, alive := o.endTimer(stored, expire)
 	if alive {
@@ -147,7 +152,7 @@ func (o *op) fireTimer(stored []byte, expire uint32) int {
 	return len(value)
 }
 
-// expire carries out a command.Expire. The status is Incomplete if another step can follow at once.
+// expire applies a command.Expire. The status is Incomplete if more work is ready for another step.
 func (o *op) expire(body []byte) (kv.Outcome, error) {
 	out := kv.Outcome{Version: o.version}
 	step, err := command.DecodeExpire(body)
@@ -167,10 +172,10 @@ func (o *op) expire(body []byte) (kv.Outcome, error) {
 	return out, err
 }
 
-// fireDue fires the next timers, and moves t past them. It passes over those that wait for a transaction, and leaves
-// t at the first of these.
+// fireDue fires the next timers that are due, and advances t past them. It skips timers whose records a
+// pending transaction may renew, and leaves t at the first skipped timer.
 func (o *op) fireDue(t *Timers, step command.Expire) (more bool, _ error) {
-	var names [][]byte // fired only after the walk, which would have to sort each write into the overlay
+	var names [][]byte // fired after the iteration, which would otherwise have to merge each write into the overlay
 	due := t.Due(o.nowSec)
 	err := o.walkRows(engine.IterOptions{Lower: due.Lower, Upper: due.Upper}, func(k []byte, _ found) (bool, error) {
 		names = append(names, bytes.Clone(k[len(timerPrefix):]))
@@ -208,8 +213,9 @@ func (o *op) fireDue(t *Timers, step command.Expire) (more bool, _ error) {
 	return false, nil
 }
 
-// mayBeRenewed reports whether a transaction locked a record before its expiry, and has yet to be rolled. Later locks do
-// not count, so a busy hash key cannot put an expiry off for ever. locks caches their seconds.
+// mayBeRenewed reports whether a pending transaction locked the record before it expired, and so may still
+// extend it. Locks taken after the expiry are ignored, so that a busy hash key cannot delay the expiry
+// indefinitely. locks caches the second at which each hash key was locked.
 func (o *op) mayBeRenewed(stored []byte, expire uint32, locks map[string]uint32) bool {
 	if slices.ContainsFunc(o.state.Deferred.Near(stored), func(r deferred.Rule) bool { return r.Reserves() && r.Has(stored) }) {
 		return true // see reserveFields
@@ -224,7 +230,7 @@ func (o *op) mayBeRenewed(stored []byte, expire uint32, locks map[string]uint32)
 	return expiresUnderLock(expire, locks[string(hashKey)])
 }
 
-// lockedMS returns when an existing lock was taken, or 0 if the shard reports no expiries.
+// lockedMS returns the time at which the existing lock on hashKey was taken, or 0 if expiry reporting is off.
 func (o *op) lockedMS(hashKey []byte) uint64 {
 	if !o.state.Timers.Run() {
 		return 0
@@ -235,13 +241,14 @@ func (o *op) lockedMS(hashKey []byte) uint64 {
 
 func expiresUnderLock(expire, lockedSec uint32) bool { return lockedSec != 0 && lockedSec < expire }
 
-// search sets the timers of the next live records, and returns where to go on, or nil at the end.
+// search creates timers for the next live records, starting at from. It returns the key at which to resume,
+// or nil at the end of the shard.
 func (o *op) search(from []byte, records int) (next []byte, _ error) {
 	lower, upper := o.state.Slots.Bounds()
 	if bytes.Compare(from, lower) > 0 {
 		lower = from
 	}
-	if bytes.Compare(lower, upper) >= 0 { // a split has taken the rest
+	if bytes.Compare(lower, upper) >= 0 { // a split has moved the remaining keys to another shard
 		return nil, nil
 	}
 	size := 0

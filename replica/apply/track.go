@@ -12,16 +12,18 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// NoteRow holds what a duplication has told about the transactions of its sender. The name of a note
-// takes the place of the stored key; see txn.Arrivals.
+// NoteRow is the kind of row that stores what duplication has reported about the sending table's
+// transactions. The note's name replaces the stored key in the row key; see txn.Arrivals.
 const NoteRow TxnRow = 'n'
 
-// trackUnmarked notes up to when changes of w may have come without their marks. It runs before the
-// changes, of which a part may stay when the rest is refused.
+// trackUnmarked records the time up to which changes in w may have arrived without their transaction marks.
+// It runs before the changes are applied, because some of them may remain applied even if the rest are
+// rejected.
 func (o *op) trackUnmarked(w *kv.Duplicate) error {
 	latest := map[uint64]uint64{w.Table: w.Track.UnmarkedMS}
 	err := w.Each(func(_ uint64, c *feed.Change) error {
-		if from := c.Origin.Table; from != 0 && from != w.Table && from != o.Number { // relayed, which marks are not
+		// relayed from a third table; marks are not relayed
+		if from := c.Origin.Table; from != 0 && from != w.Table && from != o.Number {
 			latest[from] = max(latest[from], c.TimeMS)
 		}
 		return nil
@@ -32,7 +34,7 @@ func (o *op) trackUnmarked(w *kv.Duplicate) error {
 	return err
 }
 
-// trackDivided notes that a part of w is applied without its marks, which come last.
+// trackDivided records that part of w has been applied without its transaction marks, which are applied last.
 func (o *op) trackDivided(w *kv.Duplicate) error {
 	name := txn.UnmarkedNote(w.Table, w.Slots)
 	if o.has(release.CompletedPages) {
@@ -41,7 +43,7 @@ func (o *op) trackDivided(w *kv.Duplicate) error {
 	return o.raiseNote(name, w.LatestMS(), txn.KeepSenderSec)
 }
 
-// trackCompleted deletes the note of trackDivided, if w has one of its own.
+// trackCompleted deletes the note that trackDivided wrote for w's page, if there is one.
 func (o *op) trackCompleted(w *kv.Duplicate) error {
 	if !o.has(release.CompletedPages) || len(w.Page) == 0 {
 		return nil
@@ -54,7 +56,8 @@ func (o *op) trackCompleted(w *kv.Duplicate) error {
 	return err
 }
 
-// trackArrived notes the marks, the receipts and the progress of w, once all its changes are applied.
+// trackArrived records the transaction marks, the receipts and the sender's progress from w, after all its
+// changes have been applied.
 func (o *op) trackArrived(w *kv.Duplicate) error {
 	transacts := false
 	err := w.EachMark(func(stored []byte, mark feed.Txn) error {
@@ -75,12 +78,14 @@ func (o *op) trackArrived(w *kv.Duplicate) error {
 	return err
 }
 
-// hasEarlierPages reports whether this is the shard to which the sender has sent so far.
+// hasEarlierPages reports whether the sender's earlier pages went to this same table and history, so that
+// this shard contains their changes.
 func (o *op) hasEarlierPages(t *kv.Track) bool {
 	return t.Table == o.Number && t.History == o.state.History
 }
 
-// raiseNote stores a time unless the note has a later one, so that a late request does no harm.
+// raiseNote stores ms in a note unless the note already contains a later time, so that a delayed request
+// cannot move it backwards.
 func (o *op) raiseNote(name []byte, ms uint64, keepSec uint32) error {
 	before, _, err := o.lookup(NoteRow.Key(name))
 	if err != nil {

@@ -2,11 +2,11 @@ package apply
 
 import "github.com/arionkv/arion/kv"
 
-// Written says where the writes of a run may have changed records, apart from transactions; see TakeChangedSlots.
-// It is not stored, and decides no outcome.
+// Written lists the slots in which a run of writes may have changed records. It excludes transactions, for
+// which see TakeChangedSlots. It is not stored, and does not affect any result.
 type Written struct {
 	Slots []uint16
-	// Anywhere stands for all slots.
+	// Anywhere means that any slot may have changed.
 	Anywhere bool
 
 	bySlot bool
@@ -26,8 +26,8 @@ func (wr *Written) note(w kv.Write) {
 	wr.Anywhere = true
 }
 
-// TakeWritten returns what has been written since its last call, which is valid until the next entry is applied.
-// Unless bySlot is set, the next writes count as Anywhere, which costs less.
+// TakeWritten returns the slots written since the previous call. The result is valid until the next entry is
+// applied. If bySlot is false, subsequent writes only set Anywhere, which is cheaper than tracking slots.
 func (a *Applier) TakeWritten(bySlot bool) Written {
 	taken := a.touched
 	a.touched = Written{Slots: taken.Slots[:0], bySlot: bySlot}
