@@ -191,7 +191,8 @@ func (r *Runner) next(ctx context.Context, t Target, s backup.Series, head *back
 		if !errors.Is(err, kv.ErrOutdated) || begin.History != s.History || head.Version >= begin.Version {
 			return out, err
 		}
-		r.log.WithField("table_number", t.Table).WithField("shard", t.Shard).Error("changes were deleted before they were archived: make a backup")
+		r.log.WithField("table_number", t.Table).WithField("shard",
+			t.Shard).Error("changes were deleted before they could be archived; take a new backup")
 		head.Page, head.Version = begin.Version, begin.Version
 	}
 }
