@@ -9,11 +9,11 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// awaitMount returns when the location is mounted, or cannot be read, or ctx has ended. The shard
-// keeps its changes meanwhile, for as long as changes.keep says.
+// awaitMount blocks until the backup location is mounted, checking it fails, or ctx is done. In the meantime
+// the shard retains its changes for up to changes.keep.
 //
-// A directory counts as mounted from its first backup on. Before that backup no change could be
-// restored, so nothing is lost by waiting for it.
+// A directory counts as mounted once it contains a backup. Changes cannot be restored without a backup to
+// start from, so waiting for the first backup loses nothing.
 func (r *Runner) awaitMount(ctx context.Context, t Target, at store.Store) error {
 	for first := true; ; first = false {
 		if err := store.CheckMount(ctx, at); !errors.Is(err, store.ErrNotMounted) {
