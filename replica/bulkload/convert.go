@@ -85,7 +85,7 @@ func (j *job) newOutput(ctx context.Context, dir string) *output {
 	}
 }
 
-var errDiskLow = fmt.Errorf("%w: a load leaves twice replica.disk_low_water free", kv.ErrNoSpace)
+var errDiskLow = fmt.Errorf("%w: a bulk load must leave twice replica.disk_low_water free", kv.ErrNoSpace)
 
 // goOn precedes a write of so many bytes, and paces the conversion. It returns an error if that must
 // stop, because it was cancelled or is using up disk space that client writes need.
@@ -170,7 +170,7 @@ func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File,
 		case len(stored) == 0:
 			return fmt.Errorf("%w: key %.64q is malformed", backup.ErrDamaged, encoded)
 		case !p.slots.Owns(stored):
-			return fmt.Errorf("%w: key %.64q is not of this partition", backup.ErrDamaged, encoded)
+			return fmt.Errorf("%w: key %.64q does not belong to this partition", backup.ErrDamaged, encoded)
 		case len(v.Data) > j.MaxValueSize || len(encoded) > setting.LargestValue:
 			return fmt.Errorf("%w: key %.64q has a value of %d bytes, see %s", kv.ErrTooLarge, encoded, len(v.Data), setting.MaxValueSize)
 		case v.Deleted || !j.plan.Slots.Owns(stored) || ctx.Err() != nil:

@@ -60,7 +60,7 @@ func (j *job) run(ctx context.Context) {
 		if fatal(err) {
 			break
 		}
-		j.runner.o.Log.WithError(err).WithField("group", j.Group).Warn("bulk load is held up, and tries again")
+		j.runner.o.Log.WithError(err).WithField("group", j.Group).Warn("bulk load step failed; retrying")
 		backoff.Wait(ctx)
 	}
 	j.Task.Idle()
@@ -132,7 +132,8 @@ func (j *job) stage(ctx context.Context) error {
 
 func (j *job) prune() {
 	if err := j.Shard.Staging().Prune(j.Shard.LoadState()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		j.runner.o.Log.WithError(err).Warn("staged files of a bulk load stay until the next start")
+		j.runner.o.Log.WithError(err).Warn(
+			"cannot delete the staged files of a bulk load; they remain until the next restart")
 	}
 }
 
