@@ -84,9 +84,9 @@ const clockEvery = time.Second
 // would tell it that the table keeps no changes. Duplication and archives are not affected: they read
 // their shard directly. The table goes on discarding old changes meanwhile, so a denial that outlasts
 // changes.keep can cost a consumer its position.
-var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
+var errFeedDenied = fmt.Errorf("%w: the table denies reads; see its setting "+setting.DenyClients, kv.ErrBusy)
 
-var errCopyTooLate = fmt.Errorf("%w: the changes that must follow the copy are no longer kept", kv.ErrOutdated)
+var errCopyTooLate = fmt.Errorf("%w: the changes made since the copy started are no longer retained", kv.ErrOutdated)
 
 // Read returns the changes after a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers, because another replica may be behind.

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-var errFilterModel = fmt.Errorf("%w: only the changes of a table of model records can be filtered", kv.ErrInvalid)
+var errFilterModel = fmt.Errorf("%w: changes can only be filtered in tables of model records", kv.ErrInvalid)
 
 // narrow applies the filter and the size of a piece to a page, and pays for it. A quota also counts what the filter has
 // left out.
