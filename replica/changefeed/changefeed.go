@@ -1,5 +1,5 @@
-// Package changefeed serves the pages of a shard's change feed to consumers whom the gate admits. Package kv/feed has
-// their format. See docs/design/0017-changes-and-backups.md.
+// Package changefeed serves a shard's change feed, page by page, to consumers that the gate has admitted.
+// Package kv/feed defines the page format. See docs/design/0017-changes-and-backups.md.
 package changefeed
 
 import (
@@ -27,71 +27,75 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// Follow asks for one page of a shard's change feed. The server keeps no state between pages: the
-// consumer passes the position of one answer as After of its next request, and may do so at a new
-// leader. The zero After asks for the current position.
+// Follow is a request for one page of a shard's change feed. The server keeps no state between pages: the
+// consumer passes the position from each response as After in its next request, which may go to a new leader.
+// A zero After requests the current position.
 type Follow struct {
 	Who      *auth.Caller `json:"-"`
 	Table    int32
-	Slot     uint16 // one that the shard has
+	Slot     uint16 // any slot of the shard
 	After    feed.Position
 	MaxBytes int
-	Afford   func(bytes int) bool `json:"-"` // takes memory for the answer
-	// Copy asks for the records as they are, from the stored key From on; see
+	Afford   func(bytes int) bool `json:"-"` // reserves memory for the response
+	// Copy requests the current records instead of changes, starting at the stored key From; see
 	// shard.Shard.CopyFrom.
 	Copy bool
 	From []byte
-	// Marked asks for the marks of transactions; see feed.Mark.
+	// Marked requests transaction marks along with the changes; see feed.Mark.
 	Marked bool
-	// Details asks for old values and expiries. With it, an End other than 0 asks only for the slots from Slot to below End.
+	// Details requests old values and expiries. If Details is set and End is non-zero, only the slots in [Slot,
+	// End) are returned.
 	Details bool
 	End     uint32
-	// Oldest has the zero After ask for the earliest position that is kept.
+	// Oldest makes a zero After request the earliest retained position instead of the current one.
 	Oldest bool
-	// Name, unless it is empty, is the name that the table must have.
+	// Name, if not empty, is the expected table name. The request fails if the table has a different name.
 	Name string
-	// Filter, unless it is empty, is an encoded expr.Filter; see feed.Matching.
+	// Filter is an optional encoded expr.Filter; see feed.Matching.
 	Filter     []byte `json:",omitempty"`
 	Departures bool   `json:",omitempty"`
-	// PieceBytes, unless 0, is the size beyond which a page of changes ends even within a version. Place is then the
-	// last change that the consumer has of the version behind After.
+	// PieceBytes, if non-zero, is the size at which a page is cut, even in the middle of a version. Place is
+	// then the position of the last change that the consumer has already received from the version that follows
+	// After.
 	PieceBytes, Place int
 
-	keepsPlaces bool // places count the changes that the caller may not see
+	keepsPlaces bool // positions within a version also count changes hidden from the caller
 }
 
-// Changes is one page of the feed. Slots are those that the shard held after the page was read. A
-// consumer that sees them shrink has met a split, and must follow the missing slots at the new
-// shard.
+// Changes is one page of the change feed. Slots is the shard's slot range after the page was read. If the
+// range shrinks, the shard has split, and the consumer must follow the missing slots on the new shard.
 type Changes struct {
 	shard.Changes
 	Slots key.Slots
 	Model setting.Model
-	// Filtered confirms Follow.Filter, which a server of an earlier release would overlook.
+	// Filtered confirms that Follow.Filter was applied. Servers of earlier releases ignore the filter.
 	Filtered bool
-	// Place is the page's last change of the version behind At, or 0. It is nil from a server that knows neither
-	// Follow.PieceBytes nor Follow.Departures.
+	// Place is the position of the page's last change within the version that follows At, or 0 if the page ends
+	// with a complete version. It is nil if the server is too old to support Follow.PieceBytes and
+	// Follow.Departures.
 	Place *int
-	// Parts is the digest of the parts of the table that the caller may read.
+	// Parts is a digest that identifies which parts of the table the caller may read.
 	Parts uint64 `json:"-"`
 }
 
-// clockEvery is how often an empty entry advances the clock of a shard that is followed while nobody
-// writes. By that clock a consumer knows up to what time it has seen everything.
+// clockEvery is the interval at which an empty log entry advances the clock of a shard that has consumers but
+// no writes. Consumers use that clock to determine up to what time they have seen all changes.
 const clockEvery = time.Second
 
-// errFeedDenied makes a consumer try again, so that it resumes when the denial is lifted. kv.ErrDenied
-// would tell it that the table keeps no changes. Duplication and archives are not affected: they read
-// their shard directly. The table goes on discarding old changes meanwhile, so a denial that outlasts
-// changes.keep can cost a consumer its position.
+// errFeedDenied is returned while the table denies reads. It wraps kv.ErrBusy so that consumers retry, and
+// resume when reads are allowed again; kv.ErrDenied would mean that the table has no change feed. Duplication
+// and archiving are not affected, because they read the shard directly. The table continues to discard old
+// changes, so a consumer can lose its position if reads are denied for longer than changes.keep.
 var errFeedDenied = fmt.Errorf("%w: the table denies reads; see its setting "+setting.DenyClients, kv.ErrBusy)
 
 var errCopyTooLate = fmt.Errorf("%w: the changes made since the copy started are no longer retained", kv.ErrOutdated)
 
-// Read returns the changes after a position. If there are none it waits for some until ctx is
-// done, which is no error. Only the leader answers, because another replica may be behind.
+// Read returns the changes after the position f.After. If there are none, it waits until some arrive or ctx
+// is done; in the latter case it returns an empty page, not an error. Only the leader serves the feed,
+// because other replicas may lag.
 func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
-	// An older server would take such a place for a later one, and an older client knows no gaps.
+	// An older server would misread a position that counts hidden changes as a later one, and an older client
+	// cannot handle gaps in the numbering.
 	f.keepsPlaces = (f.Details || f.PieceBytes > 0) && release.ExactChanges.In(g.ReleaseLevel())
 	out, err := awaitChanges(ctx, g, f)
 	if err == nil {
@@ -110,8 +114,9 @@ func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
 	return out, err
 }
 
-// awaitChanges checks rights, leadership and the table's name anew after each wait, so a long poll outlasts none.
-// The shard learns of changes.keep only with a log entry; if it has not yet, an empty one is made.
+// awaitChanges implements the long poll of Read. It rechecks permissions, leadership and the table name after
+// each wait, so that a change to any of them ends the poll. A new changes.keep setting takes effect only with
+// the next log entry, so awaitChanges proposes an empty entry if necessary.
 func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
 	meter := g.Guard().Meter(f.Who)
 	quotaWait, ok := meter.Admit(f.demand(), time.Now())
@@ -127,19 +132,20 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 			return Changes{}, err
 		}
 		if name = cmp.Or(name, r.Table().Name); name != r.Table().Name {
-			return Changes{}, kv.ErrUnknown // the consumer looks the name up again
+			return Changes{}, kv.ErrUnknown // makes the consumer resolve the name again
 		}
-		// Taken before the read, so that a write between the read and the wait is not missed.
+		// Get the channel before reading, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
 		out, err := f.readThrottled(r, visible.Shows, meter, quotaWait)
-		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
+		slots := r.Slots() // after the read, because the page may be incomplete for slots that a concurrent split has moved
 		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
-			r.PushClock(func(error) {}) // they are kept from the next entry on
+			r.PushClock(func(error) {}) // the shard retains changes starting with the next log entry
 			if ctx.Err() != nil {
 				return Changes{}, kv.ErrBusy
 			}
 		} else if err != nil || f.Copy || out.At != f.After || ctx.Err() != nil {
-			if f.Details && out.At == f.After && -r.ClockAhead() > clockEvery { // for a consumer that does not wait
+			// advance the clock for consumers that poll without waiting
+			if f.Details && out.At == f.After && -r.ClockAhead() > clockEvery {
 				r.PushClock(func(error) {})
 			}
 			return Changes{Changes: out, Slots: slots, Model: r.Table().Settings.Model, Parts: visible.Digest()}, err
@@ -153,7 +159,8 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 	}
 }
 
-// demand returns what f asks of the limits. A copy has begun once it is past its first page.
+// demand returns the request's demand on quotas and throttles. A copy counts as resumed, rather than new,
+// after its first page.
 func (f *Follow) demand() quota.Demand {
 	if f.Copy && (len(f.From) > 0 || f.Slot > 0) {
 		return gate.Resumed.Demand(false, 1, 0)
@@ -161,14 +168,15 @@ func (f *Follow) demand() quota.Demand {
 	return gate.Fresh.Demand(false, 1, 0)
 }
 
-// filter selects the changes that a caller may see. It is nil for a caller who may see all.
+// A filter selects the changes that a caller is allowed to see. It is nil if the caller may see all changes.
 type filter func(*feed.Change) bool
 
-// admit returns the replica that f is to read, and what its caller may see.
+// admit checks the caller's permissions. It returns the replica to read from, and the part of the table that
+// the caller may see.
 func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
 	r, visible, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
 	if f.After == (feed.Position{}) && !f.Copy && errors.Is(err, kv.ErrForbidden) && manages(g, f.Who, r) {
-		r, err = g.AdmitToWholeShard(f.Who, acl.Metadata, f.Table, f.Slot) // a position shows no record
+		r, err = g.AdmitToWholeShard(f.Who, acl.Metadata, f.Table, f.Slot) // the current position reveals no record data
 	}
 	if err == nil && r.Table().Settings.Deny.Reads {
 		err = errFeedDenied
@@ -176,9 +184,9 @@ func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
 	return r, visible, err
 }
 
-// readThrottled treats a page of a copy as the scan that it is: the table's limits on reads apply,
-// and it is counted. Changes are exempt. The limits on writes bound them already, and a consumer
-// that is held back too long loses its position and must copy everything.
+// readThrottled reads one page. A page of a copy is treated as a scan: it is subject to the table's read
+// limits and counted in its load. Pages of changes are exempt, because the write limits already bound them,
+// and a consumer that is delayed for too long loses its position and must copy the whole table.
 func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter, quotaWait time.Duration) (shard.Changes, error) {
 	switch {
 	case f.Oldest && f.After == feed.Position{}:
@@ -188,7 +196,7 @@ func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter
 		return f.readShare(detailed{r}, r.Slots(), shows)
 	case !f.Copy && f.Marked && r.Table().Settings.Model == setting.ModelBins:
 		return f.read(marked{r}, shows)
-	case !f.Copy && f.Marked: // all marks would come with exact expiries
+	case !f.Copy && f.Marked: // requesting all marks would also enable millisecond expiries
 		return f.read(tagged{r}, shows)
 	case !f.Copy:
 		return f.read(r, shows)
@@ -210,28 +218,28 @@ func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter
 	return out, err
 }
 
-// source is the part of a replica that a Follow reads. Tests substitute their own pages.
+// source is the subset of a replica's methods that a Follow uses. Tests replace it with a fake.
 type source interface {
 	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
 }
 
-// marked is a source whose changes have the marks of transactions.
+// marked is a source whose pages include transaction marks.
 type marked struct{ *host.Replica }
 
 func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	return m.MarkedChangesAfter(at, maxBytes)
 }
 
-// tagged is a source whose changes tell which transaction has made them.
+// tagged is a source that tags each change with the transaction that made it.
 type tagged struct{ *host.Replica }
 
 func (t tagged) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	return t.TaggedChangesAfter(at, maxBytes)
 }
 
-// read returns one page of changes or copied records, reduced to what the caller may see. The
-// position advances past hidden changes too, so the page can be empty although there is progress.
+// read returns one page of changes or copied records, omitting those that the caller may not see. The
+// position also advances past hidden changes, so a page can be empty even though the position has moved.
 func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
 	if f.Copy {
 		return f.copy(r, shows)
@@ -247,10 +255,10 @@ func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
 	return out, err
 }
 
-// copy reads a page of existing records. For a caller who may see only part of the table, the
-// shard's continuation key could reveal a hidden key. It is replaced by the start of its slot or by
-// the key after the last visible record, whichever is later. If neither is past f.From, copy reads
-// further pages until it can report progress.
+// copy reads a page of existing records. If the caller may see only part of the table, the shard's
+// continuation key could reveal a hidden key. copy therefore replaces it with the start of its slot or the
+// key after the last visible record, whichever is later. If neither is past f.From, copy reads more pages
+// until it can report progress.
 func (f *Follow) copy(r source, shows filter) (shard.Changes, error) {
 	for from := f.From; ; {
 		out, err := r.CopyFrom(f.After, from, f.MaxBytes)

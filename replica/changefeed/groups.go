@@ -16,20 +16,21 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// coordinateTimeout bounds the wait of a request for its turn and its log entry. It leaves a worker time to try again
-// within its lease.
+// coordinateTimeout limits how long a consumer group request waits in the queue and for its log entry to
+// commit. It is short enough for a worker to retry before its lease expires.
 const coordinateTimeout = 3 * time.Second
 
-// GroupCall is a request about the consumer groups of a table.
+// A GroupCall is a request concerning a table's consumer groups.
 type GroupCall struct {
 	Who   *auth.Caller `json:"-"`
 	Table int32
-	Name  string // that the table must have, unless it is empty
+	Name  string // the expected table name, or empty to skip the check
 	group.Request
 }
 
-// Coordinate carries out a call at the leader of slot 0. A worker needs only the right to read. Its commits are no writes
-// of the table, and pass its throttles and denials. Package group decides who may do what with a group.
+// Coordinate executes a consumer group request on the leader of the shard that owns slot 0. A worker needs
+// only read permission. Its offset commits do not count as writes to the table, so they bypass the table's
+// throttles and deny settings. Package group decides which operations each caller may perform on a group.
 func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, coordinateTimeout)
 	defer cancel()
@@ -40,7 +41,7 @@ func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Re
 	if err == nil {
 		reply, err = r.Coordinate(ctx, &c.Request, caller)
 	}
-	name := fmt.Sprintf("%.100s", c.Group) // it may not have been checked
+	name := fmt.Sprintf("%.100s", c.Group) // truncated, because it may not have been validated
 	g.AuditChanges(c.Table, c.Who, func() logrus.Fields {
 		return logrus.Fields{"group": name, "action": fmt.Sprintf("%.20s", c.Do)}
 	}, err)
@@ -50,8 +51,8 @@ func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Re
 	return reply, err
 }
 
-// audit writes the administrative line of a call that was refused, or that manages a group. A plain creation has none,
-// since every worker begins with one.
+// audit writes an administrative audit log entry for a request that was denied or that manages a group.
+// Ordinary group creation is not logged, because every worker requests it on startup.
 func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error) {
 	administers := c.Do.Administers() || c.Do == group.CreateOwned
 	if errors.Is(err, kv.ErrForbidden) {
@@ -64,12 +65,12 @@ func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error)
 	g.Guard().Audit(c.Who, e)
 }
 
-// manages reports whether who has the right metadata on the table of a replica, which may be nil.
+// manages reports whether who has the metadata permission on r's table. It returns false if r is nil.
 func manages(g *gate.Gate, who *auth.Caller, r *host.Replica) bool {
 	return r != nil && g.Guard().May(who, acl.Metadata, r.Table().Name) == nil
 }
 
-// admit returns the replica that has the groups, and the caller's rights.
+// admit returns the replica that stores the consumer groups, and the caller's permissions.
 func (c *GroupCall) admit(g *gate.Gate) (*host.Replica, group.Caller, error) {
 	r, visible, err := g.AdmitToShard(c.Who, acl.Read, c.Table, 0)
 	caller := group.Caller{Name: g.Guard().Name(c.Who), Partial: visible.Shows != nil, Manages: manages(g, c.Who, r)}

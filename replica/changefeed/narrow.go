@@ -13,8 +13,8 @@ import (
 
 var errFilterModel = fmt.Errorf("%w: changes can only be filtered in tables of model records", kv.ErrInvalid)
 
-// narrow applies the filter and the size of a piece to a page, and pays for it. A quota also counts what the filter has
-// left out.
+// narrow applies f.Filter and f.PieceBytes to a page, reserves memory for the result, and charges the quota.
+// The quota is also charged for the changes that the filter removed.
 func (f *Follow) narrow(out *Changes, meter *quota.Meter) error {
 	leftOut := len(out.Page)
 	if err := f.match(out); err != nil {

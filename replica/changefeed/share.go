@@ -9,14 +9,15 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// detailed is a source whose changes have old values and expiries.
+// detailed is a source whose pages include old values and expiries.
 type detailed struct{ *host.Replica }
 
 func (d detailed) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	return d.DetailedChangesAfter(at, maxBytes)
 }
 
-// readShare is read for the slots that f asks for, so that a worker is sent only its share of a shard.
+// readShare is like read, but returns only the slots that f requests, so that a worker receives only its
+// share of a shard. has is the shard's slot range.
 func (f Follow) readShare(r source, has key.Slots, shows filter) (shard.Changes, error) {
 	share := key.Slots{From: uint32(f.Slot), To: f.End}
 	if !share.Valid() || share.Holds(has) {
