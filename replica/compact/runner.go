@@ -156,7 +156,8 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 		j = &job{target: t, since: now}
 		var err error
 		if j.record, err = Load(t.Dir); err != nil {
-			r.log.WithError(err).Warn("the last compaction of a replica is unknown, it counts as never compacted")
+			r.log.WithError(err).Warn(
+				"cannot read the time of the replica's last manual compaction; treating it as never compacted")
 		}
 		j.state = rest(j.record)
 		r.jobs[t.ID] = j
@@ -206,7 +207,7 @@ func (r *Runner) finish(j *job, t Target, began time.Time, err error) {
 		case errors.Is(err, engine.ErrClosed):
 		case errors.Is(err, engine.ErrNoSpace):
 			j.state, j.retryAt, j.waits = Queued, rec.Finished.Add(spaceDelay), err
-			log.WithError(err).Warn("manual compaction waits for disk space")
+			log.WithError(err).Warn("manual compaction is waiting for disk space")
 		default:
 			log.WithError(err).Warn("manual compaction failed")
 		}
