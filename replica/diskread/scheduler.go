@@ -71,7 +71,8 @@ type Scheduler struct {
 func New(reg prometheus.Registerer) *Scheduler {
 	return &Scheduler{
 		lookups: newLane(diskLookups), scans: newLane(diskScans),
-		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total", "Read requests whose records were not in memory, and that waited for the disk."),
+		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total",
+			"Read requests that waited for the disk because their records were not in memory."),
 	}
 }
 
