@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// diskBatch is the reads that one goroutine of the lookupQueue or the fetchQueue has in hand. It answers gets
-// only after several are looked up, so that replies on one connection leave together.
+// A diskBatch holds the reads that one goroutine of the lookupQueue or fetchQueue is processing. Gets are
+// answered only after several have been looked up, so that replies on the same connection are sent together.
 type diskBatch struct {
 	found    []*Read
-	fetching []*Read // whose blocks the disk is reading, oldest first
+	fetching []*Read // gets waiting for a block from disk, oldest first
 }
 
-// lookUp tries a read in memory. A get joins b.found or b.fetching, unless it has been disposed of.
+// lookUp tries to serve r from memory. A get that completes is added to b.found, and one that must wait for a
+// block is added to b.fetching. Otherwise the read has been handled or passed to a blocking worker.
 func (b *diskBatch) lookUp(r *Read) {
 	switch found, miss := r.owner.LookUp(r.fetches > 0); {
 	case found:
@@ -25,11 +26,12 @@ func (b *diskBatch) lookUp(r *Read) {
 	}
 }
 
-// collect looks the gets up again whose blocks have arrived, without waiting. It stops at the first block that
-// is still under way, unless that is one of the oldest so many, whose gets are left to the fetchQueue.
+// collect retries the gets in b.fetching whose blocks have arrived, without waiting. Among the oldest overdue
+// gets, those whose blocks have not arrived are moved to the fetchQueue. After those, collect stops at the
+// first block that is still being read.
 func (b *diskBatch) collect(overdue int) {
 	done := 0
-	for _, r := range b.fetching { // not those that lookUp adds
+	for _, r := range b.fetching { // does not visit the gets that lookUp appends
 		arrived := r.fetch.Arrived()
 		if !arrived && done >= overdue {
 			break
@@ -43,7 +45,7 @@ func (b *diskBatch) collect(overdue int) {
 	b.fetching = slices.Delete(b.fetching, 0, done)
 }
 
-// abandon leaves the gets that still lack a block to the fetchQueue.
+// abandon moves all gets that are still waiting for a block to the fetchQueue.
 func (b *diskBatch) abandon() {
 	for _, r := range b.fetching {
 		r.awaitFetch()
@@ -51,7 +53,7 @@ func (b *diskBatch) abandon() {
 	b.fetching = slices.Delete(b.fetching, 0, len(b.fetching))
 }
 
-// answer sends the results so far.
+// answer sends the replies for the gets in b.found.
 func (b *diskBatch) answer() {
 	now := time.Now()
 	for _, r := range b.found {

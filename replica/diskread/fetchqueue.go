@@ -7,35 +7,38 @@ import (
 )
 
 const (
-	// fetchBatch gets at most are answered together. The first of them waits for the lookups of the others.
+	// fetchBatch is the maximum number of gets that are answered together. The first get in a batch waits for
+	// the lookups of the others.
 	fetchBatch = 16
-	// fetchStall is how long the fetchQueue may stand still. It is several times the latency of an SSD.
+	// fetchStall is how long the fetchQueue may make no progress before another goroutine is started. It is
+	// several times the latency of an SSD.
 	fetchStall = 2 * time.Millisecond
-	// pollFor is how long after its start a get may poll for its block, which suffices with a local SSD.
-	// Requests that come meanwhile on its connection wait that long at most.
+	// pollFor is how long a get may busy-wait for its block, measured from the start of the get. It is enough
+	// for a local SSD. Later requests on the same connection are delayed by at most this long.
 	pollFor = 250 * time.Microsecond
-	// maxPollPause is the largest number of gets that do not poll after one has done so in vain.
+	// maxPollPause is the maximum number of gets that skip polling after a poll has timed out.
 	maxPollPause = 1 << 10
 )
 
-// fetchQueue holds the gets whose blocks the disk is reading. As few goroutines as possible await them, in
-// order and in batches. When one block has arrived, so have most of those behind it, so their gets cost no
-// switch of threads, and their replies share a write.
+// fetchQueue holds the gets whose blocks are being read from disk. As few goroutines as possible wait for the
+// blocks, in order and in batches. By the time one block has arrived, most of the following ones have too, so
+// their gets need no thread switch and their replies share one write.
 //
-// Another goroutine starts when the queue grows long. One also starts when it stands still, so that a slow
-// disk does not hold up the gets of another for long.
+// An additional goroutine starts when the queue grows long. One also starts when the queue stalls, so that a
+// slow disk does not delay gets on other disks for long.
 type fetchQueue struct {
-	getQueue // its mutex guards the rest
+	getQueue // its mutex also guards the fields below
 
-	watch   *time.Timer // runs while watched
+	watch   *time.Timer // runs while watched is set
 	watched bool
 
 	polling     bool
-	pause, left int // gets that do not poll: after the last failure, and from now on
+	pause, left int // number of gets that skip polling: the current backoff, and how many of those remain
 }
 
-// poll lets the only get of a server that needs the disk look for its block, and reports whether that has
-// come. Handing the get to another thread, which then sleeps, takes longer than a fast disk does.
+// poll busy-waits for a get's block, and reports whether it arrived. It does so only if no other get on this
+// server is waiting for the disk. A fast disk responds sooner than the get could be handed to another thread
+// that then sleeps.
 func (q *fetchQueue) poll(f engine.Fetch, begin time.Time) (arrived bool) {
 	if !q.beginPoll() {
 		return false
@@ -61,7 +64,8 @@ func (q *fetchQueue) beginPoll() bool {
 	return true
 }
 
-// endPoll backs off exponentially, so that a slow disk is seldom polled.
+// endPoll records the result of a poll. After a failure it backs off exponentially, so that a slow disk is
+// rarely polled.
 func (q *fetchQueue) endPoll(arrived bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -71,7 +75,7 @@ func (q *fetchQueue) endPoll(arrived bool) {
 	q.left = q.pause
 }
 
-// busy reports whether gets wait for the disk.
+// busy reports whether any get is waiting for the disk.
 func (q *fetchQueue) busy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -7,21 +7,21 @@ import (
 	"github.com/arionkv/arion/internal/overload"
 )
 
-// getQueue is what lookupQueue and fetchQueue have in common: a bounded queue of gets in which tables take
-// turns, and the goroutines that take them in batches until it is empty.
+// getQueue is the common part of lookupQueue and fetchQueue: a bounded queue of gets that is served
+// round-robin by table, and the worker goroutines that drain it in batches.
 type getQueue struct {
 	wg sync.WaitGroup
 
 	mu      sync.Mutex
-	reads   overload.Turns[*Read] // each costs a whole turn
+	reads   overload.Turns[*Read] // each get has a cost of one overload.Turn
 	workers int
 	closed  bool
-	moved   bool // take has been called since the owner cleared this
+	moved   bool // set by take; the owner clears it to detect stalls
 }
 
 func (q *getQueue) lenLocked() int { return int(q.reads.Cost() / overload.Turn) }
 
-// admits reports whether a get would leave the queue in time.
+// admits reports whether r would be dequeued in time if it were added now.
 func (q *getQueue) admits(r *Read) bool {
 	table, ticket, since := r.owner.Terms()
 	q.mu.Lock()
@@ -29,7 +29,7 @@ func (q *getQueue) admits(r *Read) bool {
 	return q.reads.Admits(uint64(table), ticket, since)
 }
 
-// pushLocked queues a get, and returns false if the queue is closed, or has no room for the get's table.
+// pushLocked queues a get. It returns false if the queue is closed or has no room for the get's table.
 func (q *getQueue) pushLocked(r *Read) bool {
 	id, _, since := r.owner.Terms()
 	table := uint64(id)
@@ -40,13 +40,14 @@ func (q *getQueue) pushLocked(r *Read) bool {
 	return true
 }
 
-// startLocked starts a worker, which must call take until that returns 0.
+// startLocked starts a worker goroutine. work must call take repeatedly until take returns 0.
 func (q *getQueue) startLocked(work func()) {
 	q.workers++
 	q.wg.Go(work)
 }
 
-// take fills a batch and returns its length. With 0 the caller is no worker any more.
+// take dequeues gets into batch and returns their number. If it returns 0, the calling worker has been
+// deregistered and must exit.
 func (q *getQueue) take(batch []*Read) (n int) {
 	now, cost := time.Now(), len(batch)*overload.Turn
 	q.mu.Lock()
@@ -61,7 +62,7 @@ func (q *getQueue) take(batch []*Read) (n int) {
 	return n
 }
 
-// close refuses further gets, and returns when the workers have dealt with the queued ones.
+// close rejects new gets, and waits until the workers have processed all queued gets.
 func (q *getQueue) close() {
 	q.mu.Lock()
 	q.closed = true

@@ -7,15 +7,15 @@ import (
 	"github.com/arionkv/arion/internal/machine"
 )
 
-// lookupQueue holds gets that will probably need the disk, and have not been looked up yet. Up to one goroutine for
-// each processor takes them in batches, and never waits for the disk.
+// lookupQueue holds gets that will probably need the disk and have not been looked up yet. Up to one
+// goroutine per CPU processes them in batches, without ever waiting for the disk.
 //
-// By the time that a batch has asked for its last block, a fast disk has delivered the first. So most gets end on the
-// thread that began them, where the second lookup finds the processor's caches filled by the first. Those whose
-// blocks are late go on to the fetchQueue.
+// By the time a batch has requested its last block, a fast disk has delivered the first. Most gets therefore
+// finish on the thread that started them, where the CPU caches are still warm from the first lookup. Gets
+// whose blocks arrive late move to the fetchQueue.
 type lookupQueue struct{ getQueue }
 
-// busy reports whether gets are being looked up.
+// busy reports whether any worker is looking up gets.
 func (q *lookupQueue) busy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -48,7 +48,7 @@ func (q *lookupQueue) work() {
 		}
 		b.collect(overdue)
 		b.answer()
-		runtime.Gosched() // to the goroutines that send the replies
+		runtime.Gosched() // let the goroutines that send the replies run
 	}
 	b.abandon()
 }

@@ -10,39 +10,39 @@ import (
 )
 
 const (
-	// maxColdBytes bounds the large records that wait for the disk at once. Beyond it they are read in their
-	// connection's queue, which keeps pace with the client.
+	// maxColdBytes limits the total size of the large records that are waiting for the disk at one time. Above
+	// the limit, such reads block their connection's queue instead, which applies backpressure to the client.
 	maxColdBytes = 4 << 20
-	// maxFetches is how many blocks a get fetches one by one. Each repeats the lookup so far, so a get that
-	// lacks more is cheaper on a worker that blocks.
+	// maxFetches is the maximum number of blocks that a get fetches asynchronously, one at a time. Each fetch
+	// restarts the lookup, so a get that needs more blocks is cheaper to run on a blocking worker.
 	maxFetches = 8
 )
 
-// Read is the scheduler's state for one request. Its Owner contains it, so that it needs no allocation.
+// Read is the scheduler's state for one request. It is embedded in its Owner to avoid an allocation.
 type Read struct {
 	scheduler *Scheduler
 	owner     Owner
 
-	fetch     engine.Fetch // that it waits for
-	fetches   int          // so far
-	deferred  bool         // it has been in the lookupQueue
-	cold      bool         // it runs on a worker that may block
-	coldBytes int          // its share of maxColdBytes
+	fetch     engine.Fetch // the block read being waited for
+	fetches   int          // number of blocks fetched so far
+	deferred  bool         // the read has been in the lookupQueue
+	cold      bool         // the read runs on a worker that may block
+	coldBytes int          // bytes reserved against maxColdBytes
 	memory    read.Memory
 	disk      read.Disk
 }
 
-// NewRead returns the state with which a request of owner begins.
+// NewRead returns the initial scheduling state for the request owner.
 func NewRead(s *Scheduler, owner Owner) Read { return Read{scheduler: s, owner: owner} }
 
-// Release gives back what the read has reserved, when its request ends.
+// Release frees the read's reservation against maxColdBytes. Call it when the request finishes.
 func (r *Read) Release() {
 	if r.coldBytes > 0 {
 		r.scheduler.coldBytes.Add(-int64(r.coldBytes))
 	}
 }
 
-// Enqueue hands a read to the workers, or rejects it if it would wait too long.
+// Enqueue queues the read for a worker, or rejects it if it would wait too long.
 func (r *Read) Enqueue() {
 	table, ticket, since := r.owner.Terms()
 	if err := r.workers().Add(table, r, ticket, since); err != nil {
@@ -56,7 +56,8 @@ func (r *Read) runAt(now time.Time) {
 	}
 }
 
-// Source returns what the request is to read from. See read.Memory for repeatable.
+// Source returns the data source for the request: e itself if the read may block, otherwise only the part of
+// e that is in memory. See read.Memory for the meaning of repeatable.
 func (r *Read) Source(e engine.Engine, repeatable bool) read.Source {
 	if r.cold {
 		r.disk = read.Disk{Engine: e}
@@ -66,7 +67,7 @@ func (r *Read) Source(e engine.Engine, repeatable bool) read.Source {
 	return &r.memory
 }
 
-// mayDefer reports whether the request is a get that can share its lookup with others.
+// mayDefer reports whether the request is a get that can be batched with others in the lookupQueue.
 func (r *Read) mayDefer() bool {
 	if _, large := r.owner.Shard().Large(); large || r.owner.Kind() != Get || r.deferred || r.fetches > 0 {
 		return false
@@ -74,7 +75,8 @@ func (r *Read) mayDefer() bool {
 	return r.scheduler.coldGets.busy() || r.scheduler.fetches.busy()
 }
 
-// workers returns those for the request. Scans have their own, so that short reads do not wait for them.
+// workers returns the worker pool for the request. Scans have separate pools, so that short reads do not wait
+// behind them.
 func (r *Read) workers() *overload.Workers[*Read] {
 	lane := &r.scheduler.lookups
 	if r.owner.Kind() == Scan {
@@ -86,8 +88,9 @@ func (r *Read) workers() *overload.Workers[*Read] {
 	return lane.memory
 }
 
-// Missed starts a read again that has failed with miss, an engine.ErrNotInMemory. alone says that nothing
-// waits behind it on this goroutine, so that it may poll the disk for a moment after its begin.
+// Missed reschedules a read that failed with miss, an engine.ErrNotInMemory. alone means that no other
+// request is waiting on this goroutine, so the read may briefly busy-wait for the disk. begin is the time at
+// which the read started.
 func (r *Read) Missed(miss error, alone bool, begin time.Time) {
 	switch {
 	case errors.Is(miss, engine.ErrNotCached):
@@ -101,8 +104,8 @@ func (r *Read) Missed(miss error, alone bool, begin time.Time) {
 	}
 }
 
-// deferLookup leaves a get to the lookupQueue. One that would wait too long there or for its block is rejected
-// now, before it has asked anything of the disk.
+// deferLookup moves a get to the lookupQueue. If the get would wait too long there or in the fetchQueue, it
+// is rejected immediately, before it causes any disk I/O.
 func (r *Read) deferLookup() {
 	switch r.deferred = true; {
 	case !r.scheduler.coldGets.admits(r) || !r.scheduler.fetches.admits(r):
@@ -112,7 +115,8 @@ func (r *Read) deferLookup() {
 	}
 }
 
-// beginFetch counts a miss, and reports whether the read is to wait for the block that it has asked for.
+// beginFetch records a cache miss, and reports whether the read should wait asynchronously for the block it
+// has requested.
 func (r *Read) beginFetch(miss error) bool {
 	if r.fetches == 0 {
 		r.scheduler.diskReads.Inc()
@@ -132,7 +136,7 @@ func (r *Read) awaitFetch() {
 	}
 }
 
-// readBlocking hands a read to a worker that may wait for the disk.
+// readBlocking passes the read to a worker that is allowed to block on the disk.
 func (r *Read) readBlocking() {
 	r.cold = true
 	if size, large := r.owner.Shard().Large(); large && r.owner.Kind().brief() {

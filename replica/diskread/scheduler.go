@@ -1,15 +1,18 @@
-// Package diskread schedules the reads of a replica server, so that those which need the disk delay no others. It
-// decides where and when a read runs. The read itself and its answer are up to an Owner, which package gate supplies.
-// See docs/design/0050-direct-gets.md.
+// Package diskread schedules the reads of a replica server so that reads that need the disk do not delay
+// other reads. It decides where and when a read runs. Executing the read and replying are the job of an
+// Owner, which package gate implements. See docs/design/0050-direct-gets.md.
 //
-// A read first runs where others wait for it: on its connection's goroutine, or on one of a few workers.
-// So it is confined to memory there, which lets cached reads overtake those that need the disk.
+// A read first runs on its connection's goroutine or on one of a few workers, where other requests queue
+// behind it. At this stage it may only access memory, so that cached reads can overtake reads that need the
+// disk.
 //
-// A get that fails has asked the disk for its block. It waits in the fetchQueue, and is then tried in
-// memory again. Any other read starts again on one of many workers, which block on the disk.
+// A get that misses the cache starts an asynchronous read of the missing block, waits in the fetchQueue, and
+// is then retried in memory. Any other read that misses is restarted on a large pool of workers that may
+// block on the disk.
 //
-// Even that first lookup takes ten times as long as a cached get. So while a shard's gets need the disk,
-// and come several at a time, only the row cache is asked at first. The rest is left to the lookupQueue.
+// Even a first lookup that misses takes ten times as long as a cached get. So while a shard's gets need the
+// disk and arrive concurrently, they initially check only the row cache, and the lookupQueue does the rest of
+// the lookup.
 package diskread
 
 import (
@@ -23,31 +26,35 @@ import (
 	"github.com/arionkv/arion/replica/read"
 )
 
-// Owner is the request to which a Read belongs. Once it has answered or rejected the request, the Read may be
-// serving another one and must not be touched.
+// An Owner is the request that a Read belongs to. After the Owner has answered or rejected the request, the
+// Read may be reused for another request and must not be accessed.
 type Owner interface {
 	Kind() Kind
-	// Shard tells whether recent reads of the request's shard were large or cold.
+	// Shard returns the shard's Reader, which tracks whether recent reads were large or needed the disk.
 	Shard() *read.Reader
-	// Terms returns the table whose turn the read takes in a queue, its deadline, and since when it waits.
+	// Terms returns the parameters for queueing: the table, for fair scheduling; a ticket with the deadline;
+	// and the time at which the request started waiting.
 	Terms() (table int32, ticket overload.Ticket, since time.Time)
-	// Start is called when the read leaves a queue. It returns false if it has rejected the request as too late.
+	// Start is called when the read is dequeued. It returns false if it rejected the request for having waited
+	// too long.
 	Start(now time.Time) bool
-	// Run reads from Read.Source, and answers or calls Read.Missed.
+	// Run reads from Read.Source, and either replies or calls Read.Missed.
 	Run()
-	// LookUp is Run for a batch. It keeps what a get has found for Answer, and returns an engine.ErrNotInMemory
-	// as miss. With neither, it has disposed of the request. fetched says that a block was fetched for it.
+	// LookUp is like Run, for a get in a batch. If the lookup completes, it saves the result for Answer and
+	// returns found. If data is not in memory, it returns an engine.ErrNotInMemory as miss. If it returns
+	// neither, it has finished handling the request. fetched is set if a block has already been fetched for the
+	// get.
 	LookUp(fetched bool) (found bool, miss error)
-	// Answer sends what LookUp has found.
+	// Answer sends the result that LookUp saved.
 	Answer(now time.Time)
-	// Reject ends the request with an error.
+	// Reject fails the request with err.
 	Reject(err error)
 }
 
 // Kind classifies reads by their cost.
 type Kind uint8
 
-// The kinds.
+// The kinds of read.
 const (
 	Query      Kind = iota // several records
 	Get                    // one record
@@ -57,7 +64,7 @@ const (
 
 func (k Kind) brief() bool { return k == Get || k == BriefQuery }
 
-// Scheduler has the queues and workers for the reads of one server. It is safe for concurrent use.
+// A Scheduler holds the read queues and workers of one server. It is safe for concurrent use.
 type Scheduler struct {
 	lookups   lane
 	scans     lane
@@ -67,7 +74,7 @@ type Scheduler struct {
 	diskReads prometheus.Counter
 }
 
-// New starts the workers. Close ends them.
+// New returns a Scheduler and starts its workers. Call Close to stop them.
 func New(reg prometheus.Registerer) *Scheduler {
 	return &Scheduler{
 		lookups: newLane(diskLookups), scans: newLane(diskScans),
@@ -76,7 +83,7 @@ func New(reg prometheus.Registerer) *Scheduler {
 	}
 }
 
-// Close rejects further reads, and returns when the queued ones have been answered.
+// Close rejects new reads, and waits until all queued reads have been answered.
 func (s *Scheduler) Close() {
 	s.coldGets.close()
 	s.fetches.close()

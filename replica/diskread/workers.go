@@ -7,18 +7,22 @@ import (
 )
 
 const (
-	// workersPerProc is the number of workers per GOMAXPROCS for reads from memory. More than one keeps
-	// the CPUs busy while a long scan waits for the disk, but each occupies an OS thread inside cgo.
+	// workersPerProc is the number of workers per GOMAXPROCS for reads from memory. Having more than one keeps
+	// the CPUs busy while a long scan waits for the disk, but each worker occupies an OS thread while it is in
+	// cgo.
 	workersPerProc = 2
 
-	// diskLookups and diskScans are how many reads may wait for the disk at once, each in a thread. The
-	// first fills the queue of an SSD. Scans also need the CPU, and the system reads ahead for them.
+	// diskLookups and diskScans are the maximum numbers of lookups and scans that may block on the disk at one
+	// time, each in its own thread. diskLookups is enough to fill an SSD's queue. diskScans is lower because
+	// scans also need CPU, and the operating system reads ahead for them.
 	diskLookups, diskScans = 128, 16
-	// maxQueuedForDisk bounds a getQueue, and half of it the heaviest tables there. Further gets go to the workers.
+	// maxQueuedForDisk is the capacity of a getQueue. The tables with the most queued gets are turned away once
+	// the queue is half full. Gets that do not fit go to the blocking workers.
 	maxQueuedForDisk = 32 << 10
 )
 
-// lane is the workers for one class of reads. See the package comment.
+// A lane holds the two worker pools for one class of reads: one restricted to memory, and one that may block
+// on the disk. See the package comment.
 type lane struct{ memory, disk *overload.Workers[*Read] }
 
 func newLane(onDisk int) lane {
@@ -26,7 +30,7 @@ func newLane(onDisk int) lane {
 	return lane{overload.NewWorkers(memory, (*Read).runAt), overload.NewWorkers(max(onDisk, memory), (*Read).runAt)}
 }
 
-// close lets queued reads finish, also those that turn out to need the disk.
+// close waits for all queued reads, including those that turn out to need the disk.
 func (l lane) close() {
 	l.memory.Close()
 	l.disk.Close()
