@@ -10,7 +10,7 @@ import (
 // neither may make this server open a path.
 func (r *Runner) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if network != "tcp" {
-		return nil, fmt.Errorf("a duplication cannot go to the socket %q: name the meta servers as HOST:PORT", address)
+		return nil, fmt.Errorf("cannot duplicate to the local socket %q; specify the meta servers as HOST:PORT", address)
 	}
 	return r.Env.Dial(ctx, network, address)
 }

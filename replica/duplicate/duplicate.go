@@ -218,7 +218,8 @@ func certificate(below, name string) (dir string, err error) {
 	dir = filepath.Join(below, name)
 	store, err := cert.Open(dir)
 	if err == nil && store.Self().Node {
-		err = fmt.Errorf("%s holds the certificate of a server; `arion cert client` makes one for a duplication", dir)
+		err = fmt.Errorf(
+			"%s contains a server certificate; use `arion cert client` to create a certificate for duplication", dir)
 	}
 	return dir, err
 }
