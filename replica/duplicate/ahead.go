@@ -12,26 +12,28 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// A write that a wrong clock has stamped far ahead would beat all others until that time, so the other
-// cluster refuses it, and all later changes of the shard would wait behind it. The sender leaves it out
-// and has its own shard write the record again with the present time. Both clusters then hold it with
-// the same time, and later writes on either side win.
+// A write that a faulty clock has stamped far in the future would win over all other writes until that time.
+// The destination cluster therefore rejects it, which would block all later changes from the shard. Instead,
+// the sender skips the write and makes its own shard rewrite the record with the current time. Both clusters
+// then store the record with the same time, and later writes on either side win.
 //
-// It does so only while the two clusters agree on the time. If they do not, nobody knows which is
-// wrong, and a record that got too early a time would lose against what was sent before. A wipe or a
-// truncation is not restamped: its time says which records it is about.
+// The sender does this only while the clocks of the two clusters agree. Otherwise it cannot determine which
+// clock is wrong, and a record that is given too early a time would lose to writes sent earlier. Wipes and
+// truncations are never restamped, because their time determines which records they affect.
 
 const (
-	// farAhead is how far a time must be ahead of a clock to count as wrong. It is what the gate takes.
+	// farAhead is how far, in milliseconds, a timestamp must be ahead of a clock to be considered wrong. It
+	// equals the limit that the gate accepts.
 	farAhead = uint64(10 * time.Second / time.Millisecond)
-	// restampKeys bounds the records of one log entry.
+	// restampKeys is the maximum number of records restamped in one log entry.
 	restampKeys = 1000
 )
 
 func ofRecord(c *feed.Change) bool { return c.Kind == feed.Put || c.Kind == feed.Remove }
 
-// restampAhead has the records of a page restamped whose changes are far ahead, and returns the time
-// after which that holds for all. copied says that the page is part of a copy.
+// restampAhead corrects the write time of the records in page whose changes are stamped far in the future.
+// All changes with a time after wrongAfter have been restamped. copied is set if the page is part of a full
+// copy.
 func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (wrongAfter uint64, err error) {
 	const none = math.MaxUint64
 	if !release.Restamps.In(s.runner.level.Load()) {
@@ -53,13 +55,14 @@ func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (w
 	if err != nil || there.NowMS+farAhead < now || there.NowMS > now+farAhead {
 		return none, err
 	}
-	if r.ToMS > r.AfterMS { // of a time when both clusters were wrong
+	if r.ToMS > r.AfterMS { // left over from a time when both clusters' clocks were wrong
 		r.ToMS = now
 	}
 	if copied {
 		s.cursor.BeganMS = min(s.cursor.BeganMS, r.ToMS)
 	}
-	// The next leader's clock may be a little behind, and must not give a record an earlier time.
+	// Save the time, so that the next leader does not give a record an earlier one if its clock is slightly
+	// behind.
 	s.cursor.RestampedMS = r.ToMS
 	if err := s.note(ctx); err != nil {
 		return none, err

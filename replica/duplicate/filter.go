@@ -14,10 +14,12 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A filter withholds records of model bins. A full copy, in either direction, takes a missing record for a deleted one.
-// So the cursor remembers that records were withheld, until a copy without a filter has sent them.
+// A duplication filter withholds some records of model bins from the destination. A full copy, in either
+// direction, treats a missing record as deleted. The cursor therefore records that records were withheld,
+// until an unfiltered copy has sent them.
 
-// loadFilter compiles the filter of the setting, or starts over if that has been removed.
+// loadFilter compiles the duplication's filter. If the filter has been removed, it returns errAnew to restart
+// with a full copy.
 func (s *sending) loadFilter() error {
 	if len(s.To.Filter) == 0 {
 		if s.cursor.Filtered {
@@ -35,8 +37,9 @@ func (s *sending) loadFilter() error {
 	return nil
 }
 
-// holdIfOutdated waits while the table has another filter than this sender, which the next Tick replaces. A client that
-// has set a filter relies on it for its next write. The caller has read its page already.
+// holdIfOutdated blocks while the table's current filter differs from this sender's; the next Tick replaces
+// the sender. A client that has set a filter expects it to apply to its next write, so the caller must call
+// holdIfOutdated after reading its page.
 func (s *sending) holdIfOutdated(ctx context.Context) error {
 	changed := func(d setting.Duplication) bool { return d.ID == s.To.ID && !bytes.Equal(d.Filter, s.To.Filter) }
 	for s.Latest != nil && slices.ContainsFunc(s.Latest(), changed) && ctx.Err() == nil {
@@ -45,7 +48,8 @@ func (s *sending) holdIfOutdated(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// passes reports whether a change is to be sent. Deletes and truncations always are: they have no bins to judge.
+// passes reports whether c passes the filter and should be sent. Deletes and truncations are always sent,
+// because they have no bins to evaluate.
 func (s *sending) passes(c *feed.Change) (bool, error) {
 	if s.filter == nil || c.Kind != feed.Put {
 		return true, nil
