@@ -32,7 +32,7 @@ func backupKey(reference string) ([]byte, error) {
 	cmd.Stderr, cmd.WaitDelay = os.Stderr, time.Second
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("backup.key_file: the command has failed: %w", err)
+		return nil, fmt.Errorf("backup.key_file: the command failed: %w", err)
 	}
 	return ParseKey(text, "the output of the command")
 }
