@@ -98,7 +98,7 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 		if kept, ok := s.unexpired(); ok && err != nil {
 			found, value = s, kept
 			retryAt = time.Now().Add(min(askAgainAfter, time.Until(kept.Expiration)))
-			failures = append(failures, fmt.Sprintf("their renewal has failed: %v", err))
+			failures = append(failures, fmt.Sprintf("renewing them failed: %v", err))
 			break
 		}
 		_, file := s.Provider.(*credentials.FileAWSCredentials)
