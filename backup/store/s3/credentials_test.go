@@ -49,12 +49,12 @@ func deny(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusFor
 func TestDenialSaysWhichCredentialsWereTried(t *testing.T) {
 	token := filepath.Join(t.TempDir(), "no-token")
 	for want, env := range map[string][]string{
-		`not signed; backups need s3:ListBucket`:          nil,
-		`only one of the id and the secret`:               {"AWS_ACCESS_KEY_ID", "id"},
-		`credentials are from AWS_ACCESS_KEY_ID`:          {"AWS_ACCESS_KEY_ID", "id", "AWS_SECRET_ACCESS_KEY", "hunter2"},
-		`not signed; the credentials file: .*no-token`:    {"AWS_SHARED_CREDENTIALS_FILE", token},
-		`not signed; the role of the web identity: .*no-`: {"AWS_WEB_IDENTITY_TOKEN_FILE", token},
-		`not signed; the machine's role: .*418`:           {"AWS_EC2_METADATA_DISABLED", ""},
+		`not signed; backups need s3:ListBucket`:       nil,
+		`only one of the access key ID and the secret`: {"AWS_ACCESS_KEY_ID", "id"},
+		`credentials are from AWS_ACCESS_KEY_ID`:       {"AWS_ACCESS_KEY_ID", "id", "AWS_SECRET_ACCESS_KEY", "hunter2"},
+		`not signed; the credentials file: .*no-token`: {"AWS_SHARED_CREDENTIALS_FILE", token},
+		`not signed; the web identity role: .*no-`:     {"AWS_WEB_IDENTITY_TOKEN_FILE", token},
+		`not signed; the machine's role: .*418`:        {"AWS_EC2_METADATA_DISABLED", ""},
 	} {
 		t.Run(want, func(t *testing.T) {
 			withoutKeys(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
