@@ -24,7 +24,7 @@ func readFile(v *viper.Viper, path string) error {
 	}
 	format := strings.TrimPrefix(textfile.Ending(path), ".")
 	if !slices.Contains(viper.SupportedExts, format) {
-		return errors.New("the name must end in .toml, .yaml or .json, which chooses the format")
+		return errors.New("the file name must end in .toml, .yaml or .json, which determines the format")
 	}
 	v.SetConfigType(format)
 	if err := v.ReadConfig(bytes.NewReader(text)); err != nil {
@@ -59,5 +59,6 @@ func noBreakSpace(text []byte) error {
 	if !found {
 		return nil
 	}
-	return fmt.Errorf("line %d has a no-break space (U+00A0); replace it with a plain one", 1+bytes.Count(before, []byte("\n")))
+	return fmt.Errorf("line %d contains a no-break space (U+00A0); replace it with an ordinary space", 1+
+		bytes.Count(before, []byte("\n")))
 }

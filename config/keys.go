@@ -22,7 +22,7 @@ func located(err error, path string) error {
 	first := map[string]int{} // what stands there twice is told better than by the parser
 	for i, k := range keys {
 		if k.name != "" && first[k.name] > 0 {
-			return fmt.Errorf("line %d: %s stands in line %d already", i+1, k.name, first[k.name])
+			return fmt.Errorf("line %d: %s is already set in line %d", i+1, k.name, first[k.name])
 		}
 		first[k.name] = i + 1
 	}
@@ -34,7 +34,7 @@ func located(err error, path string) error {
 		}
 		hint := ""
 		if !strings.ContainsAny(keys[line-1].value, `"'`) {
-			hint = "; text, addresses, durations and sizes stand in quotes"
+			hint = "; strings, addresses, durations and sizes must be quoted"
 		}
 		return fmt.Errorf("line %d, column %d: %s: %w%s", line, column, keys[line-1].name, at, hint)
 	}
@@ -52,9 +52,9 @@ func mistyped(err error, path string, overrides map[string]any) error {
 		var unlike *mapstructure.UnconvertibleTypeError
 		switch {
 		case errors.As(e, &unparsed):
-			text = strings.TrimSpace(where + " takes " + kindOf(unparsed.Expected))
+			text = strings.TrimSpace(where + " must be " + kindOf(unparsed.Expected))
 		case errors.As(e, &unlike):
-			text = strings.TrimSpace(where + " takes " + kindOf(unlike.Expected))
+			text = strings.TrimSpace(where + " must be " + kindOf(unlike.Expected))
 		}
 		problems = append(problems, Problem{Key: e.Name(), Text: text})
 	}
@@ -88,9 +88,9 @@ func kindOf(v reflect.Value) string {
 	case reflect.Int, reflect.Int64:
 		return "a whole number"
 	case reflect.Slice:
-		return "a list of texts"
+		return "a list of strings"
 	}
-	return "a text in quotes"
+	return "a quoted string"
 }
 
 // origin describes where the value of key was given, following the precedence of Load. It is empty

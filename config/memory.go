@@ -71,7 +71,8 @@ func (c *Config) replacedByBudget() (all []Problem) {
 	for i, size := range c.parts() {
 		if c.given[i] != 0 {
 			all = append(all, Problem{Key: memoryKeys[i], Text: fmt.Sprintf(
-				"is %s and not the %s that were given, because node.memory overrides it: remove one of the two settings", size, c.given[i])})
+				"is %s instead of the configured %s, because node.memory overrides it; remove one of the two settings", size,
+				c.given[i])})
 		}
 	}
 	return all

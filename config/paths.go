@@ -29,7 +29,7 @@ func (p Paths) List() []string {
 	return list[:len(list)-1]
 }
 
-var errNoPaths = errors.New("takes a list of texts")
+var errNoPaths = errors.New("must be a list of strings")
 
 // decodePaths makes Paths of a list, or of a text with commas as the environment gives it.
 func decodePaths(_, to reflect.Type, data any) (any, error) {

@@ -57,7 +57,8 @@ func (c *Config) Warnings() []Problem {
 		}
 	}
 	if c.TLS.Mode == TLSOnly && c.TLS.Certs == "" {
-		all = append(all, Problem{Key: "tls.mode", Text: "has no effect without tls.certs: this server encrypts nothing and checks no rights"})
+		all = append(all, Problem{Key: "tls.mode",
+			Text: "has no effect without tls.certs: this server does not encrypt traffic or check rights"})
 	}
 	return append(all, c.replacedByBudget()...)
 }
@@ -65,7 +66,8 @@ func (c *Config) Warnings() []Problem {
 // validateRetired rejects gossip.key. Ignoring it would send in the clear what the operator wants encrypted.
 func (c *Config) validateRetired(p *Problems) {
 	p.check(c.Gossip.Key == "", "gossip.key",
-		"is not supported any more, and gossip would be unencrypted: remove it and set tls.certs, which encrypts all traffic (see docs/operating/security.md)")
+		"is no longer supported, so gossip would be unencrypted; remove it and set tls.certs, which encrypts all "+
+			"traffic (see docs/operating/security.md)")
 }
 
 // KeyBytes decodes Key. It returns nil if there is none.
@@ -77,7 +79,7 @@ func (g Gossip) KeyBytes() ([]byte, error) {
 	}
 	key, err := base64.StdEncoding.DecodeString(g.Key)
 	if err != nil || !slices.Contains([]int{16, 24, 32}, len(key)) {
-		return nil, errors.New("gossip.key is not base64 of 16, 24 or 32 bytes")
+		return nil, errors.New("gossip.key must be 16, 24 or 32 bytes in base64")
 	}
 	return key, nil
 }

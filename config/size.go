@@ -39,7 +39,7 @@ func ParseSize(text string) (Size, error) {
 		}
 		n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
 		if err != nil || n < 0 || n > int64((1<<63-1)/u.bytes) {
-			return 0, fmt.Errorf("%q is not a size", text)
+			return 0, fmt.Errorf("%q is not a valid size", text)
 		}
 		return Size(n) * u.bytes, nil
 	}
