@@ -13,10 +13,11 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// maxFile is far more than all settings take with their comments.
+// maxFile is the size limit for a configuration file. It is far larger than a file with every setting and its
+// comments.
 const maxFile = 4 << 20
 
-// readFile reads a settings file into v.
+// readFile reads the configuration file at path into v.
 func readFile(v *viper.Viper, path string) error {
 	text, err := fileText(path)
 	if err != nil {
@@ -33,8 +34,9 @@ func readFile(v *viper.Viper, path string) error {
 	return nil
 }
 
-// fileText returns a settings file as UTF-8 with LF line ends, whatever it was saved as. The fences
-// of a code block that was copied with it become empty lines.
+// fileText returns the contents of a configuration file as UTF-8 with LF line endings, regardless of the
+// file's encoding. Markdown code fences, which may have been pasted in by accident, are replaced with empty
+// lines.
 func fileText(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -53,7 +55,8 @@ func fileText(path string) ([]byte, error) {
 	return bytes.Join(lines, []byte("\n")), nil
 }
 
-// noBreakSpace names a likely cause of a syntax error that cannot be seen in an editor.
+// noBreakSpace returns an error if text contains a no-break space. This is a likely cause of a syntax error,
+// and is invisible in an editor.
 func noBreakSpace(text []byte) error {
 	before, _, found := bytes.Cut(text, []byte("\u00a0"))
 	if !found {

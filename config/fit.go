@@ -1,19 +1,20 @@
 package config
 
-// Resources are what one server may use of its machine. A zero field means that it is unknown.
+// Resources are the processors and memory that are available to one server. A zero field means unknown.
 type Resources struct {
 	Processors int
 	Memory     Size
 }
 
-// One RocksDB thread for two processors leaves the others to requests. It takes two for a flush not
-// to wait behind a compaction, and no disk keeps more than mostBackgroundJobs busy.
+// Bounds for the default of replica.background_jobs, which is one RocksDB thread per two processors, so that
+// the rest remain free for requests. At least two threads are needed so that a flush does not wait for a
+// compaction. No disk can keep more than mostBackgroundJobs threads busy.
 const (
 	fewestBackgroundJobs = 2
 	mostBackgroundJobs   = 32
 )
 
-// fit derives from r the settings that were not given.
+// fit derives values from r for the settings that the user did not set.
 func (c *Config) fit(r Resources, given func(key string) bool) {
 	if r.Processors > 0 && !given("replica.background_jobs") {
 		c.Replica.BackgroundJobs = min(max(r.Processors/2, fewestBackgroundJobs), mostBackgroundJobs)
@@ -23,8 +24,9 @@ func (c *Config) fit(r Resources, given func(key string) bool) {
 	}
 }
 
-// fitMemory makes budget the node.memory, unless one of its parts was given. In that case the other
-// parts get their shares, and the heap gets no limit, which the given part might exceed.
+// fitMemory sets node.memory to budget, unless the user has set one of the sizes that are derived from
+// node.memory. In that case only the remaining sizes are derived from budget, and the Go heap is left
+// unlimited, because the user's value might exceed the limit.
 func (c *Config) fitMemory(budget Size, given func(key string) bool) {
 	fitted := *c
 	fitted.Node.Memory = budget
@@ -35,7 +37,8 @@ func (c *Config) fitMemory(budget Size, given func(key string) bool) {
 		*c = fitted
 		return
 	}
-	// The buffer is counted in the cache, so one that is derived has to suit the other.
+	// The write buffer is charged to the block cache, so if the user set one of the two, the other must be
+	// sized to match.
 	if !cache {
 		c.Replica.BlockCache = fitted.Replica.BlockCache
 		if buffer {

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Paths is a list of paths. Unlike a slice it is comparable, and so is a section that holds it. The
-// zero value is the empty list.
+// Paths is a list of paths. Unlike a slice, it is comparable, so the configuration sections that contain it
+// are comparable too. The zero value is the empty list.
 type Paths struct {
 	joined string // each path is followed by pathEnd
 }
 
-// pathEnd is the one byte that no path has.
+// pathEnd terminates each path. NUL is the only byte that cannot occur in a path.
 const pathEnd = "\x00"
 
-// PathsOf makes a list.
+// PathsOf returns a Paths that contains the given paths.
 func PathsOf(paths ...string) Paths {
 	if len(paths) == 0 {
 		return Paths{}
@@ -31,7 +31,8 @@ func (p Paths) List() []string {
 
 var errNoPaths = errors.New("must be a list of strings")
 
-// decodePaths makes Paths of a list, or of a text with commas as the environment gives it.
+// decodePaths is a decode hook that converts a list, or a comma-separated string from the environment, into
+// Paths.
 func decodePaths(_, to reflect.Type, data any) (any, error) {
 	if to != reflect.TypeFor[Paths]() {
 		return data, nil

@@ -8,11 +8,11 @@ import (
 	"slices"
 )
 
-// retiredTag marks a field whose setting has no effect any more, and gives the reason. Load accepts
-// such a setting, so that old files keep working, but Settings does not list it.
+// retiredTag is the struct tag for a setting that no longer has any effect. Its value is the reason. Load
+// still accepts such a setting, so that old files keep working, but Settings does not list it.
 const retiredTag = "retired"
 
-// retiredSetting is a field with the retiredTag.
+// retiredSetting describes a configuration field that is tagged with retiredTag.
 type retiredSetting struct {
 	key, reason string
 	value       reflect.Value
@@ -34,7 +34,7 @@ func (c *Config) retired() iter.Seq[retiredSetting] {
 	}
 }
 
-// accepted lists every key that Load takes, with its default.
+// accepted returns every setting that Load accepts, including retired ones, with its default value.
 func accepted() []Setting {
 	c := Default()
 	all := c.Settings()
@@ -48,7 +48,7 @@ func isRetired(key string) bool {
 	return slices.ContainsFunc(slices.Collect(Default().retired()), func(r retiredSetting) bool { return r.key == key })
 }
 
-// Warnings names the settings of c that are accepted but have no effect.
+// Warnings returns the settings in c that are accepted but have no effect.
 func (c *Config) Warnings() []Problem {
 	var all []Problem
 	for r := range c.retired() {
@@ -63,16 +63,17 @@ func (c *Config) Warnings() []Problem {
 	return append(all, c.replacedByBudget()...)
 }
 
-// validateRetired rejects gossip.key. Ignoring it would send in the clear what the operator wants encrypted.
+// validateRetired rejects gossip.key. If the setting were ignored, traffic that the operator wants encrypted
+// would be sent in plain text.
 func (c *Config) validateRetired(p *Problems) {
 	p.check(c.Gossip.Key == "", "gossip.key",
 		"is no longer supported, so gossip would be unencrypted; remove it and set tls.certs, which encrypts all "+
 			"traffic (see docs/operating/security.md)")
 }
 
-// KeyBytes decodes Key. It returns nil if there is none.
+// KeyBytes decodes Key. It returns nil if Key is empty.
 //
-// Deprecated: servers take the gossip key from the directory that TLS.Certs names.
+// Deprecated: servers read the gossip key from the TLS.Certs directory.
 func (g Gossip) KeyBytes() ([]byte, error) {
 	if g.Key == "" {
 		return nil, nil

@@ -6,12 +6,14 @@ import (
 	"strings"
 )
 
-// serviceLink matches what follows a Service's name in the variables that Kubernetes sets for that Service.
+// serviceLink matches the suffix, after the Service name, of the environment variables that Kubernetes sets
+// for a Service.
 var serviceLink = regexp.MustCompile(
 	`^_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)?)=`)
 
-// withoutServiceLinks removes Kubernetes's variables from an environment. For a Service such as arion-meta they look
-// like misspelt settings. A Service is recognised by its SERVICE_HOST variable, so ARION_RPC_PORT alone is a typo.
+// withoutServiceLinks returns environ without the variables that Kubernetes sets for Services. For a Service
+// named arion-meta, for example, they would look like misspelt settings. A Service is detected by its
+// SERVICE_HOST variable, so ARION_RPC_PORT on its own is still reported as a typo.
 func withoutServiceLinks(environ []string) []string {
 	kept := slices.Clone(environ)
 	for _, entry := range environ {
