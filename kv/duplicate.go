@@ -74,7 +74,7 @@ func (d *Duplicate) Each(visit func(version uint64, c *feed.Change) error) error
 	})
 }
 
-var errNotDuplicated = errors.New("a change that is not duplicated")
+var errNotDuplicated = errors.New("the change is not valid for duplication")
 
 // Valid implements Write.
 func (d *Duplicate) Valid() bool {

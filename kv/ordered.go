@@ -331,7 +331,7 @@ func (f *fields) i64() int64 { return int64(f.u64()) }
 func (f *fields) count(each int) int {
 	n := uint64(f.u32())
 	if n*uint64(each) > uint64(f.Len()) {
-		f.Fail("count beyond the data")
+		f.Fail("count exceeds the remaining data")
 		return 0
 	}
 	return int(n)

@@ -90,7 +90,7 @@ func ExplainFault(f object.Fault) (reason string, tooLarge bool) {
 	case f == object.TooLarge:
 		return "the updated value would exceed the table's replica.max_value_size", true
 	case f == object.TooMuch:
-		return "it reads or changes too many bytes for one step", true
+		return "the operation reads or changes too many bytes for one step", true
 	}
-	return "the value is no 64-bit integer, or the sum would overflow", false
+	return "the value is not a 64-bit integer, or the sum would overflow", false
 }
