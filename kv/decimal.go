@@ -6,11 +6,11 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Pegasus reads the text of an integer as C does, so 0120 is 80 and 0x10 is 16. Its clients keep that rule.
-// Arion's own client is promised decimal numbers, and its writes say so in the log.
+// Pegasus parses integers as C does, so 0120 is 80 and 0x10 is 16. Writes from Pegasus clients keep that
+// behaviour. Arion's own client always uses decimal, which its writes record with a flag in the raft log.
 
-// UseOwnRules marks a write of Arion's own client with all that it does differently from Pegasus, as far as the cluster's
-// release level allows.
+// UseOwnRules sets the flags on w that select Arion's semantics instead of those of Pegasus, as far as the
+// cluster's release level supports them. It is for writes from Arion's own client.
 func UseOwnRules(w Write, releaseLevel int32) {
 	if release.Decimals.In(releaseLevel) {
 		UseDecimal(w)
@@ -25,7 +25,7 @@ func UseKeepPermanent(w Write, releaseLevel int32) {
 	}
 }
 
-// UseDecimal makes the increment or the comparisons of integers in w read decimal numbers only.
+// UseDecimal makes the increment or the integer comparisons in w parse values as decimal only.
 func UseDecimal(w Write) {
 	switch w := w.(type) {
 	case *Add:
@@ -73,7 +73,8 @@ func levelOfDecimal(used bool) int32 {
 	return 0
 }
 
-// secondFlag is a bit of a byte whose lowest is an older flag, such as Add.KeepExpire or Condition.Show.
+// secondFlag is the second bit of a flags byte whose lowest bit holds an older flag, such as Add.KeepExpire
+// or Condition.Show.
 const secondFlag = 2
 
 func appendFlags(dst []byte, lowest, second bool) []byte {
@@ -83,7 +84,7 @@ func appendFlags(dst []byte, lowest, second bool) []byte {
 	return dst
 }
 
-// flags reads what appendFlags has appended.
+// flags decodes a byte written by appendFlags.
 func (f *fields) flags() (lowest, second bool) {
 	b := f.Byte()
 	f.failIf(b > 1|secondFlag)

@@ -1,6 +1,6 @@
 package kv
 
-// The release levels of features.
+// The release levels at which these features were introduced.
 //
 // Deprecated: use package kv/release.
 const (

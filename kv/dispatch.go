@@ -1,7 +1,7 @@
 package kv
 
-// Handler has a method for each kind of Write. A new kind needs a method here for its Dispatch, and no handler compiles
-// until it has that method too.
+// Handler has one method for each kind of Write, which Write.Dispatch calls. When a new kind is added here,
+// the compiler forces every handler to support it.
 type Handler interface {
 	Put(*Put) error
 	Remove(*Remove) error

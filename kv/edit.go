@@ -8,19 +8,20 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Edit carries out operations on the records of one hash key, taken as a string or as a set of
-// fields; see package object. Its Outcome has the Results. It is for tables of model records.
+// Edit is a write that runs operations on the records of one hash key, treating them as a string or as a set
+// of fields; see package object. The results are returned in Outcome.Results. It applies to tables of the
+// records model.
 //
 //	┌─────────┬───────────────┬─────────────────┬────────────┐
 //	│ 12 edit │ max value u32 │ hash key, block │ operations │
 //	└─────────┴───────────────┴─────────────────┴────────────┘
 type Edit struct {
 	HashKey []byte
-	// Ops are one or more operations, as object.AppendOp makes them.
+	// Ops contains one or more operations, encoded by object.AppendOp.
 	Ops []byte
-	// MaxValue is the length of the longest value that they may store. The gate sets it.
+	// MaxValue is the maximum length of a value that the operations may store. The gate sets it.
 	MaxValue uint32
-	// Lazy lets them delete or expire an object of any size; see UseLazy.
+	// Lazy allows the operations to delete or expire an object of any size; see UseLazy.
 	Lazy bool
 }
 
@@ -32,7 +33,8 @@ func (e *Edit) ReleaseLevel() int32 {
 	return release.Edits.Level()
 }
 
-// LimitValues sets MaxValue. The entry has to carry it, since apply knows no table settings.
+// LimitValues sets MaxValue. The limit must be part of the log entry, because apply has no access to table
+// settings.
 func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }
 
 // Valid implements Write.
@@ -50,8 +52,8 @@ func (e *Edit) AppendTo(dst []byte) []byte {
 	return append(appendBlock(dst, e.HashKey), e.Ops...)
 }
 
-// Inspect is an Edit whose operations only read, and which therefore needs no log entry. They all see
-// the same moment. The answer is one row, whose value is the results. Ops may also be an object.Rehearsal.
+// Inspect is the read-only counterpart of Edit, and needs no log entry. All of its operations see the same
+// snapshot. The reply is a single row whose value contains the results. Ops may also be an object.Rehearsal.
 type Inspect struct {
 	Ops []byte
 	Want
@@ -65,8 +67,8 @@ func (q *Inspect) Brief() bool {
 	return traits.Brief
 }
 
-// ObjectSpan is the records that an Edit or an Inspect sees of a hash key, from a sort key on. Of the
-// empty hash key that is only the record with the empty sort key.
+// ObjectSpan returns the range of records that an Edit or an Inspect sees under hashKey, starting at the sort
+// key from. For the empty hash key, the range contains at most the record with the empty sort key.
 func ObjectSpan(hashKey, from []byte) Span {
 	if len(hashKey) == 0 {
 		first := key.AppendStored(nil, nil, nil)

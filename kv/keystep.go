@@ -10,86 +10,101 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// KeyStep is what one attempt at a Transaction does in one shard. It is to hash keys what a TxnStep is to the
-// records of a table of model bins, but only servers make it. See docs/design/0049-transactions-on-records.md.
+// KeyStep is the write that one attempt of a Transaction performs in one shard. It is the equivalent for hash
+// keys of the TxnStep that tables of the bins model use, but only servers create it. See
+// docs/design/0049-transactions-on-records.md.
 //
-// The Outcome has the status OK and an encoded Verdict as its Results, unless the action says otherwise. It is Late
-// if the attempt is aborted or beyond its deadline, and Incomplete for ErrCannotTell.
+// Unless the action specifies otherwise, the Outcome has status OK and an encoded Verdict in Results. The
+// status is Late if the attempt was aborted or has passed its deadline. The status Incomplete corresponds to
+// ErrCannotTell.
 type KeyStep struct {
 	Do KeyAction
-	// ID is the random number of the attempt.
+	// ID is a random number that identifies the attempt.
 	ID uint64
-	// Home is the slot of its monitor and of its receipt.
+	// Home is the slot that stores the attempt's monitor (its commit record) and its receipt.
 	Home uint16
-	// Deadline is the last second, since key.EpochUnix, in which it may lock or commit.
+	// Deadline is the last second, counted from key.EpochUnix, in which the attempt may take locks or commit.
 	Deadline uint32
-	// HoldSec is for how long its locks are left alone.
+	// HoldSec is how many seconds the attempt may hold its locks before a shard may abort it to release them.
 	HoldSec uint8
-	// MaxValue is as in an Edit, and MaxResults bounds what the parts return, in bytes.
+	// MaxValue is the same as Edit.MaxValue. MaxResults is the maximum size in bytes of the results that the
+	// parts return.
 	MaxValue, MaxResults uint32
-	// Alone marks a KeyCommit that is the whole transaction, and needs no monitor.
+	// Alone marks a KeyCommit that makes up the entire transaction, and therefore needs no monitor.
 	Alone bool
-	// Hasty marks a step that fails with ErrContended instead of waiting for a hash key.
+	// Hasty makes the step fail with ErrContended instead of waiting for a locked hash key.
 	Hasty bool
-	// Holds says that the attempt has locked the hash keys before. Such a step never waits.
+	// Holds is true if the attempt has already locked the hash keys. Such a step never waits.
 	Holds bool
-	// Pipeline is that of the Transaction. Its parts fail with object.TooMuch rather than rewrite a large hash key.
+	// Pipeline is copied from the Transaction. If it is set, a part fails with object.TooMuch instead of
+	// rewriting a large hash key.
 	Pipeline bool
-	// Metered has each walk over a hash key's records count as the work that it does. Otherwise a walk counts all
-	// changes of the key so far, which rejects a step that adds some 1,400 fields one by one.
+	// Metered charges each iteration over a hash key's records for the work that it actually does. Without
+	// Metered, an iteration is charged for all changes made to the key so far, so a step that adds about 1,400
+	// fields one at a time is rejected.
 	Metered bool
-	// Lazy lets the step change the expiry of a large hash key at a fixed cost, as a lazy Edit does.
+	// Lazy lets the step change the expiry of a large hash key at constant cost, like a lazy Edit.
 	Lazy bool
 
-	// Parts have only their hash keys in a roll. Places has the index of each in the Transaction.
+	// Parts are the parts of the transaction for this shard. In a roll forward or roll back, only their hash
+	// keys are set. Places holds each part's index in the Transaction.
 	Parts  []Part
 	Places []uint16
-	// Locked are the hash keys in other shards that a KeyCommit decides to write. A KeyLock that writes nothing
-	// itself has one of them, so that limits treat it as a step of a writing transaction. Apply ignores that one.
+	// Locked lists, for a KeyCommit, the hash keys in other shards whose writes the commit decides. A KeyLock
+	// that does not write anything itself carries one of those keys, so that limits treat it as part of a write
+	// transaction. Apply ignores the key in that case.
 	Locked [][]byte
-	// Receipt, unless it is empty, is the digest of the transaction's id. Fingerprint stands for its parts. A step
-	// that finds a receipt returns its verdict, and its fingerprint as Outcome.Seen.
+	// Receipt is the digest of the transaction's ID, or empty if there is no ID. Fingerprint is a hash of the
+	// transaction's parts. If a receipt is already stored, the step returns the stored verdict, with the stored
+	// fingerprint in Outcome.Seen.
 	Receipt     []byte
 	Fingerprint uint64
-	// Verdict is that of a KeySettle. For a KeyCommit it has the results of the other shards, if they are to be kept.
+	// Verdict is the encoded verdict that a KeySettle stores. In a KeyCommit, it contains the results from the
+	// other shards, if they need to be stored.
 	Verdict []byte
-	// Monitors are the names of those that a KeyRetire or KeyClose is about, one after the other; see MonitorName.
+	// Monitors holds the concatenated names of the monitors that a KeyRetire or KeyClose applies to; see
+	// MonitorName.
 	Monitors []byte
 }
 
-// KeyAction is what a KeyStep does. The numbers are on disk.
+// KeyAction is the action that a KeyStep performs. The values are stored on disk and must not change.
 type KeyAction uint8
 
-// The actions.
+// The actions of a KeyStep.
 const (
-	// KeyLock evaluates the parts and, if their conditions hold, locks their hash keys with their provisional changes.
+	// KeyLock evaluates the parts. If their conditions hold, it locks their hash keys and stores their changes
+	// provisionally.
 	KeyLock KeyAction = iota + 1
-	// KeyCommit evaluates the parts and, if their conditions hold, carries them out and commits the attempt.
+	// KeyCommit evaluates the parts. If their conditions hold, it applies their changes and commits the
+	// attempt.
 	KeyCommit
-	// KeySettle stores a receipt, unless there is one.
+	// KeySettle stores a receipt, unless one already exists.
 	KeySettle
 	KeyRollForward
 	KeyRollBack
 	// KeyFence aborts the attempt, unless it has committed.
 	KeyFence
-	// KeyPeek is KeyFence without its effect. Its status is NotFound for an attempt that is undecided.
+	// KeyPeek reports the state of the attempt like KeyFence, but does not abort it. The status is NotFound if
+	// the attempt is undecided.
 	KeyPeek
-	// KeyRetire notes that committed attempts have no locks left.
+	// KeyRetire records that committed attempts have released all their locks.
 	KeyRetire
-	// KeyClose deletes monitors that nobody will ask for.
+	// KeyClose deletes monitors that are no longer needed.
 	KeyClose
 )
 
-// Ends reports whether the step only finds out, forces or carries out a decision.
+// Ends reports whether the action belongs to the final phase of a transaction, in which a step only queries,
+// forces or applies the decision to commit or abort.
 func (a KeyAction) Ends() bool { return a >= KeyRollForward }
 
 // Rolls reports whether the step is a KeyRollForward or a KeyRollBack.
 func (a KeyAction) Rolls() bool { return a == KeyRollForward || a == KeyRollBack }
 
-// MonitorNameLen is the length of a MonitorName, and of the stored key of a record in a table of model bins.
+// MonitorNameLen is the length of a MonitorName. It equals the length of a stored key in a table of the bins
+// model.
 const MonitorNameLen = txnKeyLen
 
-// MonitorName takes the place of a stored key for the monitor of an attempt.
+// MonitorName returns the name of an attempt's monitor, which is used in place of a stored key.
 func MonitorName(home uint16, id uint64) []byte {
 	name := make([]byte, MonitorNameLen)
 	binary.BigEndian.PutUint16(name, home)
@@ -100,15 +115,16 @@ func MonitorName(home uint16, id uint64) []byte {
 // Unlocks reports whether the step may release locks.
 func (s *KeyStep) Unlocks() bool { return s.Do.Rolls() || s.Do == KeyCommit && s.Holds }
 
-// Writes reports whether the step is one of a transaction that may change records, as far as it can tell.
+// Writes reports whether the step belongs to a transaction that may change records, based on the step's own
+// fields.
 func (s *KeyStep) Writes() bool { return len(s.Locked)+len(s.Receipt) > 0 || anyWrites(s.Parts) }
 
-// AtHome reports whether the step needs the shard of the slot Home.
+// AtHome reports whether the step must run in the shard that holds the slot Home.
 func (s *KeyStep) AtHome() bool {
 	return s.Do != KeyLock && !s.Do.Rolls() && (!s.Alone || len(s.Receipt) > 0)
 }
 
-// Within reports whether a shard with these slots can carry out the step.
+// Within reports whether a shard that holds the given slots can execute the step.
 func (s *KeyStep) Within(slots key.Slots) bool {
 	for i := range s.Parts {
 		if !slots.Has(s.Parts[i].Slot()) {
@@ -146,14 +162,15 @@ func (s *KeyStep) Place() Place {
 	return placeAt(s.Parts[0].Slot(), true)
 }
 
-// Visit implements Operation. A roll names no keys, since they were shown when they were locked.
+// Visit implements Operation. A roll forward or roll back reports no keys, because they were already reported
+// when they were locked.
 func (s *KeyStep) Visit(v Visitor) {
 	for i := 0; i < len(s.Parts) && !s.Do.Ends(); i++ {
 		v.Key(AsHashKey, s.Parts[i].HashKey)
 	}
 }
 
-// Space implements Write. The table's limit applies to each hash key.
+// Space implements Write. The table's value size limit applies to each hash key separately.
 func (s *KeyStep) Space() Space {
 	all := Space{Frees: true}
 	for i := range s.Parts {
@@ -225,10 +242,12 @@ func (s *KeyStep) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// checkedSteps are for the steps that are only validated, as each is on every replica before it is applied.
+// checkedSteps is a pool of KeySteps for decoding steps that are validated and then discarded. Every replica
+// validates each step before applying it.
 var checkedSteps = sync.Pool{New: func() any { return new(KeyStep) }}
 
-// readKeyStep reads a KeyStep behind its kind. See Decoder.read for keep.
+// readKeyStep decodes a KeyStep whose kind byte has already been read. See Decoder.read for the meaning of
+// keep.
 func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 	const maxPooledBytes = 4 << 10
 	if !keep && f.Len() <= maxPooledBytes {
@@ -242,7 +261,7 @@ func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 	return f.keyStepInto(d.keyStep)
 }
 
-// keyStepInto reuses the lists of s.
+// keyStepInto decodes a KeyStep into s, reusing the slices of s.
 func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
 	*s = KeyStep{
 		Do: KeyAction(f.Byte()), Alone: f.flag(), Hasty: f.flag(),
@@ -266,8 +285,9 @@ func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
 	return f.Len() == 0 && s.Valid()
 }
 
-// AnyHashKey reports whether f is true for one of the hash keys on which a write to a table of model records depends.
-// A write that concerns records by a rule or that comes from another cluster has none, and neither has a roll.
+// AnyHashKey reports whether f returns true for any hash key that w depends on, where w is a write to a table
+// of the records model. It returns false for writes that select records by a rule, writes from another
+// cluster, and rolls forward or back.
 func AnyHashKey(w Write, f func(hashKey []byte) bool) bool {
 	s, ok := w.(*KeyStep)
 	if !ok {
@@ -282,8 +302,9 @@ func AnyHashKey(w Write, f func(hashKey []byte) bool) bool {
 	return false
 }
 
-// AnyChangedHashKey is AnyHashKey without the hash keys that a write only reads or tests. A part that names nothing but
-// its hash key counts, since it takes the lock for changes that are yet to be planned.
+// AnyChangedHashKey is like AnyHashKey, but skips hash keys that the write only reads or tests. A part that
+// contains nothing but its hash key counts as a change, because it takes the lock for changes that will be
+// planned later.
 func AnyChangedHashKey(w Write, f func(hashKey []byte) bool) bool {
 	switch w := w.(type) {
 	case *Txn:

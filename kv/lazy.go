@@ -6,11 +6,11 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// A Txn or an Edit that is Lazy deletes a large range, or sets the expiry of a large hash key, at a fixed
-// cost. Apply then leaves the work on the single records to RocksDB or to later entries; see package
-// replica/deferred.
+// A Txn or an Edit with Lazy set deletes a large range, or sets the expiry of a large hash key, at constant
+// cost. Apply defers the per-record work to RocksDB or to later log entries; see package replica/deferred.
 
-// UseFeatures gives a write of any client the marks that a cluster at a release level has for it.
+// UseFeatures sets the optional feature flags on w that a cluster at the given release level supports. It
+// applies to writes from all clients.
 func UseFeatures(w Write, releaseLevel int32) {
 	switch w := w.(type) {
 	case *TxnStep:
@@ -22,7 +22,7 @@ func UseFeatures(w Write, releaseLevel int32) {
 	}
 }
 
-// UseLazy makes w lazy, if it is of a kind that gains by it and the cluster has reached release.LazyWrites.
+// UseLazy sets Lazy on w if the write benefits from it and the cluster supports release.LazyWrites.
 func UseLazy(w Write, releaseLevel int32) {
 	if !release.LazyWrites.In(releaseLevel) {
 		return
@@ -37,7 +37,7 @@ func UseLazy(w Write, releaseLevel int32) {
 
 func isRange(m Mutation) bool { return m.Kind == KindRemoveRange }
 
-// kindOf returns the kind of a write that may be lazy.
+// kindOf returns the kind byte of a write that has both an eager and a lazy encoding.
 func kindOf(lazy bool, eager, ifLazy Kind) byte {
 	if lazy {
 		return byte(ifLazy)

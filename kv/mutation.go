@@ -12,40 +12,43 @@ import (
 type Mutation struct {
 	Kind    Kind // KindPut or KindRemove
 	SortKey []byte
-	Value   []byte // of a put
-	Expire  uint32 // of a put or an expire, as in Put
-	TTL     uint32 // as in Put
-	// Delta is what a KindAdd, which only a Txn or a Transaction has, adds to a decimal number. An absent or empty record
-	// counts as 0. Unless Expire is set, the record keeps its expiry.
+	Value   []byte // for a put
+	Expire  uint32 // for a put or an expire; see Put
+	TTL     uint32 // see Put
+	// Delta is the amount that a KindAdd adds to a decimal value. KindAdd is only valid in a Txn or a
+	// Transaction. A missing or empty record counts as 0. The record keeps its expiry unless Expire is set.
 	Delta int64
-	// KeepExpiry has a put in a Txn or a Transaction leave the expiry of a record that exists.
+	// KeepExpiry makes a put in a Txn or a Transaction preserve the expiry of an existing record.
 	KeepExpiry bool
-	// MaxValue bounds the result of a KindPatch in a Txn; see Txn.LimitValues. In a KeyStep, the step's limit holds.
+	// MaxValue is the maximum size of the value that a KindPatch in a Txn may produce; see Txn.LimitValues. In
+	// a KeyStep, KeyStep.MaxValue applies instead.
 	MaxValue uint32
 }
 
-// The kinds that only mutations have. They share their numbers with the kinds of writes.
+// Kinds that are only used for mutations. They share one number space with the kinds of writes.
 const (
-	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
-	// Value; an empty Value is no end.
+	// KindRemoveRange and KindGet are only valid in a Txn. KindRemoveRange removes the sort keys in [SortKey,
+	// Value). An empty Value means that there is no upper bound.
 	KindRemoveRange Kind = 6
 	KindGet         Kind = 7
-	// KindExpire gives a record another Expire and leaves its value; that there is none is fine.
+	// KindExpire changes a record's expiry and keeps its value. A missing record is not an error.
 	KindExpire Kind = 10
-	// KindPatch applies Value, an encoded expr.Update, to a record, which keeps its expiry. An absent one is created.
+	// KindPatch applies Value, an encoded expr.Update, to a record and keeps the record's expiry. A missing
+	// record is created.
 	KindPatch Kind = 21
 )
 
-// keepExpiryFlag stands for Mutation.KeepExpiry in the encoded kind.
+// keepExpiryFlag is the bit of the encoded kind that represents Mutation.KeepExpiry.
 const keepExpiryFlag = 0x80
 
-// mutationKind is all that is known of a kind of mutation outside of package replica/eval, which gives it its meaning.
+// mutationKind describes the encoding and the properties of one kind of mutation. Its semantics are
+// implemented in package replica/eval.
 type mutationKind struct {
-	expire, value, delta, limit bool // the fields that are encoded, in this order
-	reads, returns              bool // it depends on its record; it gives a Got
-	changes, grows              bool // grows says that it may need disk space
-	fails                       bool // for what is stored
-	// feature, unless it is 0, is what a cluster needs for it.
+	expire, value, delta, limit bool // which fields are encoded, in this order
+	reads, returns              bool // depends on the existing record; returns a Got
+	changes, grows              bool // may change the record; may need more disk space
+	fails                       bool // may fail, depending on the stored value
+	// feature is the release feature that the cluster must support for this kind, or 0 for none.
 	feature release.Feature
 }
 
@@ -67,13 +70,14 @@ func (m *Mutation) validInTxn() bool {
 	return *m.kind() != mutationKind{} && (!m.KeepExpiry || m.Kind == KindPut) && (m.Kind != KindPatch || validPatch(m.Value))
 }
 
-// Reads reports whether the mutation depends on its record.
+// Reads reports whether the mutation depends on the existing record.
 func (m *Mutation) Reads() bool { return m.KeepExpiry || m.kind().reads }
 
-// Returns reports whether the mutation gives a Got.
+// Returns reports whether the mutation returns a Got.
 func (m *Mutation) Returns() bool { return m.kind().returns }
 
-// MayFail reports whether a list can stop midway, so that its changes have to be buffered.
+// MayFail reports whether any mutation in list can fail. If so, the changes must be buffered so that they can
+// be discarded.
 func MayFail(list []Mutation) bool {
 	return slices.ContainsFunc(list, func(m Mutation) bool { return m.kind().fails })
 }
@@ -82,7 +86,7 @@ func anyChanges(list []Mutation) bool {
 	return slices.ContainsFunc(list, func(m Mutation) bool { return m.kind().changes })
 }
 
-// CountKind returns the number of mutations of a kind.
+// CountKind returns the number of mutations of the given kind in list.
 func CountKind(list []Mutation, kind Kind) (n int) {
 	for i := range list {
 		if list[i].Kind == kind {
@@ -92,7 +96,7 @@ func CountKind(list []Mutation, kind Kind) (n int) {
 	return n
 }
 
-// levelOfMutations returns the release level that a list needs.
+// levelOfMutations returns the minimum release level that supports all mutations in list.
 func levelOfMutations(list []Mutation) (level int32) {
 	for i := range list {
 		level = max(level, list[i].kind().feature.Level())

@@ -6,27 +6,29 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Operation is what every Write and every Query reports about itself. Routing, rights, hot keys and the
-// audit log rely on these reports alone, so a new kind does not compile until it has made them.
+// Operation is implemented by every Write and every Query, and describes which records it accesses. Routing,
+// access control, hot key detection and the audit log depend only on this interface, so a new kind of
+// operation does not compile until it supports all of them.
 type Operation interface {
-	// Place says where the operation's records lie. The result aliases the operation.
+	// Place returns the location of the operation's records. The result shares memory with the operation.
 	Place() Place
-	// Visit shows v each key that the operation names, and each group of records that it reaches otherwise.
+	// Visit calls v.Key for each key that the operation names, and v.Reach for each group of records that it
+	// accesses without naming their keys.
 	Visit(v Visitor)
 }
 
-// Scope classifies the records that an operation concerns.
+// Scope classifies the set of records that an operation accesses.
 type Scope uint8
 
 // The scopes.
 const (
 	AnyKeys    Scope = iota // records of any number of hash keys, or keys of an ordered table
-	OneHashKey              // records of Place.HashKey, in a table of records
-	OneDigest               // the record with the digest Place.HashKey, in a table of bins
-	ByRule                  // all records in some slots that match a rule
+	OneHashKey              // the records of Place.HashKey (records model)
+	OneDigest               // the record whose digest is Place.HashKey (bins model)
+	ByRule                  // all records that match a rule, within a range of slots
 )
 
-// Place is where the records of an operation lie.
+// Place is the location of the records that an operation accesses.
 type Place struct {
 	// HashKey is set for the scopes OneHashKey and OneDigest.
 	HashKey []byte
@@ -36,17 +38,18 @@ type Place struct {
 	slot    uint16
 }
 
-// routing says how the slot of a Place is found.
+// routing specifies how the slot of a Place is determined.
 type routing uint8
 
 const (
 	unrouted routing = iota
 	bySlot
-	byHashKey // which is hashed only on demand
+	byHashKey // the hash is computed on demand
 )
 
-// Slot returns the slot that selects the shard of a valid operation on a table of records, or its first shard
-// if it goes on from one to the next. ok is false if only the client can choose the shard.
+// Slot returns the slot that determines the shard for a valid operation on a table of the records model. If
+// the operation spans several shards, the slot is in the first of them. ok is false if only the client can
+// choose the shard.
 func (p Place) Slot() (slot uint16, ok bool) {
 	if p.routing == byHashKey {
 		return key.SlotOf(key.Hash(p.HashKey, nil)), true
@@ -54,7 +57,7 @@ func (p Place) Slot() (slot uint16, ok bool) {
 	return p.slot, p.routing == bySlot
 }
 
-// SlotOfKey returns the slot with which a stored key begins. ok is false if the key is too short.
+// SlotOfKey returns the slot prefix of a stored key. ok is false if the key is too short.
 func SlotOfKey(stored []byte) (slot uint16, ok bool) {
 	if len(stored) < key.SlotLen {
 		return 0, false
@@ -84,8 +87,9 @@ func placeOfDigest(stored []byte) Place {
 	return Place{HashKey: stored[min(key.SlotLen, len(stored)):], Scope: OneDigest}
 }
 
-// HashKeyOf returns the hash key whose records w changes, or the digest in a table of model bins.
-// It is empty for writes that can concern many, such as an Update or a Wipe. It aliases w.
+// HashKeyOf returns the hash key whose records w changes, or the record's digest in a table of the bins
+// model. The result is empty for writes that can affect many hash keys, such as an Update or a Wipe. It
+// shares memory with w.
 func HashKeyOf(w Write) []byte {
 	if w == nil {
 		return nil
@@ -93,22 +97,22 @@ func HashKeyOf(w Write) []byte {
 	return w.Place().HashKey
 }
 
-// Visitor receives the report of Operation.Visit. It must not keep the bytes. It is an interface, since a
-// closure would be allocated for each request.
+// Visitor receives the keys that Operation.Visit reports. It must not retain the byte slices. It is an
+// interface because a closure would cost an allocation per request.
 type Visitor interface {
-	// Key receives a key, which may be empty.
+	// Key is called for each key that the operation names. The key may be empty.
 	Key(form KeyForm, k []byte)
-	// Reach receives a group of records whose keys the operation does not name.
+	// Reach is called for each group of records that the operation accesses without naming their keys.
 	Reach(r Reach)
 }
 
-// KeyForm says how a key is encoded.
+// KeyForm specifies how a key is encoded.
 type KeyForm uint8
 
-// The forms.
+// The key encodings.
 const (
 	AsHashKey KeyForm = iota // a hash key or a digest
-	AsStored                 // a whole stored key
+	AsStored                 // a complete stored key
 	AsOrdered                // a key of an ordered table; see key.AppendOrdered
 )
 
@@ -121,26 +125,27 @@ type Reach struct {
 	Set  []byte
 }
 
-// ReachKind says what is done to the records of a Reach, and which of its fields select them.
+// ReachKind specifies what an operation does to the records of a Reach, and which fields of the Reach select
+// them.
 type ReachKind uint8
 
-// The kinds.
+// The kinds of Reach.
 const (
-	ReadsSpan      ReachKind = iota + 1 // the stored keys of Span
-	ReadsIndex                          // what the index ID points to
+	ReadsSpan      ReachKind = iota + 1 // the stored keys in Span
+	ReadsIndex                          // the records that index ID points to
 	ReadsCursor                         // the next page of the open scan ID
-	DeletesByRule                       // what matches Rule
-	DeletesSet                          // the records of Set, or all if that is empty
-	DeletesOrdered                      // the keys of Span, which are AsOrdered
-	DeletesMissing                      // the stored keys of Span that a copy lacks
+	DeletesByRule                       // the records that match Rule
+	DeletesSet                          // the records in Set, or all records if Set is empty
+	DeletesOrdered                      // the keys in Span, encoded AsOrdered
+	DeletesMissing                      // the stored keys in Span that are missing from a copy
 )
 
-// Space is what a write needs of the disk.
+// Space describes the disk space that a write needs.
 type Space struct {
-	// ValueBytes is the sum of the values that the write stores as they are, which the table's
-	// setting.MaxValueSize limits.
+	// ValueBytes is the total size of the values that the write stores verbatim. The table's
+	// setting.MaxValueSize limits it.
 	ValueBytes int
-	// Frees says that it stores no new value: it deletes records, changes when they expire, or
-	// finishes a transaction, whose locks would keep deletes out.
+	// Frees is true if the write stores no new values. Such a write deletes records, changes their expiry, or
+	// finishes a transaction whose locks would otherwise block deletes.
 	Frees bool
 }

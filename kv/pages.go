@@ -2,13 +2,13 @@ package kv
 
 import "iter"
 
-// Pages reads a range one page after the other, and yields each with the error of its read. It ends after an
-// error, or after a page that is not Incomplete.
+// Pages reads a range page by page, and yields each page together with the error from reading it. It stops
+// after an error, or after a page whose status is not Incomplete.
 //
-// read reads the first page of q as it is by then. Before a page is yielded, q is narrowed to the keys that are
-// left, and aliases the page's Next. The loop may therefore change the limits of q, or stop and keep q as a cursor.
-// If a page has no Next, read must narrow q itself, as it does to go on behind the last record that it has taken.
-// The loop releases the rows.
+// read must read the first page of the current q. Before Pages yields a page, it narrows q to the remaining
+// keys, so that q shares memory with the page's Next. The loop body may therefore change the limits of q, or
+// stop and keep q as a cursor. If a page has no Next, read must narrow q itself, for example to continue
+// after the last record that it consumed. The loop body is responsible for releasing the rows.
 func (q *Range) Pages(read func() (Rows, error)) iter.Seq2[Rows, error] {
 	return func(yield func(Rows, error) bool) {
 		for {
@@ -24,7 +24,7 @@ func (q *Range) Pages(read func() (Rows, error)) iter.Seq2[Rows, error] {
 	}
 }
 
-// ContinueAt narrows q to the keys from next on, in the direction in which it is read. It never widens q.
+// ContinueAt narrows q so that it starts at the key next, in the direction of the read. It never widens q.
 func (q *Range) ContinueAt(next []byte) {
 	rest := Span{Lower: next, Upper: q.Upper}
 	if q.Reverse {

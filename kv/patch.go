@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Writes carry the expressions of package expr in two places: a Condition of IfMatch, and a Mutation of KindPatch.
+// Writes contain expressions from package expr in two places: in a Condition with the test IfMatch, and in a
+// Mutation of kind KindPatch.
 
 func validFilter(encoded []byte) bool {
 	f, err := expr.DecodeFilter(encoded)
@@ -20,7 +21,7 @@ func validPatch(encoded []byte) bool {
 	return err == nil
 }
 
-// HasFilter reports whether any condition is of IfMatch.
+// HasFilter reports whether any condition in list uses the test IfMatch.
 func HasFilter(list []Condition) bool {
 	return slices.ContainsFunc(list, func(c Condition) bool { return c.Test == IfMatch })
 }
@@ -48,7 +49,7 @@ func levelOfConditions(list []Condition) (level int32) {
 	return level
 }
 
-// LimitValues sets Mutation.MaxValue of the patches; see Edit.LimitValues.
+// LimitValues sets Mutation.MaxValue on every patch in the Txn; see Edit.LimitValues.
 func (t *Txn) LimitValues(maxBytes int) {
 	for _, branch := range [...][]Mutation{t.Then, t.Else} {
 		for i := range branch {
@@ -59,14 +60,15 @@ func (t *Txn) LimitValues(maxBytes int) {
 	}
 }
 
-// patchFaults is where the faults of package expr begin among those of a Verdict. Receipts store them.
+// patchFaults is the offset that is added to an expr.Fault to make it a Verdict.Fault. The resulting values
+// are stored in receipts.
 const patchFaults object.Fault = 64
 
-// PatchFault returns the Verdict.Fault of a patch that does not apply.
+// PatchFault returns the Verdict.Fault for a patch that could not be applied.
 func PatchFault(f expr.Fault) object.Fault { return patchFaults + object.Fault(f) }
 
-// FaultResults returns the Outcome.Results of a Txn whose branch has failed. Only a branch with a patch tells its fault,
-// since the outcomes of earlier logs must not change.
+// FaultResults returns the Outcome.Results for a Txn whose branch failed. The fault is only reported for a
+// branch that contains a patch, because replaying older logs must produce the same outcomes as before.
 func FaultResults(branch []Mutation, f object.Fault) []byte {
 	if CountKind(branch, KindPatch) == 0 {
 		return nil
@@ -74,7 +76,8 @@ func FaultResults(branch []Mutation, f object.Fault) []byte {
 	return []byte{byte(f)}
 }
 
-// TxnFault returns why a Txn is Invalid, or object.None if the outcome does not tell.
+// TxnFault returns the reason why a Txn has status Invalid, or object.None if the outcome does not include a
+// reason.
 func (o *Outcome) TxnFault() object.Fault {
 	if len(o.Results) != 1 {
 		return object.None
@@ -82,7 +85,8 @@ func (o *Outcome) TxnFault() object.Fault {
 	return object.Fault(o.Results[0])
 }
 
-// ExplainFault returns why a mutation has failed, and whether that is for its size.
+// ExplainFault returns a message that explains why a mutation failed, and whether it failed because of a size
+// limit.
 func ExplainFault(f object.Fault) (reason string, tooLarge bool) {
 	switch {
 	case f > patchFaults:

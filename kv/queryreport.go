@@ -2,9 +2,9 @@ package kv
 
 import "github.com/arionkv/arion/kv/key"
 
-// This file has what each kind of Query reports about itself; see Operation.
+// This file implements Operation for each kind of Query.
 
-// Place implements Operation. The lookup has a slot if all its keys do.
+// Place implements Operation. The lookup has a slot only if all its keys are in the same slot.
 func (q *Lookup) Place() Place {
 	if len(q.Prefix) > 0 {
 		return placeAt(SlotOfKey(q.Prefix))
@@ -27,14 +27,14 @@ func (q *Lookup) Visit(v Visitor) {
 	if rest, ordered := key.RecordOf(q.Prefix); ordered && len(rest) == 0 {
 		form = AsOrdered
 	} else if len(q.HashKey)+len(q.Prefix) > 0 {
-		return // the keys are parts of keys
+		return // q.Keys holds only key suffixes
 	}
 	for _, k := range q.Keys {
 		v.Key(form, k)
 	}
 }
 
-// Place implements Operation. A reverse range cannot go on from one shard to the next.
+// Place implements Operation. A reverse range cannot continue from one shard to the next.
 func (q *Range) Place() Place {
 	slots := q.Slots()
 	return placeAt(uint16(slots.From), !q.Reverse || slots.To-slots.From <= 1)

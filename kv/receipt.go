@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 )
 
-// ErrCannotTell answers for the id of a transaction that may have been done in the table from which this one was
-// restored or is duplicated. This table has not run it, and will not.
+// ErrCannotTell is returned for a transaction ID that may already have been executed in the table from which
+// this table was restored or is duplicated. This table has not run the transaction, and will not run it.
 var ErrCannotTell = fmt.Errorf("%w: it cannot be told whether the transaction with this id was done, because the table lacks "+
 	"recent outcomes of the table from which it is duplicated or was restored; ask again, or look at the records", ErrTimeout)
 
@@ -19,7 +19,8 @@ func AppendReceipt(dst []byte, fingerprint uint64, verdict []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(dst, fingerprint), verdict...)
 }
 
-// DecodeReceipt reads the value of a receipt, which the verdict aliases. Errors wrap ErrMalformed.
+// DecodeReceipt decodes the value of a receipt. The returned verdict shares memory with value. Errors wrap
+// ErrMalformed.
 func DecodeReceipt(value []byte) (fingerprint uint64, v Verdict, err error) {
 	if len(value) < fingerprintLen {
 		return 0, v, ErrMalformed
@@ -28,12 +29,13 @@ func DecodeReceipt(value []byte) (fingerprint uint64, v Verdict, err error) {
 	return binary.BigEndian.Uint64(value), v, err
 }
 
-// EachReceipt calls visit for the receipts in the page. It fails as Each does.
+// EachReceipt calls visit for each receipt in the page. It returns the same errors as Each.
 func (d *Duplicate) EachReceipt(visit func(*feed.Change) error) error {
 	return feed.EachBatch(d.Page, func(_ uint64, batch []byte) error { return feed.Receipts(batch, visit) })
 }
 
-// validReceipts reports whether the receipts are announced, well formed and within the slots of the Track.
+// validReceipts reports whether every receipt in the page is well formed and within Track.Slots. A page may
+// only contain receipts if Track.Receipts is set.
 func (d *Duplicate) validReceipts() bool {
 	t := &d.Track
 	if t.Closed && !t.Receipts || t.Receipts && (!t.On || d.Sender != SenderRecords || !t.Slots.Valid() || !d.Slots.Holds(t.Slots)) {

@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// RecordLimit returns the size of the largest record of model bins in a table with this setting.MaxValueSize.
+// RecordLimit returns the maximum record size for a table of the bins model, given the table's
+// setting.MaxValueSize.
 func RecordLimit(maxValueSize int, releaseLevel int32) int {
 	if !release.LargeRecords.In(releaseLevel) {
 		return bins.MaxBytes
@@ -15,8 +16,8 @@ func RecordLimit(maxValueSize int, releaseLevel int32) int {
 	return min(max(maxValueSize, bins.MaxBytes), bins.LargestBytes)
 }
 
-// LimitRecords gives a write to a table of model bins the result of RecordLimit. The entry has to carry it,
-// since apply knows no table settings.
+// LimitRecords stores limit, the result of RecordLimit, in a write to a table of the bins model. The limit
+// must be part of the log entry, because apply has no access to table settings.
 func LimitRecords(w Write, limit int) {
 	if limit == bins.MaxBytes {
 		limit = 0
@@ -35,7 +36,7 @@ func (o *Operate) validLimit() bool {
 	return o.MaxRecord == 0 || o.MaxRecord > bins.MaxBytes && o.MaxRecord <= bins.LargestBytes
 }
 
-// appendKind appends the kind, and the limit if there is one.
+// appendKind appends the kind byte, followed by MaxRecord if that is set.
 func (o *Operate) appendKind(dst []byte) []byte {
 	if o.MaxRecord == 0 {
 		return append(dst, byte(KindOperate))
@@ -43,7 +44,8 @@ func (o *Operate) appendKind(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, byte(KindLargeOperate)), o.MaxRecord)
 }
 
-// operateOf reads an Operate behind its kind, which may be any.
+// operateOf decodes an Operate whose kind byte has already been read. valid is false if kind is not one of
+// the kinds of Operate.
 func (f *fields) operateOf(kind Kind) (o Operate, valid bool) {
 	if kind != KindLargeOperate {
 		o, valid = f.operate()

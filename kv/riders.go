@@ -6,18 +6,20 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Riders are requests whose changes one write makes together, each with an id and the reply for its client:
+// Riders is an encoded list of client requests whose changes are combined in a single write. Each entry holds
+// the request's ID and the reply for its client:
 //
 //	id │ length, varint │ reply │ …
 //
-// The write is refused with ErrIDTaken if any of the ids has an outcome or is untimely. If it takes effect, the reply
-// becomes the outcome of each id.
+// The write is rejected with ErrIDTaken if any of the IDs already has an outcome or is outside its valid time
+// window. If the write takes effect, each reply is stored as the outcome of its ID.
 type Riders []byte
 
-// RiderDone is the Outcome.Seen of a rider, whose reply is in Results.
+// RiderDone is the value of Outcome.Seen in the stored outcome of a request in Riders. Outcome.Results then
+// holds the reply.
 const RiderDone = 1
 
-// Add appends a rider. A reply of more than MaxReceiptResults is left out.
+// Add appends a request. If reply is longer than MaxReceiptResults, the request is added without it.
 func (r Riders) Add(id WriteID, reply []byte) Riders {
 	if len(reply) > MaxReceiptResults {
 		reply = nil
@@ -25,12 +27,12 @@ func (r Riders) Add(id WriteID, reply []byte) Riders {
 	return appendText(id.AppendTo(r), reply)
 }
 
-// All yields the riders, which must be valid.
+// All yields the ID and reply of each request. r must be valid.
 func (r Riders) All() iter.Seq2[WriteID, []byte] {
 	return func(yield func(WriteID, []byte) bool) { r.each(yield) }
 }
 
-// Valid reports whether Add has made r.
+// Valid reports whether r is a well-formed list, as built by Add.
 func (r Riders) Valid() bool { return r.each(func(id WriteID, _ []byte) bool { return !id.Named() }) }
 
 func (r Riders) each(visit func(WriteID, []byte) bool) (all bool) {
@@ -46,7 +48,8 @@ func (r Riders) each(visit func(WriteID, []byte) bool) (all bool) {
 	return true
 }
 
-// TookEffect reports whether a write with riders has made its changes. It is an Edit that begins with a guard, or a commit.
+// TookEffect reports whether a write with Riders applied its changes. w must be a commit, or an Edit whose
+// first operation is a guard.
 func TookEffect(w Write, out *Outcome) bool {
 	if _, edits := w.(*Edit); edits {
 		results := object.Results(out.Results)

@@ -6,143 +6,150 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Select is a Query for one page of the records that pass a filter, in a table of model records. Package query plans
-// it, and merges the pages of all shards. Each shard answers from one moment. See docs/formats/select.md.
+// Select is a Query for one page of the records that match a filter, in a table of the records model. Package
+// query plans the Selects and merges the pages from all shards. Each shard reads from a single snapshot. See
+// docs/formats/select.md.
 //
-// The key of each returned row is its position: the stored key, or the record's position in the index that was used;
-// see package fieldindex. Rows come in the order of the walk, and Rows.Selected describes the page.
+// The key of each returned row is its position: either the stored key, or the record's position in the index
+// that was used (see package fieldindex). Rows are returned in iteration order, and Rows.Selected describes
+// the page.
 type Select struct {
 	Mode SelectMode
-	// Slots are read as far as the shard of the first slot has them.
+	// Slots is the range to read. The request reads only the part that is in the shard holding the first slot.
 	Slots    key.Slots
 	SortKeys SortKeys
 	Where    *expr.Filter
-	// Fields, unless nil, are returned in place of whole values.
+	// Fields, if not nil, lists the fields to return instead of whole values.
 	Fields *expr.Paths
 	Choice
-	// Positions are those that are left to read.
+	// Positions is the range of positions that remains to be read.
 	Positions expr.Span
 	Reverse   bool
 	Want
 
-	// Servers before release.Scans refuse a request with any of the following fields.
+	// Servers older than release.Scans reject a request that sets any of the following fields.
 
-	// Order and Fold are the order and the aggregates, as package query encodes them.
+	// Order and Fold are the sort order and the aggregates, encoded by package query.
 	Order, Fold []byte
 	Hints
 }
 
-// Hints change what a Select costs, and never what the whole query returns.
+// Hints affect the cost of a Select, but never the overall result of the query.
 type Hints struct {
 	Turn Turn
-	// Also has the slots of further shards, at most MaxAlso, which the same server is believed to lead. They are read
-	// from the same Positions and merged into the page, if the server can answer for them at once and reads
-	// by an index.
+	// Also lists the slots of up to MaxAlso other shards that the same server is believed to lead. If the query
+	// uses an index and the server can read those shards without waiting, it reads them from the same Positions
+	// and merges their rows into the page.
 	Also []key.Slots
-	// Strict ends the page before a record that would exceed MaxBytes, even if that is the first.
+	// Strict ends the page before a record that would exceed MaxBytes, even if the page is then empty.
 	Strict bool
-	// Scan says that the caller would use no index even if one fitted. It only names the read in statistics.
+	// Scan is true if the caller would not use an index even if one matched. It only affects how the read is
+	// labelled in statistics.
 	Scan bool
-	// ParameterSteps are the steps of Where that statistics must not show. It needs release.HiddenParameters.
+	// ParameterSteps marks the steps of Where that come from query parameters, which statistics must not show.
+	// It requires release.HiddenParameters.
 	ParameterSteps expr.StepSet
 }
 
-// MaxAlso bounds Hints.Also.
+// MaxAlso is the maximum length of Hints.Also.
 const MaxAlso = 63
 
-// Turn says where a request stands in its query, so that a query counts once against a limit on requests. The numbers
-// are on the wire.
+// Turn indicates whether a request is the first of its query, so that a query counts only once against a
+// request rate limit. The values are part of the wire format.
 type Turn uint8
 
-// The turns.
+// The values of Turn.
 const (
-	TurnUnknown Turn = iota // the server judges by the slots and positions
+	TurnUnknown Turn = iota // the server infers the turn from the slots and positions
 	TurnFirst               // the first request of a query without a cursor
 	TurnResumed             // the first request of a query with a cursor
-	TurnFurther             // any other request
+	TurnFurther             // any later request
 )
 
-// Choice says by which index a Select may read.
+// Choice specifies which index a Select may use.
 type Choice struct {
-	// Index is a name, or empty to leave the choice to the shard.
+	// Index is the name of the index to use. If it is empty, the shard chooses.
 	Index string
-	// MayScan allows reading all records if no index fits.
+	// MayScan allows a full scan if no index matches the query.
 	MayScan bool
-	// OlderThan, unless 0, confines the choice to the indexes that were created before the one with this id.
+	// OlderThan, if not 0, restricts the choice to indexes that were created before the index with this ID.
 	OlderThan uint64
-	// Settled says that earlier pages were read by the index with the id Chosen, or by none if that is 0.
+	// Settled is true if earlier pages have fixed the choice. Chosen is then the ID of the index that they
+	// used, or 0 if they used no index.
 	Settled bool
 	Chosen  uint64
 }
 
-// SelectMode says what a Select returns. The numbers are on the wire.
+// SelectMode specifies what a Select returns. The values are part of the wire format.
 type SelectMode uint8
 
-// The modes. Those from SelectPlan on came with release.Scans.
+// The modes of a Select. SelectPlan and the modes after it were added in release.Scans.
 const (
 	SelectRecords  SelectMode = iota
 	SelectCount               // only Selected.Count
-	SelectMissing             // the records that the named index lacks, by their stored keys
+	SelectMissing             // the stored keys of records that are missing from the named index
 	SelectProgress            // only Selected.Built
-	SelectPlan                // only the choice of index, and what else Selected tells without a read
-	SelectFold                // one row for each group of the records that the page has examined
+	SelectPlan                // only the chosen index, and other fields of Selected that need no read
+	SelectFold                // one row per group among the records examined for this page
 	endOfSelectModes
 )
 
-// Selected describes the page that answers a Select.
+// Selected describes the page returned for a Select.
 type Selected struct {
-	// Shard is all slots of the shard.
+	// Shard is the shard's full slot range.
 	Shard    key.Slots
 	Obstacle Obstacle
 	// Index and IndexID are zero if no index was used.
 	Index   string
 	IndexID uint64
-	// Built is the slot up to which the shard has built that index.
+	// Built is the slot up to which the shard has built the index.
 	Built uint32
-	// Count is the number of records that have passed, and Examined the number of records or index entries that were
+	// Count is the number of records that matched. Examined is the number of records or index entries that were
 	// tested.
 	Count, Examined int
-	// Next is the first position that was not examined, or empty at the end.
+	// Next is the first position that was not examined. It is empty if nothing remains.
 	Next []byte
 
-	// Extended says that the request was, and that the following fields are sent.
+	// Extended is true if the request used the extended format. The following fields are only sent in that
+	// case.
 	Extended bool
 	Stop     Stop
-	// Also has all slots of the shard for each element of Hints.Also, or no slots if that was not read. It may be
-	// shorter, which says the same of the rest.
+	// Also has one element per element of Hints.Also: the shard's full slot range, or an empty range if the
+	// shard was not read. If Also is shorter than Hints.Also, the remaining shards were not read.
 	Also []key.Slots
-	// Reason explains the choice of index, or the obstacle Unanswerable.
+	// Reason explains why the index was chosen or, if Obstacle is Unanswerable, why the query cannot be
+	// answered.
 	Reason string
-	// Ordering tells package query how the rows are ordered.
+	// Ordering describes the order of the rows, for package query.
 	Ordering []byte
 }
 
-// Obstacle says why a Select has read nothing. The numbers are on the wire.
+// Obstacle is the reason why a Select could not return any rows. The values are part of the wire format.
 type Obstacle uint8
 
-// The obstacles.
+// The values of Obstacle.
 const (
 	NoObstacle    Obstacle = iota
-	NoSuchIndex            // by that name
-	NoIndexFits            // and a scan is not allowed
-	IndexChanged           // since the earlier pages
-	IndexNotReady          // it is being built
-	TooMuchHidden          // the time ran out among records that the caller may not see
+	NoSuchIndex            // no index has the requested name
+	NoIndexFits            // no index matches, and a scan is not allowed
+	IndexChanged           // the index has changed since the earlier pages
+	IndexNotReady          // the index is still being built
+	TooMuchHidden          // timed out while skipping records that the caller may not see
 	Unanswerable           // see Selected.Reason
 )
 
-// NeedsScans reports whether q asks for something that servers before release.Scans cannot do.
+// NeedsScans reports whether q uses a feature that servers older than release.Scans do not support.
 func (q *Select) NeedsScans() bool {
 	return q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
 }
 
-// Extended reports whether q is sent in the form that servers before release.Scans refuse. Unless q.NeedsScans, they
-// accept it without its Hints.
+// Extended reports whether q is encoded in the extended format, which servers older than release.Scans
+// reject. Unless q.NeedsScans is true, those servers accept q once its Hints are removed.
 func (q *Select) Extended() bool {
 	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
 }
 
-// HideParameters sets ParameterSteps from Where, if the servers of a release level accept that.
+// HideParameters sets ParameterSteps from Where, if servers at the given release level support that field.
 func (q *Select) HideParameters(level int32) {
 	if release.HiddenParameters.In(level) {
 		q.ParameterSteps = q.Where.ParameterSteps()

@@ -9,9 +9,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// This file encodes a Select and its answer. See docs/formats/select.md.
+// This file encodes and decodes a Select and its reply. See docs/formats/select.md.
 
-// extendedPage is the bit of the obstacle's byte that stands for Selected.Extended.
+// extendedPage is the bit of the encoded Obstacle byte that represents Selected.Extended.
 const extendedPage = 0x80
 
 func (q *Select) appendTo(dst []byte) []byte {
@@ -33,7 +33,8 @@ func (q *Select) appendTo(dst []byte) []byte {
 	return dst
 }
 
-// DecodeSelect reads a Select that AppendQuery wrote, and aliases b. Errors wrap ErrWire.
+// DecodeSelect decodes a Select that was encoded by AppendQuery. The result shares memory with b. Errors wrap
+// ErrWire.
 func DecodeSelect(b []byte) (*Select, error) {
 	f := fieldsOf(b)
 	kind, q := f.Byte(), f.selection()
@@ -81,7 +82,7 @@ func (q *Select) valid() bool {
 	return q.Mode < endOfSelectModes && q.Turn <= TurnFurther && q.Slots.Valid() && len(q.HashKey) <= key.MaxHashKeyLen
 }
 
-// optional reads a byte string, and returns nil for an empty one.
+// optional reads a byte string, and returns nil if it is empty.
 func (f *fields) optional() []byte {
 	b := f.Field()
 	if len(b) == 0 {
@@ -120,7 +121,7 @@ func (f *fields) openSpan() expr.Span {
 	return s
 }
 
-// AppendTo appends the encoded description.
+// AppendTo appends the encoding of s to dst.
 func (s *Selected) AppendTo(dst []byte) []byte {
 	obstacle := byte(s.Obstacle)
 	if s.Extended {
@@ -136,7 +137,8 @@ func (s *Selected) AppendTo(dst []byte) []byte {
 	return appendText(appendText(dst, []byte(s.Reason)), s.Ordering)
 }
 
-// CutSelected takes a Selected off b, and aliases b. Errors wrap ErrWire.
+// CutSelected decodes a Selected from the start of b, and returns the remaining bytes. The result shares
+// memory with b. Errors wrap ErrWire.
 func CutSelected(b []byte) (s Selected, rest []byte, _ error) {
 	f := fieldsOf(b)
 	s = Selected{

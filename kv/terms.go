@@ -9,24 +9,26 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Terms are what Arion's own clients and servers send along with an operation, from release.WriteIDs on.
+// Terms are the options that Arion's own clients and servers send with an operation. They were added in
+// release.WriteIDs.
 type Terms struct {
 	ID WriteID
-	// Riders come from servers only.
+	// Riders is only set by servers.
 	Riders Riders
-	// MaxAge, unless 0, lets any replica answer a read that has all writes acknowledged before that long ago.
+	// MaxAge, if not 0, allows a stale read. Any replica may serve the read, provided that it has applied all
+	// writes that were acknowledged more than MaxAge ago.
 	MaxAge time.Duration
 	TTLs   TTLs
 }
 
-// NoTerms reports whether there is nothing to send.
+// NoTerms reports whether t is empty, so that it need not be sent.
 func (t *Terms) NoTerms() bool {
 	return t.ID.IsZero() && t.MaxAge == 0 && len(t.TTLs)+len(t.Riders) == 0
 }
 
-// AppendTerms appends the terms:
+// AppendTerms appends the encoding of t:
 //
-//	has an id u8 │ id │ riders, with their length │ greatest age in ms, varint │ TTLs, varints up to the end
+//	has an id u8 │ id │ riders, with their length │ maximum age in ms, varint │ TTLs, varints up to the end
 func AppendTerms(dst []byte, t *Terms) []byte {
 	if dst = appendBool(dst, !t.ID.IsZero()); !t.ID.IsZero() {
 		dst = t.ID.AppendTo(dst)
@@ -34,7 +36,8 @@ func AppendTerms(dst []byte, t *Terms) []byte {
 	return append(appendCount(appendText(dst, t.Riders), int(t.MaxAge.Milliseconds())), t.TTLs...)
 }
 
-// DecodeTerms reads what AppendTerms wrote, and takes no bytes for no terms. The result aliases b. Errors wrap ErrWire.
+// DecodeTerms decodes the output of AppendTerms. An empty b decodes to empty Terms. The result shares memory
+// with b. Errors wrap ErrWire.
 func DecodeTerms(b []byte) (t Terms, _ error) {
 	if len(b) == 0 {
 		return t, nil
@@ -59,20 +62,22 @@ func DecodeTerms(b []byte) (t Terms, _ error) {
 	return t, nil
 }
 
-// ExpireAfter returns the expiry of a record that is to live for at least so many seconds from a Unix millisecond on.
-// Expiries are whole seconds, so it lives up to a second longer.
+// ExpireAfter returns the expiry time for a record that must live for at least ttlSec seconds after nowMS, a
+// Unix time in milliseconds. Expiry times are whole seconds, so the record may live up to one second longer.
 func ExpireAfter(nowMS, ttlSec uint64) uint32 {
 	return uint32(min(max(nowMS/1000, key.EpochUnix)-key.EpochUnix+ttlSec+1, math.MaxUint32))
 }
 
-// TTLs are the times to live that the expiries of a write stand for, so that a server can count them by the cluster's
-// clock. There is one for each expiry that is set, in their order, and the last one also holds for all that follow.
+// TTLs is an encoded list of the TTLs from which a write's expiry times were computed. It lets the server
+// recompute the expiry times with the cluster's clock. There is one TTL for each expiry that is set, in the
+// same order. If the list is shorter, its last TTL applies to the remaining expiries.
 type TTLs []byte
 
-// Add appends a TTL in seconds. With 0 the expiry is a time of day, and stays as it is.
+// Add appends a TTL in seconds. A TTL of 0 means that the expiry is an absolute time, which the server leaves
+// unchanged.
 func (t TTLs) Add(seconds uint32) TTLs { return binary.AppendUvarint(t, uint64(seconds)) }
 
-// TTLsOf returns the TTLs that the fields of that name give a write, or nil if it has none.
+// TTLsOf collects the TTL fields of a write. It returns nil if none is set.
 func TTLsOf(w Write) (t TTLs) {
 	some := false
 	eachExpiry(w, func(_, ttl *uint32) { t, some = t.Add(*ttl), some || *ttl > 0 })
@@ -82,7 +87,8 @@ func TTLsOf(w Write) (t TTLs) {
 	return t
 }
 
-// Begin gives a write the TTLs, and the expiries that they have from a Unix millisecond on.
+// Begin stores the TTLs in w, and recomputes the write's expiry times relative to nowMS, a Unix time in
+// milliseconds.
 func (t TTLs) Begin(w Write, nowMS uint64) {
 	if len(t) == 0 {
 		return
@@ -98,7 +104,7 @@ func (t TTLs) Begin(w Write, nowMS uint64) {
 	})
 }
 
-// eachExpiry visits the expiries that are set.
+// eachExpiry calls visit for each non-zero expiry in w, together with its TTL field.
 func eachExpiry(w Write, visit func(expire, ttl *uint32)) {
 	one := func(expire, ttl *uint32) {
 		if *expire != 0 {

@@ -8,27 +8,28 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Track is what a Duplicate says about the transactions of the sending table. The
-// receiving shard keeps it as notes; see txn.Arrivals. Times are the sender's, in Unix milliseconds.
+// Track is the part of a Duplicate that describes the source table's transactions. The receiving shard stores
+// this information as notes; see txn.Arrivals. All times are Unix milliseconds on the sender's clock.
 type Track struct {
-	// On says that the other fields count, and that the page may have the marks of transactions.
+	// On is true if the other fields are valid. The page may then contain transaction marks.
 	On bool
-	// UnmarkedMS is the time up to which changes may have been sent without their marks.
+	// UnmarkedMS is the time up to which changes may have been sent without transaction marks.
 	UnmarkedMS uint64
-	// SettledMS, unless it is 0, says that each lock that was taken within Slots before that time is
-	// released, and that its change is in this page or an earlier one.
+	// SettledMS, if not 0, guarantees that every lock taken within Slots before this time has been released,
+	// and that the corresponding change is in this page or an earlier one.
 	SettledMS uint64
 	Slots     key.Slots
-	// Table and History identify the shard that was sent the earlier pages. Any other ignores SettledMS.
+	// Table and History identify the shard that received the earlier pages. Any other shard ignores SettledMS.
 	Table, History uint64
-	// Receipts says that the page has the receipts of its transactions within Slots; see feed.Receipt.
+	// Receipts is true if the page includes the receipts of its transactions within Slots; see feed.Receipt.
 	Receipts bool
-	// Closed adds that the sender takes no writes, and has no further receipts. It counts where SettledMS does.
+	// Closed is true if, in addition, the source table accepts no writes and has no more receipts to send. A
+	// shard that ignores SettledMS also ignores Closed.
 	Closed bool
 }
 
 const (
-	// These bits of the encoded Sender stand for Track.On, Track.Receipts and Track.Closed.
+	// These bits of the encoded Sender byte represent Track.On, Track.Receipts and Track.Closed.
 	duplicateTracked  = 0x80
 	duplicateReceipts = 0x40
 	duplicateClosed   = 0x20
@@ -39,7 +40,7 @@ const (
 // ReleaseLevel implements version.Gated.
 func (d *Duplicate) ReleaseLevel() int32 {
 	exact := false
-	_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is not Valid
+	_ = d.Each(func(_ uint64, c *feed.Change) error { // Valid rejects a malformed page
 		exact = exact || c.Exact.LastMS() != 0
 		return nil
 	})
@@ -56,12 +57,12 @@ func (d *Duplicate) ReleaseLevel() int32 {
 	return 0
 }
 
-// EachMark calls visit for the marks of transactions in the page. Errors are those of Each.
+// EachMark calls visit for each transaction mark in the page. It returns the same errors as Each.
 func (d *Duplicate) EachMark(visit func(stored []byte, mark feed.Txn) error) error {
 	return feed.EachBatch(d.Page, func(_ uint64, batch []byte) error { return feed.Marks(batch, visit) })
 }
 
-// validTrack reports whether the Track and the marks stay within the slots of d.
+// validTrack reports whether the Track and all transaction marks are within the slots of d.
 func (d *Duplicate) validTrack() bool {
 	t := &d.Track
 	if t.On && (d.Sender == SenderPegasus || t.SettledMS > 0 && (!t.Slots.Valid() || !d.Slots.Holds(t.Slots))) {
