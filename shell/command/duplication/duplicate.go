@@ -24,24 +24,27 @@ import (
 func DuplicateVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "dup add <table>", Short: "send all records and changes of a table to another cluster",
+			Use: "dup add <table>", Short: "replicate all records and subsequent changes of a table to another cluster",
 			Example: "dup add temp --to 10.0.1.1:34601,10.0.1.2:34601 --dry-run\ndup add temp --to 10.0.1.1:34601 --as temp_copy --dry-run\n" +
 				"dup add temp --to 10.0.2.1:34601 --pegasus_id 2 --no_copy --dry-run",
 			Aliases: []string{"add_dup", "duplication add"}, Min: 1, Max: 1, Flags: dupFlags, Run: runAddDup, Changes: true, Related: []string{"dup ls", "dup switch"},
 		}, {
-			Use: "dup ls [table]", Short: "list the duplications, and how far each is behind",
+			Use: "dup ls [table]", Short: "list the duplications and their lag",
 			Example: "dup ls\ndup ls temp -o json",
 			Aliases: []string{"query_dup", "dups", "dup list", "duplication list", "duplication query"}, Max: 1, Run: cli.Inspect(runListDups),
 		}, {
-			Use: "dup pause <table>", Short: "pause a duplication; after more than half a day, resuming copies the table again",
+			Use:     "dup pause <table>",
+			Short:   "pause a duplication; if it is paused for more than 12 hours, resuming copies the whole table again",
 			Example: "dup pause temp --dry-run\ndup pause temp --to 10.0.1.1:34601 --dry-run",
-			Aliases: []string{"pause_dup", "duplication pause"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("send no more", true), Changes: true,
+			Aliases: []string{"pause_dup", "duplication pause"}, Min: 1, Max: 1, Flags: dupToFlag,
+			Run: runPauseDup("pause sending", true), Changes: true,
 		}, {
 			Use: "dup resume <table>", Short: "resume a paused duplication",
 			Example: "dup resume temp --dry-run\ndup resume temp --to 10.0.1.1:34601 --dry-run",
-			Aliases: []string{"start_dup", "duplication start"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("go on sending", false), Changes: true,
+			Aliases: []string{"start_dup", "duplication start"}, Min: 1, Max: 1, Flags: dupToFlag,
+			Run: runPauseDup("resume sending", false), Changes: true,
 		}, {
-			Use: "dup rm <table>", Short: "end a duplication; the other cluster keeps its copy",
+			Use: "dup rm <table>", Short: "remove a duplication; the other cluster keeps its copy",
 			Example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
 			Aliases: []string{"remove_dup", "duplication remove"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runRemoveDup, Changes: true,
 		}, {
@@ -49,11 +52,13 @@ func DuplicateVerbs() []cli.Verb {
 			Example: "dup move temp 10.0.1.4:34601,10.0.1.5:34601 --dry-run\ndup move temp 10.0.1.4:34601 --to 10.0.1.1:34601 --dry-run",
 			Min:     2, Max: 2, Flags: dupToFlag, Run: runMoveDup, Changes: true, Related: []string{"dup ls"},
 		}, {
-			Use: "dup switch <table>", Short: "let the other cluster take over: deny writes here, wait until the last is there, send changes back",
+			Use: "dup switch <table>", Short: "switch over to the other cluster: deny writes here, wait until it has " +
+				"caught up, and reverse the duplication",
 			Example: "dup switch temp --dry-run\ndup switch temp --to 10.0.1.1:34601 --dry-run",
 			Min:     1, Max: 1, Flags: dupSwitchFlags, Run: runSwitchDup, Changes: true, Related: []string{"dup ls"},
 		}, {
-			Use: "dup torn <table>", Short: "on the receiving cluster: list the records of transactions that may have arrived in part",
+			Use:     "dup torn <table>",
+			Short:   "on the receiving cluster: list the records of transactions that may have arrived only partially",
 			Example: "dup torn temp\ndup torn temp -o json",
 			Min:     1, Max: 1, Run: cli.Inspect(runTornDup), Related: []string{"dup ls", "dup switch"},
 		},
@@ -61,23 +66,27 @@ func DuplicateVerbs() []cli.Verb {
 }
 
 func dupToFlag(f *pflag.FlagSet) {
-	f.String("to", "", "meta servers of the other cluster, or the name of a profile of ctx")
+	f.String("to", "", "meta servers of the other cluster, or the name of a saved profile")
 	f.String("as", "", "name of the table in the other cluster, if it differs")
 }
 
 func dupFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
-	f.String("certs", "", "directory in node.dir/certs of the servers that send, with a certificate for the other cluster")
-	f.Int("pegasus_id", 0, "the other cluster is Apache Pegasus, and its [duplication-group] gives this one that id")
-	f.Bool("no_copy", false, "with --pegasus_id: send only the changes from now on, since it has the records")
-	f.String("name", "", "name of the duplication, which Aerospike's clients give as the datacenter")
-	f.String("xdr_filter", "", "with --name, for model bins: send only the records that match this expression of Aerospike, in base64")
+	f.String("certs", "",
+		"directory under node.dir/certs on the sending servers that holds a certificate for the other cluster")
+	f.Int("pegasus_id", 0, "if the other cluster is Apache Pegasus: the id of this cluster in its [duplication-group]")
+	f.Bool("no_copy", false, "with --pegasus_id: send only new changes, because the other cluster already has the records")
+	f.String("name", "", "name of the duplication; Aerospike clients use it as the datacenter name")
+	f.String("xdr_filter", "",
+		"with --name, for the bins model: send only records that match this base64-encoded Aerospike expression")
 }
 
 func dupSwitchFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
-	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
-	f.Bool("keep_later_writes", false, "do not compare the tables, and bring here what was written or deleted only there, or what a restore has undone")
+	f.String("certs", "",
+		"directory under node.dir/certs on the other cluster's servers that holds a certificate for this cluster")
+	f.Bool("keep_later_writes", false, "do not compare the tables; copy back writes and deletes that only the other "+
+		"cluster has, including those undone here by a restore")
 }
 
 // otherCluster resolves --to, a profile or a list of meta servers. proof is what the shell presents
@@ -93,7 +102,7 @@ func otherCluster(c *cli.Run) (metas []string, proof cli.Proof, err error) {
 	}
 	if !strings.Contains(to, ":") {
 		return nil, proof, cli.Usagef(cli.Quoted(to) +
-			" is neither an address such as 10.0.1.1:34601 nor a profile; ctx list shows them")
+			" is neither an address such as 10.0.1.1:34601 nor a profile; run ctx list to see the profiles")
 	}
 	return strings.Split(to, ","), cli.Proof{Cert: c.Session.Cert}, nil
 }
@@ -109,28 +118,31 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 	to.Name = c.FlagText("name")
 	to.Filter, err = base64.StdEncoding.DecodeString(c.FlagText("xdr_filter"))
 	if err != nil || len(to.Filter) == 0 && c.Flags.Changed("xdr_filter") { // an unset variable must not send everything
-		return cli.Usagef("--xdr_filter is not an expression in base64")
+		return cli.Usagef("--xdr_filter is not a base64-encoded expression")
 	}
 	var d admin.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		d, err = a.PlanDuplication(ctx, table, to)
-		return cli.Plan{Act: fmt.Sprintf("send table %s to %s of %s", cli.Quoted(table), cli.Quoted(d.To.Table), there), Unchecked: "anything about the other cluster"}, err
+		return cli.Plan{Act: fmt.Sprintf("duplicate table %s to table %s on %s", cli.Quoted(table), cli.Quoted(d.To.Table),
+			there), Unchecked: "the state of the other cluster"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.AddDuplication(ctx, d, otherOptions(c, to, proof)...); err != nil {
 			return err
 		}
 		c.Say("%s", conflictNote(&to))
-		return c.Done(render.Summary{Text: fmt.Sprintf("table %s is being sent to %s; dup ls shows the progress", cli.Quoted(table), there)})
+		return c.Done(render.Summary{Text: fmt.Sprintf("table %s is being duplicated to %s; dup ls shows the progress",
+			cli.Quoted(table), there)})
 	})
 }
 
 // conflictNote says what becomes of a record that both clusters write.
 func conflictNote(d *admin.Destination) string {
 	if d.ToPegasus() {
-		return "Apache Pegasus keeps the write that arrives last: let only one of the clusters write a record at a time"
+		return "Apache Pegasus keeps the write that arrives last, so write each record in only one cluster at a time"
 	}
-	return "counters and conditional writes are exact only while one of the clusters writes a record; where both do, the later write stands"
+	return "counters and conditional writes are exact only if each record is written in one cluster at a time; if " +
+		"both clusters write a record, the later write wins"
 }
 
 // runListDups leaves the lag empty until a shard reports, since 0 would mean that the other cluster has
@@ -158,7 +170,7 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble),
 			cli.OrNil(d.Name), cli.OrNil(base64.StdEncoding.EncodeToString(d.Filter)), clusterID)
 		if len(d.Filter) > 0 {
-			c.Say("table %s sends %s only the records that match a filter", cli.Quoted(d.Table), cli.Quoted(d.Name))
+			c.Say("table %s sends only the records that match a filter to %s", cli.Quoted(d.Table), cli.Quoted(d.Name))
 		}
 	}
 	return c.Done(render.Summary{})
@@ -185,7 +197,7 @@ func findDuplication(
 ) (d admin.Duplication, proof cli.Proof, err error) {
 	for _, flag := range []string{"to", "as"} {
 		if c.Flags.Changed(flag) && c.FlagText(flag) == "" { // an unset variable must not select whichever there is
-			return d, proof, cli.Usagef("--" + flag + " is empty; for the only duplication of a table, leave it out")
+			return d, proof, cli.Usagef("--" + flag + " is empty; omit it if the table has only one duplication")
 		}
 	}
 	var metas []string
@@ -215,15 +227,17 @@ func runMoveDup(ctx context.Context, c *cli.Run) error {
 			return cli.Usagef(cli.Quoted(addr) + " is not an address such as 10.0.1.1:34601")
 		}
 	}
-	return onDuplication(ctx, c, "use "+c.Text(1)+" for the", func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
-		return a.MoveDuplication(ctx, d, metas)
-	})
+	return onDuplication(ctx, c, "use "+c.Text(1)+" as the new addresses for sending",
+		func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
+			return a.MoveDuplication(ctx, d, metas)
+		})
 }
 
 func runRemoveDup(ctx context.Context, c *cli.Run) error {
-	return onDuplication(ctx, c, "end the sending of", func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
-		return a.RemoveDuplication(ctx, d)
-	})
+	return onDuplication(ctx, c, "permanently stop sending",
+		func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
+			return a.RemoveDuplication(ctx, d)
+		})
 }
 
 // otherOptions are those of the connection to a destination. It presents only proof, and to Apache Pegasus
@@ -255,11 +269,13 @@ func runSwitchDup(ctx context.Context, c *cli.Run) error {
 		if bar().End(); err != nil {
 			return err
 		}
-		back := ", and sends changes back"
+		back := ", and now sends its changes back"
 		if d.To.ToPegasus() {
 			back = ""
 		}
-		return c.Done(render.Summary{Text: fmt.Sprintf("table %s of %s has all writes and takes over%s; let the clients go there", cli.Quoted(d.To.Table), strings.Join(metas, ","), back)})
+		return c.Done(render.Summary{Text: fmt.Sprintf(
+			"table %s on %s has received all writes and taken over%s; point the clients at that cluster",
+			cli.Quoted(d.To.Table), strings.Join(metas, ","), back)})
 	})
 }
 
@@ -287,13 +303,14 @@ func runTornDup(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 			unnamed++
 		}
 	}
-	text := "no transaction has arrived in part"
+	text := "no transactions have arrived partially"
 	if len(all) > 0 {
 		c.Exit = cli.ExitFailed
-		text = fmt.Sprintf("transactions that may have arrived in part: %d; some of them may be whole", len(all))
+		text = fmt.Sprintf("transactions that may have arrived partially: %d; some of them may be complete", len(all))
 	}
 	if unnamed > 0 {
-		text += fmt.Sprintf("\n%d of them may lack writes to further records, whose names have not arrived either", unnamed)
+		text += fmt.Sprintf("\n%d of them may also be missing writes to other records, whose keys have not arrived either",
+			unnamed)
 	}
 	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "transactions", Value: len(all)}, {Name: "not_all_named", Value: unnamed}}})
 }
