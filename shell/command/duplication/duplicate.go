@@ -20,7 +20,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// DuplicateVerbs send the changes of tables to other clusters.
+// DuplicateVerbs returns the commands that manage duplication, the asynchronous replication of tables to
+// other clusters.
 func DuplicateVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -89,9 +90,10 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 		"cluster has, including those undone here by a restore")
 }
 
-// otherCluster resolves --to, a profile or a list of meta servers. proof is what the shell presents
-// there: the profile's certificate and cluster id, or else the session's certificate. It is unrelated to --certs,
-// which names the certificate of the sending servers.
+// otherCluster resolves --to, which is a profile name or a list of meta servers. proof holds the credentials
+// with which the shell connects to that cluster: the profile's certificate and cluster id, or else the
+// session's certificate. It is unrelated to --certs, which selects the certificate that the sending servers
+// use.
 func otherCluster(c *cli.Run) (metas []string, proof cli.Proof, err error) {
 	to := c.FlagText("to")
 	if to == "" {
@@ -117,7 +119,8 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 	to := admin.Destination{Metas: metas, Table: c.FlagText("as"), Certs: c.FlagText("certs"), PegasusID: c.FlagInt("pegasus_id"), NoCopy: c.FlagOn("no_copy")}
 	to.Name = c.FlagText("name")
 	to.Filter, err = base64.StdEncoding.DecodeString(c.FlagText("xdr_filter"))
-	if err != nil || len(to.Filter) == 0 && c.Flags.Changed("xdr_filter") { // an unset variable must not send everything
+	// an empty filter, as from an unset variable, would send every record
+	if err != nil || len(to.Filter) == 0 && c.Flags.Changed("xdr_filter") {
 		return cli.Usagef("--xdr_filter is not a base64-encoded expression")
 	}
 	var d admin.Duplication
@@ -136,7 +139,7 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// conflictNote says what becomes of a record that both clusters write.
+// conflictNote returns a note that explains what happens when both clusters write the same record.
 func conflictNote(d *admin.Destination) string {
 	if d.ToPegasus() {
 		return "Apache Pegasus keeps the write that arrives last, so write each record in only one cluster at a time"
@@ -145,15 +148,15 @@ func conflictNote(d *admin.Destination) string {
 		"both clusters write a record, the later write wins"
 }
 
-// runListDups leaves the lag empty until a shard reports, since 0 would mean that the other cluster has
-// everything.
+// runListDups lists the duplications. The lag is left empty until a shard has reported it, since 0 would mean
+// that the other cluster is fully up to date.
 func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	all, err := a.Duplications(ctx, c.Optional(0, ""))
 	if err != nil {
 		return err
 	}
 	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
-		// Scripts read these formats by position, so they get the cluster's id only from --columns.
+		// Scripts read these formats by column position, so cluster_id appears only if --columns requests it.
 		defer func(former []string) { p.View.Without = former }(p.View.Without)
 		p.View.Without = append(slices.Clone(p.View.Without), "cluster_id")
 	}
@@ -165,7 +168,7 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		}
 		clusterID := any(nil)
 		if d.ClusterID != 0 {
-			clusterID = fmt.Sprint(d.ClusterID) // as text, which JSON tools do not round
+			clusterID = fmt.Sprint(d.ClusterID) // a string, because JSON tools would round the number
 		}
 		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble),
 			cli.OrNil(d.Name), cli.OrNil(base64.StdEncoding.EncodeToString(d.Filter)), clusterID)
@@ -176,7 +179,8 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// onDuplication changes the duplication of a table that --to and --as name, or the only one.
+// onDuplication applies change to the table's duplication that --to and --as select, or to its only
+// duplication. act is the verb phrase to show in the plan.
 func onDuplication(ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin, admin.Duplication) error) error {
 	var d admin.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
@@ -191,12 +195,13 @@ func onDuplication(ctx context.Context, c *cli.Run, act string, change func(cont
 	})
 }
 
-// findDuplication returns the duplication that the flags name, and the proof for its destination.
+// findDuplication returns the duplication that the flags select, and the credentials for connecting to its
+// destination.
 func findDuplication(
 	ctx context.Context, c *cli.Run, a *admin.Admin,
 ) (d admin.Duplication, proof cli.Proof, err error) {
 	for _, flag := range []string{"to", "as"} {
-		if c.Flags.Changed(flag) && c.FlagText(flag) == "" { // an unset variable must not select whichever there is
+		if c.Flags.Changed(flag) && c.FlagText(flag) == "" { // an unset variable must not select an arbitrary duplication
 			return d, proof, cli.Usagef("--" + flag + " is empty; omit it if the table has only one duplication")
 		}
 	}
@@ -219,7 +224,7 @@ func runPauseDup(act string, paused bool) func(context.Context, *cli.Run) error 
 	}
 }
 
-// runMoveDup names other meta servers of a destination.
+// runMoveDup changes the addresses of the meta servers of a duplication's destination.
 func runMoveDup(ctx context.Context, c *cli.Run) error {
 	metas := strings.Split(c.Text(1), ",")
 	for _, addr := range metas {
@@ -240,8 +245,9 @@ func runRemoveDup(ctx context.Context, c *cli.Run) error {
 		})
 }
 
-// otherOptions are those of the connection to a destination. It presents only proof, and to Apache Pegasus
-// nothing. The session's token and password are never sent to another cluster.
+// otherOptions returns the client options for connecting to a duplication's destination. The connection uses
+// only the credentials in proof, and no certificate for Apache Pegasus. The session's token and password are
+// never sent to another cluster.
 func otherOptions(c *cli.Run, to admin.Destination, proof cli.Proof) []client.Option {
 	if to.ToPegasus() {
 		proof.Cert = ""
@@ -249,7 +255,7 @@ func otherOptions(c *cli.Run, to admin.Destination, proof cli.Proof) []client.Op
 	return c.Session.CommandOptions(proof)
 }
 
-// runSwitchDup lets the other cluster take over. A dry run checks only this one.
+// runSwitchDup switches a table over to the other cluster. A dry run checks only this cluster.
 func runSwitchDup(ctx context.Context, c *cli.Run) error {
 	o := admin.SwitchOptions{Certs: c.FlagText("certs"), KeepLaterWrites: c.FlagOn("keep_later_writes")}
 	if err := o.Check(); err != nil {
@@ -263,7 +269,8 @@ func runSwitchDup(ctx context.Context, c *cli.Run) error {
 		return cli.Plan{Act: fmt.Sprintf("deny writes to table %s, and let %s take over", cli.Quoted(c.Text(0)), strings.Join(d.To.Metas, ",")), Object: c.Text(0)}, cmp.Or(err, d.CheckSwitch())
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		bar := sync.OnceValue(func() *cli.Progress { return c.Progress("records") }) // its rate counts from the first record
+		// created lazily, so that its rate is measured from the first record
+		bar := sync.OnceValue(func() *cli.Progress { return c.Progress("records") })
 		o.Compared = func(records int) { bar().Add(int64(records), 0) }
 		metas, err := a.Switch(ctx, d, o)
 		if bar().End(); err != nil {
@@ -279,7 +286,7 @@ func runSwitchDup(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runTornDup lists the records of the transactions that a duplication may have delivered only in part.
+// runTornDup lists the records of transactions that a duplication may have delivered only partially.
 func runTornDup(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	all, err := a.TornTransactions(ctx, c.Text(0))
 	if err != nil {
