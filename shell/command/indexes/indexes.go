@@ -24,10 +24,11 @@ import (
 // Verbs returns the commands.
 func Verbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "index create <table> <name> <path> [path ...]", Short: "index a table by up to four fields of its JSON values, and wait until that is done",
-		Details: "A query needs equal values of the leading paths, and then takes a range or the order of the next one.\n" +
-			"A record that lacks the first path is not in the index. The path $value is the whole value.\n" +
-			"tags[*] indexes each element of an array, and nocase(email) a text without its case.",
+		Use:   "index create <table> <name> <path> [path ...]",
+		Short: "create an index on up to four fields of a table's JSON values, and wait until it is built",
+		Details: "A query uses the index for equality on the leading paths, and for a range or an order on the next " +
+			"path.\nRecords without the first path are not indexed. The path $value is the whole value.\ntags[*] indexes " +
+			"each element of an array, and nocase(email) indexes text case-insensitively.",
 		Example: "index create orders by_status status placed_at\nindex create orders by_city address.city --prefix profile --no_wait",
 		Min:     3, Max: cli.Unlimited, Changes: true, Writes: true, Flags: createFlags, Run: runCreate,
 		Related: []string{"query", "index list", "job wait"},
@@ -36,19 +37,19 @@ func Verbs() []cli.Verb {
 		Example: "index list\nindex list orders -o json",
 		Max:     1, Run: runList, Related: []string{"index create", "index verify"},
 	}, {
-		Use: "index drop <table> <index>", Short: "remove an index, or give up its build",
+		Use: "index drop <table> <index>", Short: "drop an index, or cancel its build",
 		Example: "index drop orders by_status --yes\nindex drop orders by_city --yes",
 		Min:     2, Max: 2, Changes: true, Run: runDrop, Related: []string{"index list"},
 	}, {
-		Use: "index verify <table> <index>", Short: "compare an index with all records of its table",
+		Use: "index verify <table> <index>", Short: "check an index against all records of its table",
 		Example: "index verify orders by_status\nindex verify orders by_status -o json",
 		Min:     2, Max: 2, Run: runVerify, Related: []string{"index list"},
 	}}
 }
 
 func createFlags(f *pflag.FlagSet) {
-	f.String("prefix", "", "index only the records whose sort keys begin with it")
-	f.Bool("no_wait", false, "return once the build has started")
+	f.String("prefix", "", "index only records whose sort keys start with this prefix")
+	f.Bool("no_wait", false, "return as soon as the build has started")
 }
 
 // describe returns a table, which must be of model records, and its indexes.
@@ -95,7 +96,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		}
 		p := cli.Plan{Act: "build the " + title + " on " + strings.Join(x.Paths, ", "), Radius: tables.Radius(ctx, a, t)}
 		if slices.ContainsFunc(all, named(x.Name)) {
-			p.Unchecked = "whether the existing index of that name is the same"
+			p.Unchecked = "whether the existing index with that name has the same definition"
 		}
 		return p, nil
 	}
@@ -104,11 +105,13 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if release.Arrays.In(expr.LevelOf(parsed.Fields.Paths)) {
-			c.Say("note: with this index, Go clients and shells of 0.11.0 cannot list, create or drop the table's indexes")
+			c.Say("note: while this index exists, Go clients and shells of version 0.11.0 cannot list, create or drop the " +
+				"table's indexes")
 		}
 		job := admin.IndexJob(table, x.Name)
 		if c.FlagOn("no_wait") {
-			return c.Done(cli.SummaryWith(fmt.Sprintf("%s is being built; job wait %s waits for it", title, job.Name()), "job", job.Name()))
+			return c.Done(cli.SummaryWith(fmt.Sprintf("%s is being built; run job wait %s to wait for it", title, job.Name()),
+				"job", job.Name()))
 		}
 		if err := a.WaitStarted(ctx, job.Kind, job.Object); err != nil {
 			return err
@@ -123,8 +126,9 @@ func doubtDirections(c *cli.Run, paths []string) error {
 		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {
 			continue
 		}
-		doubt := path + " names a field here, since every index serves both directions; " +
-			"leave it out, or write $value." + path + " for such a field"
+		doubt := path +
+			" is treated as a field name, because every index supports both directions; omit it, or write $value." + path +
+			" if you mean a field with that name"
 		if c.Session.Interactive {
 			return cli.Usagef(doubt)
 		}
@@ -152,7 +156,7 @@ func runList(ctx context.Context, c *cli.Run) error {
 		for _, x := range all {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
-				state, percent, warnings = "unknown", nil, []string{"a shard does not tell its progress: " + err.Error()}
+				state, percent, warnings = "unknown", nil, []string{"cannot get the build progress from a shard: " + err.Error()}
 			} else if j != nil {
 				state, percent = j.State, cli.PercentCell(j.Percent)
 			}
@@ -160,8 +164,8 @@ func runList(ctx context.Context, c *cli.Run) error {
 				used.sizes[x.Name], used.reads[x.Name])
 		}
 		if used.buildsWait {
-			warnings = append(warnings, "building waits for disk space, since a replica has less than twice "+
-				"replica.disk_low_water; node disk shows the disks")
+			warnings = append(warnings, "the build is waiting for disk space, because a replica has less than twice "+
+				"replica.disk_low_water free; run node disk to see the disks")
 		}
 		return c.DoneWithWarnings(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, warnings)
 	})
@@ -199,12 +203,12 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if c.Row(r.Indexed, r.Missing, r.Unused); r.Missing > 0 {
 		return incomplete(c, r)
 	}
-	return c.Done(render.Summary{Text: "the index has every record that belongs into it"})
+	return c.Done(render.Summary{Text: "the index contains every record that it should"})
 }
 
 func needName(c *cli.Run) error {
 	if c.Text(1) == "" {
-		return cli.Usagef("the name of the index is empty; index list shows the names")
+		return cli.Usagef("the index name is empty; run index list to see the names")
 	}
 	return nil
 }
@@ -214,7 +218,8 @@ func incomplete(c *cli.Run, r client.IndexReport) error {
 		return cli.Quoted(string(m.HashKey)) + " : " + cli.Quoted(string(m.SortKey))
 	})
 	return &cli.Refusal{
-		Code: "INCOMPLETE", Exit: cli.ExitFailed, What: c.Verb + ": the index lacks " + plural.Count(r.Missing, "record"),
-		Cause: "among them " + strings.Join(examples, ", "), Try: "index drop and index create build it anew",
+		Code: "INCOMPLETE", Exit: cli.ExitFailed, What: c.Verb + ": the index is missing " +
+			plural.Count(r.Missing, "record"),
+		Cause: "including " + strings.Join(examples, ", "), Try: "rebuild the index with index drop and index create",
 	}
 }
