@@ -1,2 +1,3 @@
-// Package indexes has the commands on the secondary indexes of tables of model records.
+// Package indexes implements the shell commands that manage the secondary indexes of tables with the records
+// model.
 package indexes

@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Verbs returns the commands.
+// Verbs returns the commands that create, list, drop and verify indexes.
 func Verbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:   "index create <table> <name> <path> [path ...]",
@@ -52,7 +52,7 @@ func createFlags(f *pflag.FlagSet) {
 	f.Bool("no_wait", false, "return as soon as the build has started")
 }
 
-// describe returns a table, which must be of model records, and its indexes.
+// describe returns a table and its indexes. It fails unless the table has the records model.
 func describe(ctx context.Context, c *cli.Run, a *admin.Admin, table string) (admin.Table, []admin.Index, error) {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {
@@ -74,7 +74,7 @@ func titleOf(table, name string) string {
 	return fmt.Sprintf("index %s of table %s", cli.Quoted(name), cli.Quoted(table))
 }
 
-// runCreate succeeds if the same index exists, so that a script can be run again.
+// runCreate creates an index. It succeeds if an identical index already exists, so that scripts can be rerun.
 func runCreate(ctx context.Context, c *cli.Run) error {
 	prefix, err := c.FlagBytes("prefix")
 	if err != nil {
@@ -120,7 +120,8 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// doubtDirections catches the asc and desc of SQL. They are valid names of fields, so a script only gets a warning.
+// doubtDirections detects SQL's asc and desc among the paths, which is probably a mistake. They are also
+// valid field names, so this is an error at the prompt but only a warning in a script.
 func doubtDirections(c *cli.Run, paths []string) error {
 	for _, path := range paths[1:] {
 		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {
@@ -137,7 +138,8 @@ func doubtDirections(c *cli.Run, paths []string) error {
 	return nil
 }
 
-// runList shows the definitions even if no shard tells how far they are built.
+// runList lists a table's indexes. It shows their definitions even if the build progress cannot be fetched
+// from the shards.
 func runList(ctx context.Context, c *cli.Run) error {
 	table, err := c.TableArgument(0)
 	if err != nil {
@@ -188,7 +190,8 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runVerify reads the whole table, so the timeout bounds only each request.
+// runVerify checks an index against its table. This reads the whole table, so the timeout applies to each
+// request rather than to the command.
 func runVerify(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Text(0))()
 	t, err := c.Session.CurrentTable(ctx)

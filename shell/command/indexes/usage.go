@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// usage has the cells of a table's indexes by their names. They are absent if the servers do not tell them, or the user
-// may not list the cluster.
+// usage holds the size and read count of a table's indexes, keyed by index name. An entry is absent if the
+// servers do not report it, or if the user lacks the right to list the cluster.
 type usage struct {
 	sizes, reads map[string]any
-	buildsWait   bool // for disk space
+	buildsWait   bool // index builds are waiting for disk space
 }
 
 func usageOf(ctx context.Context, c *cli.Run, a *admin.Admin, table int32) usage {
@@ -30,11 +30,11 @@ func usageOf(ctx context.Context, c *cli.Run, a *admin.Admin, table int32) usage
 		u.sizes[name] = render.Size(bytes)
 	}
 	if slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Err != nil }) {
-		return u // the reads are a sum over all nodes, and a silent one would be waited for again
+		return u // skip the read counts: they need every node, and an unresponsive node would time out again
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
 	defer cancel()
-	uses, _ := a.IndexUses(ctx) // none after an error
+	uses, _ := a.IndexUses(ctx) // empty on error
 	for _, use := range uses {
 		if use.TableID == table {
 			u.reads[use.Index] = use.Reads
