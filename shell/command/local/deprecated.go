@@ -21,8 +21,8 @@ func rejectFormerTLS(c *cli.Run) error {
 	for _, name := range formerTLSFlagNames {
 		if c.Flags.Changed(name) {
 			return &cli.UsageError{
-				Text: "--" + name + " is not supported any more, and nothing was saved",
-				Try:  "--client_cert with the directory of a certificate, or with the file of the authority",
+				Text: "--" + name + " is no longer supported, and nothing was saved",
+				Try:  "use --client_cert with a certificate directory, or with a CA certificate file",
 			}
 		}
 	}

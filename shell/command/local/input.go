@@ -21,14 +21,15 @@ import (
 func inputVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "source <file>", Short: "run the commands of a file in this session, up to the first error",
+			Use: "source <file>", Short: "run the commands in a file in this session, stopping at the first error",
 			Example: "source setup.arion\nsource report.arion -o csv", Min: 1, Max: 1, Run: onOwnMachine(runSource),
 			Flags: func(f *pflag.FlagSet) { f.String("encoding", "", "encoding of the file; default: detected") },
 		}, {
-			Use: "edit [file]", Short: "open the last command, or a file, in $EDITOR, and put the result at the prompt",
+			Use: "edit [file]", Short: "open the last command or a file in $EDITOR, and place the edited text at the prompt",
 			Example: "edit\nedit report.arion", Max: 1, Run: atPrompt(runEdit), Related: []string{"history", "source"},
 		}, {
-			Use: "history [count]", Short: "list the last 20 commands of the prompt, or so many; 0 lists all",
+			Use:     "history [count]",
+			Short:   "list the most recent commands typed at the prompt; count defaults to 20, and 0 lists all",
 			Example: "history\nhistory 0 --like select", Max: 1, Run: atPrompt(runHistory),
 		},
 	}
@@ -38,9 +39,9 @@ func inputVerbs() []cli.Verb {
 func runSource(ctx context.Context, c *cli.Run) error {
 	s := c.Session
 	if s.Source == nil {
-		return cli.Usagef("source works only within a shell; arion shell -f " + cli.AsWord(c.Text(0)))
+		return cli.Usagef("source works only inside a shell session; use arion shell -f " + cli.AsWord(c.Text(0)))
 	}
-	err := c.RefuseFlags("belongs to the commands in the file", "like", "sort", "columns")
+	err := c.RefuseFlags("must be given on the individual commands in the file", "like", "sort", "columns")
 	if err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func runEdit(_ context.Context, c *cli.Run) error {
 		}
 	}
 	if err := runProgram(cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi"), os.Stdin, path); err != nil {
-		return fmt.Errorf("%w; the variable VISUAL or EDITOR names the editor", err)
+		return fmt.Errorf("%w; set VISUAL or EDITOR to choose the editor", err)
 	}
 	text, err := parse.Bytes("file:"+path, nil)
 	if err != nil {
@@ -100,7 +101,8 @@ func lastCommand(history []string) string {
 func runHistory(_ context.Context, c *cli.Run) error {
 	count, err := strconv.Atoi(c.Optional(0, "20"))
 	if err != nil || count < 0 {
-		return cli.Usagef(cli.Quoted(c.Text(0)) + " is not a number of commands; history 0 --like TEXT searches them")
+		return cli.Usagef(cli.Quoted(c.Text(0)) +
+			" is not a valid number of commands; to search the history, use history 0 --like TEXT")
 	}
 	lines := c.Session.Prompt.History()
 	c.Session.Printer.Pager = nil // the newest lines come last, and matter most

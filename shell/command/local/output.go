@@ -19,16 +19,17 @@ func outputVerbs() []cli.Verb {
 		{
 			Use: "output [format]", Short: "set or show the output format of the session",
 			Example: "output json\noutput vertical\noutput", Max: 1, Run: runOutput,
-			Flags:   func(f *pflag.FlagSet) { f.Bool("toggle", false, "return to table if the format is set already") },
+			Flags:   func(f *pflag.FlagSet) { f.Bool("toggle", false, "switch back to table if this format is already set") },
 			Next:    func([]string) []string { return render.FormatNames() },
 			Related: []string{"output_file", "pager"},
 		}, {
-			Use: "output_file [file]", Short: "write the following results to a file; without one, print them again",
+			Use:     "output_file [file]",
+			Short:   "write subsequent results to a file; without an argument, print them to the screen again",
 			Example: "output_file tables.csv; table list -o csv\noutput_file", Max: 1, Run: onOwnMachine(runOutputFile),
-			Flags:   func(f *pflag.FlagSet) { f.Bool("overwrite", false, "replace a file that exists") },
+			Flags:   func(f *pflag.FlagSet) { f.Bool("overwrite", false, "overwrite the file if it exists") },
 			Related: []string{"output", "export"},
 		}, {
-			Use: "pager [on|off]", Short: "set or show whether long results open in $PAGER, at the prompt",
+			Use: "pager [on|off]", Short: "set or show whether long results open in $PAGER at the interactive prompt",
 			Example: "pager on\npager off", Max: 1, Run: atPrompt(runPager),
 			Next:    func([]string) []string { return []string{"on", "off"} },
 			Related: []string{"more"},
@@ -52,7 +53,7 @@ func runOutput(_ context.Context, c *cli.Run) error {
 	}
 	format, err := render.ParseFormat(c.Text(0))
 	if err != nil {
-		return cli.Usagef(err.Error() + "; output_file writes to a file")
+		return cli.Usagef(err.Error() + "; to write to a file, use output_file")
 	}
 	if c.FlagOn("toggle") && format == current {
 		format = render.Table
@@ -106,5 +107,6 @@ func runPager(_ context.Context, c *cli.Run) error {
 		out.Pager = nil
 		return announce(c, "the pager is off")
 	}
-	return cli.Usagef(cli.Quoted(c.Text(0)) + " is neither on nor off; the variable PAGER names the program")
+	return cli.Usagef(cli.Quoted(c.Text(0)) +
+		" is neither on nor off; set the PAGER environment variable to choose the program")
 }

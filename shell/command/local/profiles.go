@@ -23,7 +23,7 @@ func ProfileVerbs() []cli.Verb {
 			Example: "ctx add local 127.0.0.1:34601 --default_table temp\nctx add prod 10.0.0.1:34601,10.0.0.2:34601 --client_cert certs/clients/ada",
 			Min:     2, Max: 2, Flags: ctxFlags, Run: runCtxAdd, Related: []string{"ctx use", "ctx list"},
 		}, {
-			Use: "ctx use <context>", Short: "switch to a saved profile, in this shell and in later ones",
+			Use: "ctx use <context>", Short: "switch to a saved profile, in this shell and in future sessions",
 			Example: "ctx use local\nctx use prod",
 			Min:     1, Max: 1, Run: runCtxUse,
 		}, {
@@ -35,11 +35,12 @@ func ProfileVerbs() []cli.Verb {
 			Example: "ctx remove local\nctx remove prod",
 			Min:     1, Max: 1, Run: runCtxRemove,
 		}, {
-			Use: "cc <context>", Short: "switch this shell to another cluster, named by a profile or its meta servers",
+			Use:     "cc <context>",
+			Short:   "switch this shell to another cluster, given as a profile name or a list of meta servers",
 			Example: "cc local\ncc 127.0.0.1:34601",
 			Min:     1, Max: 1, Run: runSwitch, Related: []string{"ctx use"},
 		}, {
-			Use: "config show", Short: "show the settings of this shell; --origin tells where each comes from",
+			Use: "config show", Short: "show the settings of this shell; --origin also shows where each one comes from",
 			Example: "config show\nconfig show --origin",
 			Flags:   configFlags, Run: runConfigShow,
 		},
@@ -47,12 +48,12 @@ func ProfileVerbs() []cli.Verb {
 }
 
 func ctxFlags(f *pflag.FlagSet) {
-	f.String("default_table", "", "table to use")
-	f.String("default_timeout", "", "longest time of one command, such as 10s")
-	f.String("default_output", "", "output format")
-	f.Bool("default_strict", false, "run imports and changes by a filter as with --strict")
-	f.String("client_cert", "", "directory of the certificate to connect with, as arion cert client makes it")
-	f.String("pin_cluster_id", "", "send requests only to the cluster with this id, which cluster info shows")
+	f.String("default_table", "", "default table")
+	f.String("default_timeout", "", "timeout for each command, such as 10s")
+	f.String("default_output", "", "default output format")
+	f.Bool("default_strict", false, "enable --strict for imports and for filtered updates and deletes")
+	f.String("client_cert", "", "directory of the client certificate to connect with, as created by arion cert client")
+	f.String("pin_cluster_id", "", "send requests only to the cluster with this id, as shown by cluster info")
 	formerTLSFlags(f)
 }
 

@@ -28,14 +28,14 @@ func onOwnMachine(run runFunc) runFunc {
 func atPrompt(run runFunc) runFunc {
 	return onOwnMachine(func(ctx context.Context, c *cli.Run) error {
 		if c.Session.Prompt == nil {
-			return onlyIn(c, "at the prompt")
+			return onlyIn(c, "at the interactive prompt")
 		}
 		return run(ctx, c)
 	})
 }
 
 func onlyIn(c *cli.Run, place string) error {
-	return &cli.Refusal{Code: "NOT_ALLOWED", What: c.Verb + " works only " + place, Try: "start one with arion shell"}
+	return &cli.Refusal{Code: "NOT_ALLOWED", What: c.Verb + " works only " + place, Try: "start a shell with arion shell"}
 }
 
 // expandHome replaces the ~ of a path that begins with ~/ by the user's home directory.

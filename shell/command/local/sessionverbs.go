@@ -17,22 +17,22 @@ func SessionVerbs() []cli.Verb {
 	return slices.Concat([]cli.Verb{
 		cli.HelpVerb(),
 		{
-			Use: "use [table]", Short: "choose the table that record commands work on, or show it",
+			Use: "use [table]", Short: "set or show the table that record commands operate on",
 			Example: "use temp\nuse", Max: 1, Run: runUse,
 		}, {
-			Use: "enable", Short: "allow administrative commands, until disable or exit",
+			Use: "enable", Short: "allow administrative commands until you run disable or exit",
 			Example: "enable\nenable; disable", Run: runEnable, Related: []string{"disable"},
 		}, {
-			Use: "disable", Short: "make administration read-only again",
+			Use: "disable", Short: "disallow administrative commands that make changes",
 			Example: "disable\nenable; disable", Run: runDisable,
 		}, {
-			Use: "timeout [milliseconds]", Short: "set or show how long a command may take",
+			Use: "timeout [milliseconds]", Short: "set or show the timeout for each command",
 			Example: "timeout 10000\ntimeout", Max: 1, Run: runTimeout,
 		}, {
 			Use: "escape_all [true|false]", Short: "set or show whether every byte is printed as \\xHH",
 			Example: "escape_all true\nescape_all false", Max: 1, Run: runEscapeAll,
 		}, {
-			Use: "hash <hash_key> [sort_key]", Short: "show the hash of a key and the partition it is in",
+			Use: "hash <hash_key> [sort_key]", Short: "show the hash of a key and the partition that it belongs to",
 			Example: "hash user1 name\npartition_index user1", Aliases: []string{"partition_index"}, Min: 1, Max: 2, Run: runHash,
 		}, {
 			Use: "version", Short: "show the version",
