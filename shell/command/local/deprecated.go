@@ -16,7 +16,8 @@ func formerTLSFlags(f *pflag.FlagSet) {
 	}
 }
 
-// rejectFormerTLS keeps a script from saving a profile that is weaker than it asked for.
+// rejectFormerTLS rejects the removed TLS flags. Ignoring them would let a script save a profile that is less
+// secure than it intended.
 func rejectFormerTLS(c *cli.Run) error {
 	for _, name := range formerTLSFlagNames {
 		if c.Flags.Changed(name) {
@@ -29,7 +30,7 @@ func rejectFormerTLS(c *cli.Run) error {
 	return nil
 }
 
-// formerTLSCells returns the members tls and tls_key of ctx list.
+// formerTLSCells returns the values of the legacy tls and tls_key columns of ctx list.
 func formerTLSCells(p *profile.Profile) (tls string, key any) {
 	switch {
 	case p.TLS != nil:

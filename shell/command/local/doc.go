@@ -1,2 +1,3 @@
-// Package local has the commands that concern the shell itself: its settings and saved connections.
+// Package local implements the commands that affect only the shell itself, such as its settings and saved
+// profiles.
 package local

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// inputVerbs returns the commands that take further commands from a file, an editor or the history.
+// inputVerbs returns the commands that read commands from a file, an editor or the history.
 func inputVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -35,7 +35,8 @@ func inputVerbs() []cli.Verb {
 	}
 }
 
-// runSource ends with the status of the script, whose commands report their own errors.
+// runSource runs a script in the current session and takes over its exit status. The script's commands report
+// their own errors.
 func runSource(ctx context.Context, c *cli.Run) error {
 	s := c.Session
 	if s.Source == nil {
@@ -48,7 +49,8 @@ func runSource(ctx context.Context, c *cli.Run) error {
 	c.TableInUse() // --table applies to the whole file
 	before := *s.Printer
 	c.Exit, err = s.Source(ctx, expandHome(c.Text(0)), c.FlagText("encoding"))
-	// This printer ends with the command, but what the file has chosen lasts.
+	// This printer is discarded when the command returns, so carry over any output settings that the script has
+	// changed.
 	if s.Printer.Format != before.Format {
 		s.NextFormat = s.Printer.Format
 	}
@@ -61,7 +63,8 @@ func runSource(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// runEdit runs nothing, so that leaving the editor does not repeat the last command.
+// runEdit opens an editor and places the edited text at the prompt. It does not run the text, so that
+// quitting the editor does not repeat the last command.
 func runEdit(_ context.Context, c *cli.Run) error {
 	path := expandHome(c.Optional(0, ""))
 	if path == "" {
@@ -70,7 +73,7 @@ func runEdit(_ context.Context, c *cli.Run) error {
 			return err
 		}
 		path = draft.Name()
-		defer func() { _ = os.Remove(path) }() // the editor may have done that
+		defer func() { _ = os.Remove(path) }() // the editor may have removed it already
 		_, err = draft.WriteString(lastCommand(c.Session.Prompt.History()) + "\n")
 		if err := errors.Join(err, draft.Close()); err != nil {
 			return err
@@ -87,7 +90,8 @@ func runEdit(_ context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// lastCommand returns the latest line that is worth editing, which may be one with a mistake.
+// lastCommand returns the most recent history line other than an edit or history command. The line may
+// contain a syntax error.
 func lastCommand(history []string) string {
 	for _, line := range slices.Backward(history) {
 		commands, _ := parse.Line(line)
@@ -105,7 +109,7 @@ func runHistory(_ context.Context, c *cli.Run) error {
 			" is not a valid number of commands; to search the history, use history 0 --like TEXT")
 	}
 	lines := c.Session.Prompt.History()
-	c.Session.Printer.Pager = nil // the newest lines come last, and matter most
+	c.Session.Printer.Pager = nil // a pager would start at the oldest lines, but the newest matter most
 	c.Open(render.Columns("number", "command"), func(_ *render.Printer, row []any) string {
 		return fmt.Sprintf("%5d  %s", row[0], strings.ReplaceAll(cli.Multiline(row[1].(string)), "\n", "\n       "))
 	})

@@ -37,7 +37,8 @@ func outputVerbs() []cli.Verb {
 	}
 }
 
-// announce ends a command that has changed the output. Only a person is told, so a script prints just its results.
+// announce finishes a command that has changed the output settings. It prints text only in an interactive
+// session, so that a script's output contains nothing but results.
 func announce(c *cli.Run, text string) error {
 	if c.Session.Interactive {
 		c.Say("%s", text)
@@ -83,7 +84,7 @@ func runOutputFile(_ context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	if replaces { // only now, when no other process writes it
+	if replaces { // truncate only after locking, so that no other process is writing the file
 		if err := file.Truncate(0); err != nil {
 			return errors.Join(err, file.Close())
 		}

@@ -15,7 +15,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ProfileVerbs keep named clusters.
+// ProfileVerbs returns the commands that manage profiles, which are saved connection settings for named
+// clusters.
 func ProfileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -57,8 +58,8 @@ func ctxFlags(f *pflag.FlagSet) {
 	formerTLSFlags(f)
 }
 
-// runCtxAdd saves or replaces a profile without contacting its cluster. Its timeout and format are
-// validated now, since later shells will start with them.
+// runCtxAdd saves or replaces a profile without contacting its cluster. It validates the timeout and output
+// format now, because future shells will start with them.
 func runCtxAdd(_ context.Context, c *cli.Run) error {
 	if err := rejectFormerTLS(c); err != nil {
 		return err
@@ -80,7 +81,7 @@ func runCtxAdd(_ context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		p.Timeout = d.String() // with a unit
+		p.Timeout = d.String() // store it with an explicit unit
 	}
 	if p.Output != "" {
 		if _, err := render.ParseFormat(p.Output); err != nil {
@@ -90,7 +91,8 @@ func runCtxAdd(_ context.Context, c *cli.Run) error {
 	if err := c.Session.Profiles.Put(p); err != nil {
 		return err
 	}
-	if used := c.Session.Profile; used != nil && used.Name == p.Name { // the prompt names it
+	// the prompt shows this profile's name, so apply the new settings
+	if used := c.Session.Profile; used != nil && used.Name == p.Name {
 		c.Session.Adopt(p)
 	}
 	return c.Ok()
@@ -108,7 +110,8 @@ func runCtxUse(_ context.Context, c *cli.Run) error {
 	return c.Ok()
 }
 
-// absolute makes a path hold wherever a later shell is started.
+// absolute converts path to an absolute path, so that it stays valid in shells started from other
+// directories. An empty path is returned unchanged.
 func absolute(path string) string {
 	if full, err := filepath.Abs(path); err == nil && path != "" {
 		return full
@@ -116,8 +119,8 @@ func absolute(path string) string {
 	return path
 }
 
-// runSwitch changes the cluster of this session only. An argument with a colon is a list of
-// addresses, which is used without credentials.
+// runSwitch switches this session, but not future sessions, to another cluster. An argument that contains a
+// colon is a list of addresses, to which the shell connects without credentials.
 func runSwitch(_ context.Context, c *cli.Run) error {
 	name := c.Text(0)
 	if strings.Contains(name, ":") {
@@ -148,7 +151,7 @@ func runCtxList(_ context.Context, c *cli.Run) error {
 
 func runCtxRemove(_ context.Context, c *cli.Run) error {
 	if p, _ := c.Session.Profiles.Lookup(c.Text(0)); p == nil || p.Name != c.Text(0) {
-		_, err := c.SavedProfile(c.Text(0)) // which says why
+		_, err := c.SavedProfile(c.Text(0)) // returns a descriptive error
 		return err
 	}
 	if err := c.Session.Profiles.Remove(c.Text(0)); err != nil {

@@ -14,7 +14,8 @@ import (
 
 type runFunc = func(context.Context, *cli.Run) error
 
-// onOwnMachine guards a command that uses files or programs. In a remote session those would be a server's.
+// onOwnMachine wraps a command that uses local files or programs, and rejects it in a remote session, where
+// it would access a server's files.
 func onOwnMachine(run runFunc) runFunc {
 	return func(ctx context.Context, c *cli.Run) error {
 		if c.Session.Allow != nil {
@@ -24,7 +25,7 @@ func onOwnMachine(run runFunc) runFunc {
 	}
 }
 
-// atPrompt guards a command that also needs a person at a terminal.
+// atPrompt is like onOwnMachine, but also requires an interactive terminal.
 func atPrompt(run runFunc) runFunc {
 	return onOwnMachine(func(ctx context.Context, c *cli.Run) error {
 		if c.Session.Prompt == nil {
@@ -38,7 +39,7 @@ func onlyIn(c *cli.Run, place string) error {
 	return &cli.Refusal{Code: "NOT_ALLOWED", What: c.Verb + " works only " + place, Try: "start a shell with arion shell"}
 }
 
-// expandHome replaces the ~ of a path that begins with ~/ by the user's home directory.
+// expandHome replaces the ~ in a leading ~/ with the user's home directory.
 func expandHome(path string) string {
 	home, err := os.UserHomeDir()
 	if err != nil || !strings.HasPrefix(path, "~/") {
@@ -47,10 +48,10 @@ func expandHome(path string) string {
 	return home + path[len("~"):]
 }
 
-// runProgram runs a command line from the user's environment on the terminal. It takes no context, because Ctrl-C is
-// meant for that program.
+// runProgram runs line, a command line from an environment variable such as EDITOR, on the terminal. It takes
+// no context, because Ctrl-C should go to that program instead of cancelling it.
 func runProgram(line string, stdin io.Reader, args ...string) error {
-	script := `trap : INT; ` + line + ` "$@"` // without the trap, sh could end before the program
+	script := `trap : INT; ` + line + ` "$@"` // without the trap, Ctrl-C could make sh exit before the program does
 	cmd := exec.Command("sh", append([]string{"-c", script, "sh"}, args...)...)
 	if runtime.GOOS == "windows" {
 		cmd = exec.Command("cmd", append([]string{"/c", line}, args...)...)

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// SessionVerbs returns the commands about the session itself.
+// SessionVerbs returns the commands that control the shell session.
 func SessionVerbs() []cli.Verb {
 	return slices.Concat([]cli.Verb{
 		cli.HelpVerb(),
@@ -54,8 +54,8 @@ func runDisable(_ context.Context, c *cli.Run) error {
 	return c.Ok()
 }
 
-// runUse does not ask whether the table exists: the first command on it does,
-// and a script may create it in between.
+// runUse sets or shows the current table. The table need not exist, because a script may create it before the
+// first command that uses it. An interactive session gets a hint if the table is missing.
 func runUse(ctx context.Context, c *cli.Run) error {
 	if len(c.Args) == 0 {
 		if c.Session.Table == "" {
