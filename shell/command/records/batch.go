@@ -20,19 +20,23 @@ import (
 func BatchVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "batch_get <hash_key> <sort_key> [hash_key sort_key ...]", Short: "read records of several hash keys at once",
+			Use:     "batch_get <hash_key> <sort_key> [hash_key sort_key ...]",
+			Short:   "read records with different hash keys in one batch",
 			Example: "batch_get user1 name user2 name\nbatch_get user1 name user2 name -o jsonl",
 			Min:     2, Max: cli.Unlimited, AnyReplica: true, Run: runBatchGet,
 		}, {
-			Use: "batch_set <hash_key> <sort_key> <value> [hash_key sort_key value ...]", Short: "write records of several hash keys at once",
+			Use:     "batch_set <hash_key> <sort_key> <value> [hash_key sort_key value ...]",
+			Short:   "write records with different hash keys in one batch",
 			Example: "batch_set user1 name Ada user2 name Bob\nbatch_set user1 seen now user2 seen now --ttl 60",
 			Min:     3, Max: cli.Unlimited, Flags: batchSetFlags, Writes: true, Run: runBatchSet,
 		}, {
-			Use: "batch_del <hash_key> <sort_key> [hash_key sort_key ...]", Short: "delete records of several hash keys at once",
+			Use:     "batch_del <hash_key> <sort_key> [hash_key sort_key ...]",
+			Short:   "delete records with different hash keys in one batch",
 			Example: "batch_del user1 seen user2 seen\nbatch_del user1 seen",
 			Min:     2, Max: cli.Unlimited, Writes: true, Run: runBatchDel,
 		}, {
-			Use: "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]", Short: "replace a value only if it equals the expected one",
+			Use:     "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]",
+			Short:   "replace a value only if it equals the expected value",
 			Example: "compare_exchange user1 state new active\ncompare_exchange user1 state active idle 3600",
 			Min:     4, Max: 5, Flags: ttlFlag, Writes: true, Run: runExchange, Related: []string{"check_and_set"},
 		},
@@ -42,7 +46,8 @@ func BatchVerbs() []cli.Verb {
 // tuples decodes all arguments, whose number must be a multiple of each.
 func tuples(c *cli.Run, each int) ([][]byte, error) {
 	if len(c.Args)%each != 0 {
-		return nil, &cli.UsageError{Text: "the last record is not complete", Try: "usage: " + cli.Usage(c.Verb)}
+		return nil,
+			&cli.UsageError{Text: "the arguments for the last record are incomplete", Try: "usage: " + cli.Usage(c.Verb)}
 	}
 	return c.Keys(0)
 }
@@ -109,7 +114,8 @@ func runBatchSet(ctx context.Context, c *cli.Run) error {
 	for i := 0; i < len(words); i += 3 {
 		record := [2]string{string(words[i]), string(words[i+1])}
 		if first, given := values[record]; given && !bytes.Equal(first, words[i+2]) {
-			c.PrintWarnings([]string{fmt.Sprintf("the record %s : %s is given more than once, and keeps only one value", cli.Quoted(record[0]), cli.Quoted(record[1]))})
+			c.PrintWarnings([]string{fmt.Sprintf("the record %s : %s is given more than once; only one of its values is kept",
+				cli.Quoted(record[0]), cli.Quoted(record[1]))})
 		}
 		values[record] = words[i+2]
 		entries = append(entries, client.Entry{HashKey: words[i], SortKey: words[i+1], Value: words[i+2], TTL: ttl})

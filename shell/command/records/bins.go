@@ -27,31 +27,31 @@ func BinVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "bins get <set> <key>",
-			Short:   "read a record of a table of the model bins",
+			Short:   "read a record from a table with the bins model",
 			Example: "bins get users ada\nbins get users int:7\nbins get '' digest:79e55340ff2911fc794c49ec2a8175bd9d7ca04c",
 			Min:     2, Max: 2, Run: runBinsGet,
 		}, {
 			Use:     "bins operate <set> <key> <operation>...",
-			Short:   "change and read values of a record: write, add, append, prepend NAME=VALUE, read, remove NAME, touch",
+			Short:   "update and read a record's bins: write, add, append or prepend NAME=VALUE; read or remove NAME; touch",
 			Example: "bins operate users ada write name=Ada\nbins operate users ada add visits=1 read visits\nbins operate users ada write 'tags=[\"a\", 1]' --ttl 1d",
 			Min:     3, Max: cli.Unlimited, Writes: true, Run: runBinsOperate,
 			ShowsRows: func(c *cli.Run) bool { return slices.Contains(c.Texts(0), "read") },
 
 			Flags: func(f *pflag.FlagSet) {
-				f.String("ttl", "", "seconds to live; never; default: as the table has it")
+				f.String("ttl", "", "time to live in seconds, or never; default: the table's setting")
 				generationFlag(f)
 			},
 		}, {
 			Use:     "bins del <set> <key>",
-			Short:   "delete a record of a table of the model bins",
+			Short:   "delete a record from a table with the bins model",
 			Example: "bins del users ada\nbins del users int:7",
 			Min:     2, Max: 2, Flags: generationFlag, Writes: true, Run: runBinsDel,
 		}, {
 			Use:     "bins scan [set]",
-			Short:   "show the records of a set, or of all",
+			Short:   "show the records of one set or of all sets",
 			Example: "bins scan users\nbins scan --limit 10 -o json",
 			Max:     1, Run: runBinsScan,
-			Flags: func(f *pflag.FlagSet) { f.Int("limit", 0, "stop after so many records; 0 = all") },
+			Flags: func(f *pflag.FlagSet) { f.Int("limit", 0, "stop after this many records; 0 = no limit") },
 		},
 	}
 }
@@ -64,7 +64,7 @@ func binKey(c *cli.Run) (*client.BinRecord, error) {
 	if digest, ok := strings.CutPrefix(text, "digest:"); ok {
 		b, err := hex.DecodeString(digest)
 		if err != nil || len(b) != aerospike.DigestLen {
-			return nil, cli.Usagef("a digest is 40 hexadecimal digits; bins scan shows them")
+			return nil, cli.Usagef("a digest must be 40 hexadecimal digits; bins scan shows the digests")
 		}
 		r.Digest = b
 		return r, nil
@@ -72,7 +72,7 @@ func binKey(c *cli.Run) (*client.BinRecord, error) {
 	if number, ok := strings.CutPrefix(text, "int:"); ok {
 		n, err := strconv.ParseInt(number, 10, 64)
 		if err != nil {
-			return nil, cli.Usagef(fmt.Sprintf("%q is not a whole number of 64 bits", number))
+			return nil, cli.Usagef(fmt.Sprintf("%q is not a 64-bit integer", number))
 		}
 		r.Key = binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n))
 	} else {
@@ -181,7 +181,8 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 		word := parse.Text(words[0])
 		code, ok := binOperations[word]
 		if !ok {
-			return nil, cli.Usagef(fmt.Sprintf("%q is not an operation; there are write, add, append, prepend, read, remove and touch", word))
+			return nil, cli.Usagef(fmt.Sprintf(
+				"%q is not an operation; the choices are write, add, append, prepend, read, remove and touch", word))
 		}
 		op := bins.Op{Code: code}
 		if words = words[1:]; code != bins.OpTouch {
@@ -190,7 +191,8 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 			}
 			name, text, valued := strings.Cut(parse.Text(words[0]), "=")
 			if op.Name = name; valued == (word == "read" || word == "remove") {
-				return nil, cli.Usagef(fmt.Sprintf("%s %s; say write NAME=VALUE, read NAME", word, parse.Text(words[0])))
+				return nil,
+					cli.Usagef(fmt.Sprintf("%s %s is invalid; use write NAME=VALUE or read NAME", word, parse.Text(words[0])))
 			}
 			if valued {
 				op.Particle, op.Value = binValue(text)

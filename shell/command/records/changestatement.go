@@ -30,9 +30,9 @@ var (
 // lackingInChanges lists the parts of SQL that update and delete do not have.
 var lackingInChanges = []sqlFeature{
 	sqlComments, subqueries,
-	{`\sreturning\b`, "returning", "select shows the records before or after the change"},
-	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass its values to in"},
-	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "choose the records with where"},
+	{`\sreturning\b`, "returning", "use select to see the records before or after the change"},
+	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass the values to the in operator"},
+	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "select the records with where"},
 }
 
 // updatesAll reports whether an update lacks the clause where.
@@ -43,7 +43,7 @@ func updatesAll(statement string) bool {
 
 func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp, form string) error {
 	if slices.ContainsFunc(c.Texts(0), func(part string) bool { return strings.TrimSpace(part) == "" }) {
-		return cli.Usagef("a part of the statement is empty, as from a variable that is not set; " + form)
+		return cli.Usagef("part of the statement is empty, perhaps because a variable is not set; the syntax is: " + form)
 	}
 	text, err := c.Statement()
 	err = cmp.Or(err, c.RefuseStrayWords(), c.RefuseFlags("cannot be combined with a statement; "+form,
@@ -77,7 +77,7 @@ func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update
 		actions, err = p.SQLUpdate("set", text)
 		var usage *cli.UsageError
 		if clause["where"] == "" && errors.As(err, &usage) && usage.Try == cli.SyntaxAdvice {
-			usage.Try = updateForm + "; help update shows the forms of changes" // a misspelt where ends up in set
+			usage.Try = updateForm + "; help update shows the syntax of CHANGES" // a misspelt where ends up in set
 		}
 		if err != nil {
 			return nil, nil, err

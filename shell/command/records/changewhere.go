@@ -21,8 +21,8 @@ import (
 
 func deleteVerb() cli.Verb {
 	return cli.Verb{
-		Use: "delete [table]", Short: "delete the records that pass a filter, through an index if one fits",
-		Details: "In SQL's spelling: " + deleteForm + ".\n" + cli.FilterHelp,
+		Use: "delete [table]", Short: "delete the records that match a filter, using an index if possible",
+		Details: "SQL syntax: " + deleteForm + ".\n" + cli.FilterHelp,
 		Example: `delete from temp where status = "spam" --dry-run` + "\n" +
 			"delete temp --where 'total < 5' --rate 1000 --yes",
 		Max: 1, Changes: true, Deletes: true, Run: runDeleteWhere, Related: []string{"del", "clear_data", "update"},
@@ -34,11 +34,11 @@ func deleteVerb() cli.Verb {
 }
 
 func changeWhereFlags(f *pflag.FlagSet) {
-	f.String("index", "", "index to read for --where; default: the one that fits best, or else the whole table")
-	f.String("hash_key", "", "confine --where to this hash key")
-	f.String("prefix", "", "confine --where to sort keys that begin with it")
-	f.Int("limit", 0, "stop after so many matches of --where")
-	f.Float64("rate", 0, "maximum matches of --where per second; 0 = no limit")
+	f.String("index", "", "index to use for --where; default: the best matching index, or else a full table scan")
+	f.String("hash_key", "", "restrict --where to this hash key")
+	f.String("prefix", "", "restrict --where to sort keys that start with this prefix")
+	f.Int("limit", 0, "stop after this many records have matched --where")
+	f.Float64("rate", 0, "maximum number of matching records to change per second; 0 = no limit")
 	cli.AsWrittenFlag(f)
 }
 
@@ -75,9 +75,10 @@ func deleteWhere(ctx context.Context, c *cli.Run, where string) error {
 
 func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Update) error {
 	if len(c.Args) == 2 {
-		return cli.Usagef("--where chooses the records, so it takes no keys; --if is the condition for one record")
+		return cli.Usagef("--where selects the records, so it takes no keys; use --if for a condition on one record")
 	}
-	if err := c.RefuseFlags("is for one record, and cannot be combined with --where", "if", "create", "show"); err != nil {
+	if err := c.RefuseFlags("applies to one record, and cannot be combined with --where", "if", "create",
+		"show"); err != nil {
 		return err
 	}
 	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
@@ -98,13 +99,13 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 		Limit: c.FlagInt("limit"), Cursor: string(cursor),
 	}
 	if q.Cursor != "" && c.FlagOn("dry_run") {
-		return q, cli.Usagef("--dry-run counts all matches, so it takes no --cursor")
+		return q, cli.Usagef("--dry-run counts all matches, so it cannot be combined with --cursor")
 	}
 	if q.Limit == 0 && c.Flags.Changed("limit") {
-		return q, cli.Usagef("--limit is 0; to change all matches, leave it out")
+		return q, cli.Usagef("--limit is 0; to change all matching records, omit the flag")
 	}
 	if len(c.Args) > 0 && c.Flags.Changed("table") && c.Text(0) != c.TableInUse() {
-		return q, cli.Usagef("--table and the argument name different tables; leave out one of them")
+		return q, cli.Usagef("--table and the argument name different tables; specify only one")
 	}
 	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
 }
@@ -113,7 +114,7 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 	key, err := c.FlagBytes(flag)
 	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
-		return nil, cli.Usagef("--" + flag + " is empty: give it a value, or leave it out")
+		return nil, cli.Usagef("--" + flag + " is empty: give it a value or omit it")
 	}
 	return key, err
 }
@@ -185,7 +186,8 @@ func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, err
 
 // report prints the counts as a row, so that programs get them also after an error.
 func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
-	text := fmt.Sprintf("%s %s, %d skipped as no longer matching", plural.Count(r.Changed, "record"), ch.done, r.Skipped)
+	text := fmt.Sprintf("%s %s, %d skipped because they no longer matched", plural.Count(r.Changed, "record"), ch.done,
+		r.Skipped)
 	if err != nil {
 		text += fmt.Sprintf(", %d failed, %d unknown", r.Failed, r.Unknown)
 	}
@@ -201,21 +203,22 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	}
 	c.PrintWarnings(warnings)
 	partly := &cli.Refusal{
-		Code: "INCOMPLETE", What: c.Verb + ": not all matches were " + ch.done, Cause: err.Error(), Exit: cli.ExitFailed,
-		Try: "mend the cause, and repeat the command",
+		Code: "INCOMPLETE", What: c.Verb + ": not all matching records were " + ch.done, Cause: err.Error(),
+		Exit: cli.ExitFailed,
+		Try:  "fix the cause and repeat the command",
 	}
 	if !ch.repeatable && r.Changed+r.Unknown > 0 {
-		partly.Try = "repeating it would change records twice, unless the filter excludes those that are done"
+		partly.Try = "repeating the command would change records twice, unless the filter excludes those already changed"
 	}
 	if _, reachedEnd := errors.AsType[*client.BatchError](err); !reachedEnd {
-		partly.What += "; it stopped early, so further records may match"
+		partly.What += "; the command stopped early, so more records may match"
 		if ch.cursor != "" {
-			partly.Try = "to leave out the records that are done, repeat it with --cursor " + ch.cursor
+			partly.Try = "to skip the records that were already changed, repeat the command with --cursor " + ch.cursor
 		}
 	}
 	if errors.Is(err, client.ErrTableReplaced) {
 		partly.Exit = cli.ExitNotFound
-		partly.Try = "cluster events shows the table's new name; the same command would now change another table"
+		partly.Try = "run cluster events to find the table's new name; repeating the command would change a different table"
 	}
 	if r.Unknown > 0 || cli.ExitHalfDone(err) == cli.ExitInterrupted {
 		partly.Exit = cli.ExitHalfDone(err)

@@ -24,13 +24,13 @@ func CheckVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:   "check_and_set <hash_key> -c <check_sort_key> -t <check> -s <set_sort_key> -v <value>",
-			Short: "write a record if a record of the same hash key passes a check",
+			Short: "write a record if a record with the same hash key passes a check",
 			Example: "check_and_set user1 -c state -t bytes_equal -o new -s state -v active\n" +
 				"check_and_set user1 -c lock -t not_exist -s lock -v me -l 30",
 			Min: 1, Max: 1, Flags: checkAndSetFlags, Writes: true, Run: runCheckAndSet,
 		}, {
 			Use:   "check_and_mutate <hash_key> [set <sort_key> <value> [ttl] | del <sort_key>] ...",
-			Short: "write and delete records if a record of the same hash key passes a check",
+			Short: "write and delete records if a record with the same hash key passes a check",
 			Example: "check_and_mutate user1 -c state -t exist set name Ada del draft\n" +
 				"check_and_mutate user1 -c state -t exist    # then lines of set and del, ended by ok or abort",
 			Min: 1, Max: cli.Unlimited, Flags: checkFlags, Writes: true, Run: runCheckAndMutate,
@@ -72,9 +72,9 @@ func checkTypeNames() string {
 
 func checkFlags(f *pflag.FlagSet) {
 	f.StringP("check_sort_key", "c", "", "sort key of the record to check (required)")
-	f.StringP("check_type", "t", "", "the check (required): "+checkTypeNames())
+	f.StringP("check_type", "t", "", "type of check (required): "+checkTypeNames())
 	cli.Choices(f, "check_type", strings.Split(checkTypeNames(), ", ")...)
-	f.StringP("check_operand", "o", "", "what the value is compared with")
+	f.StringP("check_operand", "o", "", "operand to compare the checked value with")
 	f.BoolP("return_check_value", "r", false, "show the value that was checked")
 }
 
@@ -231,14 +231,15 @@ func askMutations(c *cli.Run) ([]client.Mutation, error) {
 		more, err := parseMutations(c, parse.Args(words))
 		all, mistake = append(all, more...), cmp.Or(mistake, err)
 	}
-	return nil, cmp.Or(mistake, cli.Usagef("no mutations; give them on the line, or on lines of their own that end with ok"))
+	return nil, cmp.Or(mistake,
+		cli.Usagef("no mutations were given; pass them as arguments, or on the following lines and end with ok"))
 }
 
 // checked shows the outcome of a conditional write.
 func checked(c *cli.Run, result client.CheckResult, check client.Check, what string) error {
 	s := cli.SummaryWith(c.Wording("OK", what+" succeed."), "passed", result.Passed)
 	if !result.Passed {
-		s.Text = c.Wording("The check did not hold, so nothing was written.", what+" failed, because check not passed.")
+		s.Text = c.Wording("The check did not pass, so nothing was written.", what+" failed, because check not passed.")
 	}
 	if check.ReturnValue {
 		value, text := any(nil), c.Wording("The checked record does not exist.", "Check value not exist.")

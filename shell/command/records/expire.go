@@ -34,7 +34,7 @@ func runExpire(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if ttl == 0 {
-		return cli.Usagef("ttl_in_seconds is 0; persist takes a TTL away, del deletes the record")
+		return cli.Usagef("ttl_in_seconds is 0; use persist to remove a TTL, or del to delete the record")
 	}
 	return setExpiry(ctx, c, ttl)
 }

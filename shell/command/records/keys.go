@@ -14,11 +14,11 @@ import (
 func KeyVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "key encode <hash_key> <sort_key>", Short: "show a key as it is stored, in hexadecimal",
+			Use: "key encode <hash_key> <sort_key>", Short: "show the stored encoding of a key, in hexadecimal",
 			Example: "key encode user1 name\nrdb_key_str2hex user1 name",
 			Aliases: []string{"rdb_key_str2hex"}, Min: 2, Max: 2, Run: runKeyEncode,
 		}, {
-			Use: "key decode <hex>", Short: "show hash key and sort key of a stored key",
+			Use: "key decode <hex>", Short: "decode a stored key into its hash key and sort key",
 			Example: "key decode 000575736572316E616D65\nrdb_key_hex2str 00016162",
 			Aliases: []string{"rdb_key_hex2str"}, Min: 1, Max: 1, Run: runKeyDecode,
 		},
@@ -43,7 +43,7 @@ func runKeyDecode(_ context.Context, c *cli.Run) error {
 	}
 	hashKey, sortKey, err := key.Decode(raw)
 	if err != nil {
-		return cli.Usagef("that is not a stored key: " + err.Error())
+		return cli.Usagef("the argument is not a stored key: " + err.Error())
 	}
 	p := c.Properties()
 	p.Add("hash_key", render.Bytes(hashKey))
