@@ -11,9 +11,11 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// Tables declare no fields, so a misspelt one is no error. The shell warns if a result has no value for a field.
+// Tables have no schema, so a misspelt field name is not an error. Instead, the shell warns if no row of a
+// result has a value for the field.
 
-// checkablePaths returns the columns and the paths of the order, as far as the servers send their values.
+// checkablePaths returns the paths of the selected columns and the sort order whose absence can be detected,
+// that is, the document fields that the servers include in their replies.
 func (r *request) checkablePaths() []string {
 	return slices.DeleteFunc(r.namedPaths(), func(path string) bool {
 		isRaw := slices.Contains([]string{"$hash_key", "$sort_key", "$value"}, path)
@@ -27,7 +29,7 @@ func (r *request) namedPaths() []string {
 	return slices.Compact(paths)
 }
 
-// absentFrom removes the paths that a record of the page has.
+// absentFrom returns the paths that no record in page contains. It modifies paths.
 func absentFrom(page *client.QueryPage, paths []string) []string {
 	return slices.DeleteFunc(paths, func(path string) bool {
 		parsed, err := expr.ParsePaths(path)
@@ -50,15 +52,17 @@ func warnOfAbsent(c *cli.Run, sources []string) {
 	}
 }
 
-// warnOfUselessIndex explains the empty result of a query whose named index cannot have a record that passes.
+// warnOfUselessIndex prints a warning if the index named in a query cannot contain any record that matches
+// the filter, which explains an empty result.
 func warnOfUselessIndex(ctx context.Context, c *cli.Run, r *request) {
 	where, err := expr.ParseFilter(r.Where, r.Args...)
-	if err != nil || r.Index == "" || !strings.Contains(where.String(), "not") { // most queries need no lookup
+	// skip the settings lookup for most queries
+	if err != nil || r.Index == "" || !strings.Contains(where.String(), "not") {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	values, _ := c.Session.SettingsOf(ctx, r.table) // without them, there is no warning
+	values, _ := c.Session.SettingsOf(ctx, r.table) // on error, no warning is printed
 	for _, x := range values.RecordIndexes {
 		if x.Name == r.Index && where.NeedsMissing(x.Fields.Paths) {
 			c.PrintWarnings([]string{fmt.Sprintf("index %s has only records with %s, which the filter excludes; "+

@@ -15,8 +15,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// BatchVerbs work on records of several hash keys. The client sends a batch as several concurrent
-// requests, so it is not atomic and may fail in part.
+// BatchVerbs returns the commands that operate on records with different hash keys. The client sends a batch
+// as several concurrent requests, so a batch is not atomic and may partially fail.
 func BatchVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -43,7 +43,7 @@ func BatchVerbs() []cli.Verb {
 	}
 }
 
-// tuples decodes all arguments, whose number must be a multiple of each.
+// tuples decodes all arguments, and checks that they form complete groups of size each.
 func tuples(c *cli.Run, each int) ([][]byte, error) {
 	if len(c.Args)%each != 0 {
 		return nil,
@@ -52,7 +52,7 @@ func tuples(c *cli.Run, each int) ([][]byte, error) {
 	return c.Keys(0)
 }
 
-// batchKeys reads all arguments as hash key and sort key, by turns.
+// batchKeys parses the arguments as pairs of hash key and sort key.
 func batchKeys(c *cli.Run) (keys []client.Key, err error) {
 	words, err := tuples(c, 2)
 	for pair := range slices.Chunk(words, 2) {
@@ -61,8 +61,8 @@ func batchKeys(c *cli.Run) (keys []client.Key, err error) {
 	return keys, err
 }
 
-// runBatchGet prints the records that exist, in the order of the arguments. Missing ones are
-// counted and do not change the exit status. Any other failure prints no record at all.
+// runBatchGet prints the records that exist, in argument order. Missing records are counted and do not affect
+// the exit status. After any other failure, no records are printed.
 func runBatchGet(ctx context.Context, c *cli.Run) error {
 	keys, err := batchKeys(c)
 	if err != nil {
@@ -88,8 +88,8 @@ func runBatchGet(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// batchError reduces the per-record results of a batch to one error, which says how many records
-// were written nevertheless. It modifies errs.
+// batchError combines the per-record errors of a batch into one error that also reports how many records were
+// written. It modifies errs.
 func batchError(errs []error, err error) error {
 	err = cli.FirstOf(errs, err)
 	done := len(slices.DeleteFunc(errs, func(e error) bool { return e != nil }))
@@ -141,8 +141,8 @@ func runBatchDel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runExchange replaces a value atomically. A mismatch is a negative answer that includes the actual
-// value, so that a script can try again without another read.
+// runExchange performs an atomic compare-and-swap. A mismatch is reported as a negative result that includes
+// the actual value, so that a script can retry without another read.
 func runExchange(ctx context.Context, c *cli.Run) error {
 	words, err := c.Keys(2)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// BinVerbs work on tables of the model bins. They speak Aerospike's protocol, over a connection of
-// their own for each command.
+// BinVerbs returns the record commands for tables with the bins model. Each command opens its own connection
+// and uses the Aerospike protocol.
 func BinVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -56,11 +56,11 @@ func BinVerbs() []cli.Verb {
 	}
 }
 
-// binKey returns the record named by the set and key arguments. The key is digest:HEX, int:N, or
-// otherwise a string. Its type is part of the digest, so 7 and int:7 are different records.
+// binKey returns the record identified by the set and key arguments. The key is digest:HEX, int:N, or
+// otherwise a string. The key's type is part of the digest, so 7 and int:7 are different records.
 func binKey(c *cli.Run) (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: c.Text(0)}
-	text := c.Args[1] // with the mark of a quoted word, which is no form
+	text := c.Args[1] // keeps the quoting marker, so that a quoted key is never parsed as digest: or int:
 	if digest, ok := strings.CutPrefix(text, "digest:"); ok {
 		b, err := hex.DecodeString(digest)
 		if err != nil || len(b) != aerospike.DigestLen {
@@ -86,7 +86,7 @@ func binKey(c *cli.Run) (*client.BinRecord, error) {
 	return r, nil
 }
 
-// ConnectBins gives a connection for the current table; the caller closes it.
+// ConnectBins opens an Aerospike-protocol connection to the current table. The caller must close it.
 func ConnectBins(ctx context.Context, c *cli.Run) (*client.Bins, error) {
 	t, _, err := c.Session.ExistingTable(ctx)
 	if err != nil {
@@ -95,7 +95,7 @@ func ConnectBins(ctx context.Context, c *cli.Run) (*client.Bins, error) {
 	return t.Bins(ctx)
 }
 
-// OnBins runs f on the current table, within the time of one command.
+// OnBins calls f with a connection to the current table, under the command timeout.
 func OnBins(ctx context.Context, c *cli.Run, f func(context.Context, *client.Bins) error) error {
 	return c.Brief(ctx, func(ctx context.Context) error {
 		b, err := ConnectBins(ctx, c)
@@ -107,8 +107,8 @@ func OnBins(ctx context.Context, c *cli.Run, f func(context.Context, *client.Bin
 	})
 }
 
-// openBins starts a result with a row for each record. A record whose key is not stored is shown to
-// people as digest:HEX, which the other verbs accept as a key.
+// openBins starts a result with one row per record. In human-readable output, a record whose key is not
+// stored is shown as digest:HEX, which the other commands accept as a key.
 func openBins(c *cli.Run) {
 	shape := render.Shape{Verb: c.Verb, Columns: render.Columns("set", "key", "digest", "generation", "expires", "bins"), Alone: 6}
 	shape.Line = func(p *render.Printer, row []any) string {
@@ -159,7 +159,7 @@ func runBinsDel(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	return OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
-		key.Key = nil // it need not be the one that is stored
+		key.Key = nil // delete by digest only, since the stored key may differ
 		_, err := b.Operate(ctx, key, nil, client.BinWrite{Remove: true, IfGeneration: ifGeneration(c)})
 		if err != nil {
 			return err
@@ -168,14 +168,14 @@ func runBinsDel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// binOperations maps the words of bins operate to operation codes. The protocol has none for
-// removing a bin: that is a write without a value.
+// binOperations maps the operation names of bins operate to protocol operation codes. The protocol has no
+// code for removing a bin, which is a write without a value.
 var binOperations = map[string]byte{
 	"write": bins.OpWrite, "add": bins.OpAdd, "append": bins.OpAppend, "prepend": bins.OpPrepend, "read": bins.OpRead, "remove": bins.OpWrite, "touch": bins.OpTouch,
 }
 
-// binOps parses the operations after the set and key. touch has no argument, read and remove take
-// NAME, and the others NAME=VALUE.
+// binOps parses the operations that follow the set and key arguments. touch takes no argument, read and
+// remove take NAME, and the others take NAME=VALUE.
 func binOps(c *cli.Run) (ops []bins.Op, err error) {
 	for words := c.Args[2:]; len(words) > 0; {
 		word := parse.Text(words[0])
@@ -204,8 +204,8 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 	return ops, nil
 }
 
-// binValue parses a value as JSON if all of it is JSON, and otherwise takes it as a string. null is
-// a string too, because writing it would delete the bin.
+// binValue parses text as JSON if it is valid JSON, and otherwise treats it as a string. null is also treated
+// as a string, because writing a null would delete the bin.
 func binValue(text string) (particle byte, data []byte) {
 	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone && json.Valid([]byte(text)) {
 		return particle, data
@@ -213,8 +213,8 @@ func binValue(text string) (particle byte, data []byte) {
 	return bins.ParticleString, []byte(text)
 }
 
-// runBinsOperate applies all operations in one atomic step. It both writes and prints rows, so it
-// checks --columns and --sort first: a usage error promises that nothing was sent.
+// runBinsOperate applies all operations atomically. Because it both writes and prints rows, it validates
+// --columns and --sort first: a usage error must mean that nothing was sent.
 func runBinsOperate(ctx context.Context, c *cli.Run) error {
 	key, err := binKey(c)
 	if err != nil {
@@ -255,8 +255,8 @@ func runBinsOperate(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// scanBins calls f for the records of a set, or of all sets if it is empty. The scan is a single
-// streamed request, so it has no cursor and is not bounded by the timeout of a command.
+// scanBins calls f for each record in set, or in all sets if set is empty. The scan is a single streaming
+// request, so it has no cursor and is not subject to the command timeout.
 func scanBins(ctx context.Context, c *cli.Run, set string, limit int, f func(*client.BinRecord) error) error {
 	b, err := ConnectBins(ctx, c)
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// This file translates SQL's update and delete to the changes by filter. Each word of a statement belongs to a clause
-// whose parser reads all of it, so an unknown clause is an error.
+// This file translates SQL UPDATE and DELETE statements into filtered updates and deletes. Every word of a
+// statement belongs to a clause, and each clause must parse completely, so an unknown clause causes an error
+// instead of being ignored.
 
 const (
 	updateForm = "update TABLE set CHANGES [where FILTER] [limit N]"
@@ -27,7 +28,7 @@ var (
 	deleteClauses = regexp.MustCompile(`(?is)^\s*from\b(?P<table>.*?)` + lastClauses)
 )
 
-// lackingInChanges lists the parts of SQL that update and delete do not have.
+// lackingInChanges lists the SQL features that update and delete do not support.
 var lackingInChanges = []sqlFeature{
 	sqlComments, subqueries,
 	{`\sreturning\b`, "returning", "use select to see the records before or after the change"},
@@ -35,7 +36,7 @@ var lackingInChanges = []sqlFeature{
 	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "select the records with where"},
 }
 
-// updatesAll reports whether an update lacks the clause where.
+// updatesAll reports whether an update statement has no where clause.
 func updatesAll(statement string) bool {
 	clause, err := splitClauses(updateClauses, updateForm, statement)
 	return err == nil && clause["where"] == ""
@@ -67,7 +68,7 @@ func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp,
 	return updateWhere(ctx, c, where.String(), actions)
 }
 
-// readExpressions parses the clauses set and where. The result is nil for one that the statement lacks.
+// readExpressions parses the set and where clauses. The result for a missing clause is nil.
 func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update, where *expr.Filter, _ error) {
 	p, err := c.Parameters()
 	if err != nil {
@@ -77,7 +78,8 @@ func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update
 		actions, err = p.SQLUpdate("set", text)
 		var usage *cli.UsageError
 		if clause["where"] == "" && errors.As(err, &usage) && usage.Try == cli.SyntaxAdvice {
-			usage.Try = updateForm + "; help update shows the syntax of CHANGES" // a misspelt where ends up in set
+			// a misspelt "where" becomes part of the set clause
+			usage.Try = updateForm + "; help update shows the syntax of CHANGES"
 		}
 		if err != nil {
 			return nil, nil, err

@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// This file has the commands that change every record which passes a filter. The client repeats the filter as the
-// condition of each write.
+// This file implements the commands that update or delete every record that matches a filter. The client
+// repeats the filter as the condition of each write.
 
 func deleteVerb() cli.Verb {
 	return cli.Verb{
@@ -44,15 +44,15 @@ func changeWhereFlags(f *pflag.FlagSet) {
 
 var changeColumns = render.Columns("matched", "changed", "skipped", "failed", "unknown", "by_index")
 
-// change is an update or a delete by a filter.
+// change describes an update or delete of the records that match a filter.
 type change struct {
-	verb, done string // such as update and updated
+	verb, done string // for example "update" and "updated"
 	run        func(*client.Table, client.Query, client.BulkOptions) (client.BulkResult, error)
-	// repeatable is false if a second run would change the same records further.
+	// repeatable is set if the change is idempotent, so that running it again is safe.
 	repeatable bool
 	targets    []string // the paths that an update changes
-	cursor     string   // continues an update that has stopped early
-	unfiltered bool     // a statement without where
+	cursor     string   // position from which to resume an update that stopped early
+	unfiltered bool     // the statement has no where clause
 }
 
 func runDeleteWhere(ctx context.Context, c *cli.Run) error {
@@ -89,7 +89,8 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 	})
 }
 
-// readChangeQuery refuses empty limits, which would widen the change.
+// readChangeQuery builds the query for a filtered update or delete. It rejects empty or zero values for flags
+// that restrict the change, because ignoring them would change more records than intended.
 func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	hashKey, hashErr := confiningKey(c, "hash_key")
 	prefix, prefixErr := confiningKey(c, "prefix")
@@ -110,7 +111,8 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
 }
 
-// confiningKey reads a flag that must not be empty, also if it comes from a file or from hex:.
+// confiningKey returns the value of a flag that restricts a change. The value must not be empty, even if it
+// comes from a file or from hex:.
 func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 	key, err := c.FlagBytes(flag)
 	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
@@ -119,13 +121,13 @@ func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 	return key, err
 }
 
-// everyRecord is the filter of a statement without where.
+// everyRecord is the filter used for a statement that has no where clause.
 const everyRecord = "exists($value)"
 
 func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error {
 	ch.unfiltered = where == ""
 	q, err := readChangeQuery(c, cmp.Or(where, everyRecord))
-	if err == nil && !c.FlagOn("dry_run") { // a usage error promises that nothing was sent
+	if err == nil && !c.FlagOn("dry_run") { // validate first: a usage error must mean that nothing was sent
 		err = c.Session.Printer.CheckView(changeColumns)
 	}
 	if err != nil {
@@ -149,7 +151,7 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 		bar.Add(now.Matched-before.Matched, now.Failed-before.Failed)
 		pace.Wait(int(now.Matched - before.Matched))
 		before = now
-		return cli.Sleep(ctx, pace.Wait(0)) // the batch is done already, so it pays for itself
+		return cli.Sleep(ctx, pace.Wait(0)) // wait after the batch, for as long as the rate limit requires
 	}
 	result, err := ch.run(t, q, o)
 	bar.End()
@@ -159,8 +161,9 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	return ch.report(c, result, err)
 }
 
-// approve ends a dry run, and has a delete or an unfiltered update confirmed.
-// Counting the matches for a question also pins the table.
+// approve reports whether the change may proceed. In a dry run it prints the plan and returns false. Deletes
+// and unfiltered updates need confirmation. Counting the matches for the confirmation prompt also pins the
+// table, so that the change cannot affect a table that later takes over its name.
 func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, error) {
 	dry := c.FlagOn("dry_run")
 	if !dry && !c.Deletes && !ch.unfiltered {
@@ -184,7 +187,7 @@ func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, err
 	return c.Proceed(plan)
 }
 
-// report prints the counts as a row, so that programs get them also after an error.
+// report prints the counts as a result row, so that programs receive them even after an error.
 func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	text := fmt.Sprintf("%s %s, %d skipped because they no longer matched", plural.Count(r.Changed, "record"), ch.done,
 		r.Skipped)

@@ -17,9 +17,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// CheckVerbs write if a condition holds. The server evaluates the check and applies the writes in
-// one atomic step. Their -o is the operand, as in the Pegasus shell. It is the output format only
-// where the check has its operand already, or takes none.
+// CheckVerbs returns the conditional write commands. The server evaluates the check and applies the writes
+// atomically. As in the Pegasus shell, -o sets the check's operand. It sets the output format only if the
+// check already has an operand or does not take one.
 func CheckVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -38,7 +38,7 @@ func CheckVerbs() []cli.Verb {
 	}
 }
 
-// checkTypes are the tests in the order of their numbers on the wire.
+// checkTypes lists the kinds of check, in the order of their numeric values in the protocol.
 var checkTypes = []struct {
 	name string
 	kind client.CheckType
@@ -85,7 +85,7 @@ func checkAndSetFlags(f *pflag.FlagSet) {
 	f.StringP("set_value_ttl_seconds", "l", "0", "time to live, such as 3600, 12h or 7d; 0 = none")
 }
 
-// readCheck reads the flags that both commands share.
+// readCheck parses the check flags shared by check_and_set and check_and_mutate.
 func readCheck(c *cli.Run) (check client.Check, err error) {
 	if err := c.Need("check_sort_key", "check_type"); err != nil {
 		return check, err
@@ -102,7 +102,7 @@ func readCheck(c *cli.Run) (check client.Check, err error) {
 	switch format := render.Format(check.Operand); {
 	case check.Type > client.ValueNotEmpty || format == "":
 	case slices.Contains(render.Formats, format) && !c.Flags.Changed("output"):
-		c.Session.Printer.Format = format // the printer is this command's own
+		c.Session.Printer.Format = format // the printer is private to this command
 	default:
 		c.PrintWarnings([]string{"the check " + name + " takes no operand, so --check_operand has no effect"})
 	}
@@ -134,13 +134,13 @@ func putFlags(c *cli.Run) (client.Put, error) {
 	return client.Put{SortKey: sortKey, Value: value, TTL: ttl}, cmp.Or(c.Need("set_sort_key", "set_value"), keyErr, valueErr, ttlErr)
 }
 
-// runCheckAndMutate takes its mutations from the arguments or, if there are none, from the
-// following lines. The timeout starts only when all have been read.
+// runCheckAndMutate reads its mutations from the arguments or, if there are none, from the following input
+// lines. The timeout starts only after all mutations have been read.
 func runCheckAndMutate(ctx context.Context, c *cli.Run) error {
 	check, err := readCheck(c)
 	if err != nil {
 		if len(c.Args) == 1 && !c.Session.Interactive {
-			_, _ = askMutations(c) // skips them, for the reason given there
+			_, _ = askMutations(c) // consume the mutation lines; see askMutations
 		}
 		return err
 	}
@@ -165,8 +165,7 @@ func runCheckAndMutate(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// parseMutations reads `set <sort_key> <value> [ttl]` and `del <sort_key>`, any
-// number of them in a row.
+// parseMutations parses a sequence of `set <sort_key> <value> [ttl]` and `del <sort_key>` mutations.
 func parseMutations(c *cli.Run, args []string) ([]client.Mutation, error) {
 	var all []client.Mutation
 	for len(args) > 0 {
@@ -180,8 +179,8 @@ func parseMutations(c *cli.Run, args []string) ([]client.Mutation, error) {
 	return all, nil
 }
 
-// parseMutation parses one mutation from the start of args and returns how many arguments it used. The
-// word after the value of a set is its TTL only if it begins with a digit.
+// parseMutation parses one mutation from the start of args, and returns the number of arguments that it
+// consumed. The word after the value of a set is treated as a TTL only if it starts with a digit.
 func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err error) {
 	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
@@ -203,8 +202,8 @@ func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err 
 	return m, 0, cli.Usagef(form)
 }
 
-// askMutations reads lines of mutations up to ok or abort. In a script it does so even after a
-// mistake, because --keep-going would run the remaining lines as unconditional commands.
+// askMutations reads mutations from input lines until "ok" or "abort". In a script it keeps reading after an
+// invalid line, because --keep-going would otherwise run the remaining lines as unconditional commands.
 func askMutations(c *cli.Run) ([]client.Mutation, error) {
 	var all []client.Mutation
 	var mistake error
@@ -235,7 +234,7 @@ func askMutations(c *cli.Run) ([]client.Mutation, error) {
 		cli.Usagef("no mutations were given; pass them as arguments, or on the following lines and end with ok"))
 }
 
-// checked shows the outcome of a conditional write.
+// checked prints the outcome of a conditional write.
 func checked(c *cli.Run, result client.CheckResult, check client.Check, what string) error {
 	s := cli.SummaryWith(c.Wording("OK", what+" succeed."), "passed", result.Passed)
 	if !result.Passed {

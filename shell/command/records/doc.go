@@ -1,2 +1,2 @@
-// Package records has the commands that read and write records, for tables of every model.
+// Package records implements the shell commands that read and write records, for tables of every model.
 package records

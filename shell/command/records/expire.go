@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// ExpiryVerbs change the TTL of a record and not its value.
+// ExpiryVerbs returns the commands that change a record's TTL without changing its value.
 func ExpiryVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -26,8 +26,8 @@ func ExpiryVerbs() []cli.Verb {
 	}
 }
 
-// runExpire refuses a TTL of 0. The protocol reads it as "no expiry", the opposite of what the
-// command would seem to say.
+// runExpire sets a record's TTL. It rejects a TTL of 0, which the protocol treats as "never expire" although
+// the user probably means "expire now".
 func runExpire(ctx context.Context, c *cli.Run) error {
 	ttl, err := ttlOf(c, 2)
 	if err != nil {
@@ -39,7 +39,8 @@ func runExpire(ctx context.Context, c *cli.Run) error {
 	return setExpiry(ctx, c, ttl)
 }
 
-// runPersist warns if the record will expire after all, since the command's name promises otherwise.
+// runPersist removes a record's TTL. It warns if the record will still expire because the table has a default
+// TTL.
 func runPersist(ctx context.Context, c *cli.Run) error {
 	if err := setExpiry(ctx, c, 0); err != nil {
 		return err

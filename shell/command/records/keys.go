@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// KeyVerbs turn keys into what storage and network see, and back.
+// KeyVerbs returns the commands that convert keys to and from their encoding in storage and on the wire.
 func KeyVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
