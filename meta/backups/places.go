@@ -212,7 +212,8 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	}
 	for _, t := range state.Tables() {
 		if t.Status == catalog.StatusAvailable && covers(p, t.Name) && w.lacks(last, p, t) {
-			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("the last backup lacks the table that has this name now, or is older than its archive")
+			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("starting an extra backup: the last backup " +
+				"does not contain the table that now has this name, or predates its archive")
 			return w.k.change(ctx, p, p.BeginExtra(now))
 		}
 	}

@@ -94,7 +94,7 @@ func (r *retention) follow(
 		if err == nil {
 			done, pause = due, retentionPause
 		} else if ctx.Err() == nil {
-			r.k.o.Log.WithError(err).WithField("plan", name).Warn("old backups are not removed")
+			r.k.o.Log.WithError(err).WithField("plan", name).Warn("failed to remove old backups")
 			wait.Sleep(ctx, pause)
 			pause = min(2*pause, maxRetentionPause)
 		}
@@ -109,7 +109,7 @@ func (k *Scheduler) openOwn(ctx context.Context, url string) (store.Store, error
 	}
 	owner, err := backup.Owner(ctx, at)
 	if err == nil && owner != k.owner(k.o.Group.State()) {
-		err = fmt.Errorf("the object %q in %s does not name this cluster", store.Mark, url)
+		err = fmt.Errorf("the marker object %q in %s does not name this cluster as the owner", store.Mark, url)
 	}
 	return at, err
 }

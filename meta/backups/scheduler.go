@@ -115,7 +115,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 		for name, text := range plans {
 			p, err := plan.Parse(text)
 			if err != nil {
-				k.o.Log.WithError(err).WithField("plan", name).Error("a backup plan cannot be read, and is not run")
+				k.o.Log.WithError(err).WithField("plan", name).Error("cannot parse a backup plan; skipping it")
 				failure = fmt.Errorf("plan %s: %w", name, err)
 				continue
 			}
@@ -159,11 +159,11 @@ func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup
 		defer cancel()
 		result := plan.Result{ID: p.Run, Whole: p.Last.Whole}
 		log := k.o.Log.WithField("plan", p.Name).WithField("backup", p.Run)
-		log.WithField("to", p.To).Info("backup begins")
+		log.WithField("to", p.To).Info("backup started")
 		m, err := k.make(ctx, p, r)
 		result.Missing = r.missing
 		if ctx.Err() != nil {
-			log.Info("backup given up")
+			log.Info("backup aborted")
 			return
 		}
 		result.UnixSec, result.Sent = k.o.Now().Unix(), r.Sent
@@ -179,7 +179,7 @@ func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup
 		}
 		if err == nil && r.warning != "" {
 			result.Warning = r.warning
-			log.Warn("backup has all its tables, but " + r.warning)
+			log.Warn("backup contains all its tables, but " + r.warning)
 			k.mu.Lock()
 			k.warned[p.Name] = result
 			k.mu.Unlock()
@@ -209,7 +209,7 @@ func (k *Scheduler) finish(ctx context.Context, name string, result plan.Result)
 func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) error {
 	r, err := k.o.Group.Propose(ctx, &catalog.ChangePlan{Name: was.Name, Was: was.Text(), Now: now.Text()})
 	if err = cmp.Or(err, r.Err()); err != nil && ctx.Err() == nil {
-		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("plan of backups is not changed yet")
+		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("failed to update the backup plan")
 	}
 	return err
 }

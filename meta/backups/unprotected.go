@@ -97,7 +97,7 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 				// The place has answered, but the time has run out.
 				unscanned := errors.Is(why, errUnscanned) || err == nil && errors.Is(why, ctx.Err())
 				if underWay(state, url, t.Name) {
-					why = fmt.Errorf("%w; a backup of it is under way", why)
+					why = fmt.Errorf("%w; a backup of the table is in progress", why)
 				}
 				all = append(all, plan.Unprotected{
 					Table: t.Name, Archive: url, Why: why.Error(),
@@ -121,9 +121,9 @@ func underWay(state *catalog.State, url, table string) bool {
 }
 
 var (
-	errForeign   = errors.New("the place belongs to another cluster")
-	errUnscanned = errors.New("the search for gaps has not ended")
-	errUnread    = errors.New("the place cannot be read")
+	errForeign   = errors.New("the backup location belongs to another cluster")
+	errUnscanned = errors.New("the search for gaps has not finished")
+	errUnread    = errors.New("the backup location cannot be read")
 )
 
 // unread marks an error of a store that says nothing about its content.
@@ -145,7 +145,7 @@ func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url st
 		return nil, nil, unread(err)
 	}
 	if err := store.CheckMount(ctx, at); errors.Is(err, store.ErrNotMounted) {
-		return nil, nil, cmp.Or(k.checkUnmarked(ctx, state, at), fmt.Errorf("%w on the leading meta server", err))
+		return nil, nil, cmp.Or(k.checkUnmarked(ctx, state, at), fmt.Errorf("%w on the meta leader", err))
 	}
 	if owner != "" && owner != k.owner(state) {
 		return nil, nil, fmt.Errorf("%w, %q", errForeign, owner)
@@ -192,7 +192,7 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 			return k.goesOn(ctx, p.at, saved{p.url, id, table}, t, maxAge)
 		}
 	}
-	return errors.New("no backup there has this table")
+	return errors.New("no backup at this location contains the table")
 }
 
 // goesOn checks the pages of an archive by their names.
@@ -207,7 +207,7 @@ func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *back
 	case err != nil:
 		return fmt.Errorf("backup %s: %w", s.id, unread(err))
 	case reach.Unscanned:
-		return fmt.Errorf("backup %s: %w, and is at %d %%", s.id, errUnscanned, reach.ScannedPercent)
+		return fmt.Errorf("backup %s: %w (%d %% done)", s.id, errUnscanned, reach.ScannedPercent)
 	case reach.Gap != "":
 		return fmt.Errorf("backup %s: %s", s.id, reach.Gap)
 	}
