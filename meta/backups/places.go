@@ -22,25 +22,28 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// While this server leads, a goroutine for each place of backups or archives keeps the cluster's
-// plan.Catalog there up to date, and starts the backups that cannot wait for their time.
+// While this server is the leader, it runs one goroutine for each location that stores backups or archives.
+// The goroutine keeps the cluster's plan.Catalog at that location up to date, and starts extra backups when a
+// table cannot wait for the next scheduled one.
 
 const (
-	// placeTimeout bounds one look at a place, and placePause follows one that has failed.
+	// placeTimeout is the timeout for one check of a backup location, and placePause is the delay after a
+	// failed check.
 	placeTimeout = 30 * time.Second
 	placePause   = 10 * time.Second
 	// rereadEvery is how often an unchanged catalog is compared with the stored one, which a former
 	// leader may have overwritten.
 	rereadEvery = 10 * time.Minute
-	// extraPause is the least time between two extra backups of a plan.
+	// extraPause is the minimum interval between two extra backups of a plan.
 	extraPause = time.Minute
 )
 
-// watchers are the goroutines of the places, by URL. They belong to Run.
+// watchers maps the URL of each backup location to its watcher. Only Run uses it.
 type watchers map[string]*watcher
 
-// watch starts a goroutine for each new place. One that is no longer used is watched on, since a
-// restore from there has to learn that, until this server stops leading. Its failures are then only logged.
+// watch starts a goroutine for each new backup location. A location that is no longer in use is still watched
+// until this server loses leadership, because its catalog must show later restores that it is no longer used.
+// Failures at such a location are only logged.
 func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Set, work *sync.WaitGroup) {
 	defer inUse.Prune()
 	if !k.o.Group.IsLeader() {
@@ -51,7 +54,7 @@ func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Se
 		return
 	}
 	state := k.o.Group.State()
-	urls := map[string]bool{} // true if more is to be written there
+	urls := map[string]bool{} // true if the location is still being written to
 	for _, p := range plansOf(state) {
 		urls[p.To] = urls[p.To] || p.Every > 0
 	}
@@ -73,7 +76,7 @@ func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Se
 	}
 }
 
-// plansOf returns the plans that can be read, by name.
+// plansOf returns the backup plans in state, sorted by name. It skips plans that cannot be parsed.
 func plansOf(state *catalog.State) (all []plan.Plan) {
 	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
 		if p, err := plan.Parse(state.Plans()[name]); err == nil {
@@ -87,7 +90,7 @@ func covers(p plan.Plan, table string) bool {
 	return len(p.Tables) == 0 || slices.Contains(p.Tables, table)
 }
 
-// watcher looks after one place.
+// A watcher maintains the catalog at one backup location and starts extra backups to it.
 type watcher struct {
 	k   *Scheduler
 	url string
@@ -98,16 +101,16 @@ type watcher struct {
 
 	stored plan.Catalog
 	readAt time.Time      // when stored was read; zero after a failure
-	seen   *catalog.State // that stored describes
+	seen   *catalog.State // the state that stored reflects
 }
 
 func (w *watcher) run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
-		w.task.Load().Expect(2 * placeTimeout) // a mount that hangs ignores the timeout
+		w.task.Load().Expect(2 * placeTimeout) // a hung mount ignores the timeout
 		err := w.look(ctx)
 		w.task.Load().Report(err)
 		switch {
-		case errors.Is(err, store.ErrNotMounted): // usual until the first backup, and so not logged
+		case errors.Is(err, store.ErrNotMounted): // normal before the first backup, so not logged
 			w.readAt = time.Time{}
 		case err != nil && ctx.Err() == nil:
 			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("cannot record the current tables in a backup location")
@@ -136,7 +139,7 @@ func (w *watcher) look(ctx context.Context) (err error) {
 	return err
 }
 
-// record writes the catalog if it has changed. A damaged one is begun anew.
+// record writes the location's catalog if it has changed. A damaged catalog is re-created from scratch.
 func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) {
 	now := w.k.o.Now()
 	if now.Sub(w.readAt) > rereadEvery {
@@ -154,8 +157,8 @@ func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) 
 	return backup.WriteCatalog(ctx, w.at, state.Settings.ClusterID, w.stored)
 }
 
-// update brings the catalog of the place at url up to date, and reports whether it has changed.
-// Unless everything is set, a table enters it only once it is backed up or archived there.
+// update brings the catalog c of the location at url up to date, and reports whether it has changed. Unless
+// everything is set, a table is added only if it is backed up or archived at that location.
 func (k *Scheduler) update(c *plan.Catalog, state *catalog.State, url string, everything bool) bool {
 	same := map[string]bool{"": false}
 	here := func(other string) bool {
@@ -188,15 +191,16 @@ func (k *Scheduler) update(c *plan.Catalog, state *catalog.State, url string, ev
 	return changed
 }
 
-// owner is how this cluster is named in the places that it claims.
+// owner returns the name that identifies this cluster in the backup locations that it claims.
 func (k *Scheduler) owner(state *catalog.State) string {
 	return fmt.Sprintf("%s %x", k.o.Cluster, state.Settings.ClusterID)
 }
 
-// catchUp starts an extra backup of a repeating plan if its last one leaves a table unprotected: a
-// name has gone to another table, or a table archives changes that nothing leads up to.
+// catchUp starts an extra backup for a repeating plan if its last backup leaves a table unprotected. That
+// happens when a table name now refers to a different table, or when a table archives changes for which no
+// base backup exists.
 func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan) error {
-	now, pause := w.k.o.Now(), time.Second // ids count seconds
+	now, pause := w.k.o.Now(), time.Second // backup ids have a resolution of one second
 	if p.Extra {
 		pause = extraPause
 	}
@@ -204,7 +208,7 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 		return nil
 	}
 	last, err := w.k.manifest(ctx, w.at, w.url, p.Last.ID)
-	if errors.Is(err, store.ErrNotExist) { // the plan was moved here, or the backup deleted
+	if errors.Is(err, store.ErrNotExist) { // the plan has moved to this location, or the backup was deleted
 		return nil
 	}
 	if err != nil {
@@ -220,8 +224,8 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	return nil
 }
 
-// mayBeginExtra reports whether p is an idle repeating plan whose last backup has succeeded, and began at least
-// pause ago. After a failure the plan tries again in any case.
+// mayBeginExtra reports whether p is an idle repeating plan whose last backup succeeded and started at least
+// pause ago. A failed backup is retried anyway, so it needs no extra backup.
 func mayBeginExtra(state *catalog.State, p plan.Plan, now time.Time, pause time.Duration) bool {
 	if !release.ExtraBackups.In(state.Settings.ReleaseLevel) || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() {
 		return false
@@ -240,15 +244,16 @@ func (w *watcher) lacks(last *backup.Manifest, p plan.Plan, t *catalog.Table) bo
 	return len(p.Tables) > 0 || archivedHere && last.Numbered(t.Number) == nil
 }
 
-// archiveInUse returns where a table with these settings archives its changes, or "" if it keeps none.
+// archiveInUse returns the URL to which a table with these settings archives its changes, or "" if the table
+// keeps no changes.
 func archiveInUse(envs map[string]string) string {
-	if values, _ := setting.Parse(envs); values.Changes.Keep == 0 { // as the servers read it
+	if values, _ := setting.Parse(envs); values.Changes.Keep == 0 { // parsed the same way as on the replica servers
 		return ""
 	}
 	return envs[setting.ArchiveChanges]
 }
 
-// Place reads the catalogs of the place at url. That of this cluster is brought up to date, so the
+// Place reads the catalogs at the backup location url. This cluster's catalog is updated in memory, so the
 // result does not depend on when it was last written.
 func (k *Scheduler) Place(ctx context.Context, url string) (plan.Place, error) {
 	at, err := k.o.Stores.Open(url)

@@ -18,34 +18,36 @@ import (
 )
 
 const (
-	// retireWithin and collectWithin are the times after which the work is overdue. A collection may have to wait
-	// for a long backup.
+	// retireWithin and collectWithin are the durations after which deleting old backups and collecting garbage
+	// count as overdue. A garbage collection may have to wait for a long backup.
 	retireWithin  = time.Hour
 	collectWithin = 24 * time.Hour
-	// The pause after a failure doubles from retentionPause up to maxRetentionPause, since each attempt reads all
-	// manifests, and backups wait during a collection.
+	// The delay after a failure doubles from retentionPause up to maxRetentionPause, since each attempt reads
+	// all manifests and a garbage collection blocks backups.
 	retentionPause    = 30 * time.Second
 	maxRetentionPause = 15 * time.Minute
-	// oneOffFor is how long a plan that does not repeat is looked after. Its place may be taken away afterwards.
+	// oneOffFor is how long retention keeps running for a plan that does not repeat. After that, the plan's
+	// backup location may be removed.
 	oneOffFor = 2 * collectWithin
 )
 
-// retention enforces the Keep of one plan. It follows the catalog and stores nothing, so a new leader makes up for
-// what the former one has left undone.
+// retention deletes the backups of one plan that exceed its Keep limit. It is driven by the catalog and
+// stores no state, so a new leader completes whatever the previous leader left unfinished.
 type retention struct {
 	k *Scheduler
-	// retired counts the times that old backups may have been deleted. Each calls for a collection.
+	// retired counts the runs that may have deleted old backups. Each increment triggers a garbage collection.
 	retired atomic.Int64
 }
 
-// needsRetention reports whether old backups of p are to be deleted. A plan that replaces another inherits its last
-// result, and deletes nothing before it has made a backup of its own.
+// needsRetention reports whether old backups of p should be deleted. A plan that replaces another inherits
+// its last result, and deletes nothing until it has made a backup of its own.
 func (k *Scheduler) needsRetention(p plan.Plan) bool {
 	current := p.Every > 0 || k.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) < oneOffFor
 	return p.Keep > 0 && !p.Paused && p.Last.Whole != 0 && p.Last.Whole >= p.First && current
 }
 
-// retireBackups deletes the manifests beyond Keep after each successful backup, until ctx ends.
+// retireBackups deletes the manifests that exceed the plan's Keep limit after each successful backup, until
+// ctx is done.
 func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.Task) {
 	lastBackup := func(p plan.Plan) int64 { return p.Last.Whole }
 	r.follow(ctx, name, task, lastBackup, func(p plan.Plan) error {
@@ -59,7 +61,8 @@ func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.
 	})
 }
 
-// collectGarbage deletes what retired backups leave behind, whenever no backup to the place runs, until ctx ends.
+// collectGarbage deletes the files that only deleted backups referenced, until ctx is done. It runs only
+// while no backup to the same location is in progress.
 func (r *retention) collectGarbage(ctx context.Context, name string, task *tasks.Task) {
 	retired := func(plan.Plan) int64 { return r.retired.Load() }
 	r.follow(ctx, name, task, retired, func(p plan.Plan) error {
@@ -77,7 +80,7 @@ func (r *retention) collectGarbage(ctx context.Context, name string, task *tasks
 	})
 }
 
-// follow calls work whenever the result of version has changed, and repeats it until it succeeds.
+// follow calls work whenever the result of version changes, and retries it until it succeeds.
 func (r *retention) follow(
 	ctx context.Context, name string, task *tasks.Task, version func(plan.Plan) int64, work func(plan.Plan) error,
 ) {
@@ -101,7 +104,7 @@ func (r *retention) follow(
 	}
 }
 
-// openOwn opens a place, and fails unless it still belongs to this cluster.
+// openOwn opens a backup location, and fails unless the location still belongs to this cluster.
 func (k *Scheduler) openOwn(ctx context.Context, url string) (store.Store, error) {
 	at, err := k.o.Stores.OpenGuarded(url)
 	if err != nil {
@@ -114,7 +117,7 @@ func (k *Scheduler) openOwn(ctx context.Context, url string) (store.Store, error
 	return at, err
 }
 
-// used returns the backups that tables are being restored from.
+// used returns the ids of the backups from which tables are currently being restored.
 func (k *Scheduler) used() (ids []string) {
 	for _, t := range k.o.Group.State().Tables() {
 		if from := strings.Fields(t.Envs[setting.RestoredFrom]); t.Status == catalog.StatusCreating && len(from) > 1 {

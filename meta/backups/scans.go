@@ -12,18 +12,20 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// Looking for gaps in a long archive takes more time than a command has. So such a scan runs in the
-// background, and commands go on from where it has got to.
+// Scanning a long archive for gaps takes longer than a command's timeout. The scan therefore runs in the
+// background, and later commands resume from its progress.
 
 const (
-	// maxRunningScans bounds the load on the stores. A further scan starts when it is asked for again.
+	// maxRunningScans limits the load on the stores. A scan beyond the limit is not queued; it starts when it
+	// is requested again.
 	maxRunningScans = 4
 	scanTimeout     = time.Hour
-	// gapFor is how long a scan that has found a gap is kept, so that an hourly doctor learns of it too.
+	// gapFor is how long the result of a scan that found a gap is kept, so that a doctor run that happens only
+	// hourly still sees it.
 	gapFor = 24 * time.Hour
 )
 
-// scans are the background scans of this server, by the table of a backup that they start from.
+// scans holds this server's background scans, keyed by the backup and table from which each starts.
 type scans struct {
 	mu      sync.Mutex
 	all     map[saved]*scan
@@ -32,28 +34,28 @@ type scans struct {
 	work    sync.WaitGroup
 }
 
-// scan is one run. Its result is valid once it has ended.
+// A scan is one background search of an archive for gaps. Its result is valid once it has finished.
 type scan struct {
 	untilMS  uint64
-	progress *backup.ScanProgress // passes on to the next run
-	expires  time.Time            // of progress, since pages can be lost later; zero during the first run
+	progress *backup.ScanProgress // reused by the next scan
+	expires  time.Time            // when progress expires, since pages can be lost later; zero during the first scan
 	cancel   context.CancelFunc
 	done     chan struct{}
 
-	// These are guarded by scans.mu.
+	// The following fields are guarded by scans.mu.
 	ended, told bool
 
 	reach plan.Reach
 	err   error
 }
 
-// findLocked returns the latest run, unless it has expired.
+// findLocked removes expired scans and returns the latest scan for key, if any.
 func (s *scans) findLocked(key saved, now time.Time) *scan {
 	maps.DeleteFunc(s.all, func(_ saved, r *scan) bool { return r.ended && now.After(r.expires) })
 	return s.all[key]
 }
 
-// stop ends all scans, and allows no more.
+// stop cancels all scans, waits for them to finish, and prevents new scans from starting.
 func (s *scans) stop() {
 	s.mu.Lock()
 	s.stopped = true
@@ -64,8 +66,9 @@ func (s *scans) stop() {
 	s.work.Wait()
 }
 
-// Reach says how far the archive at url goes on from table t of backup id. It makes a brief scan, which
-// continues a recent one of ScanArchive. Gaps after untilMS, unless that is 0, may go unnoticed.
+// Reach reports how far the archive at url extends after table t of backup id. It runs a brief scan, which
+// resumes from a recent ScanArchive if there is one. If untilMS is not 0, gaps after that time may not be
+// detected.
 func (k *Scheduler) Reach(ctx context.Context, at store.Store, url, id string, t *backup.Table, untilMS uint64) (plan.Reach, error) {
 	o := backup.Scan{UntilMS: untilMS, Brief: true}
 	k.scans.mu.Lock()
@@ -76,8 +79,8 @@ func (k *Scheduler) Reach(ctx context.Context, at store.Store, url, id string, t
 	return t.Scan(ctx, at, o)
 }
 
-// ScanArchive is Reach with a complete scan, for which it waits until ctx ends. The result then has only
-// Unscanned and ScannedPercent, and the scan goes on for a later call.
+// ScanArchive is like Reach, but runs a complete scan and waits for it. If ctx is done first, only Unscanned
+// and ScannedPercent are set in the result, and the scan continues in the background for a later call.
 func (k *Scheduler) ScanArchive(ctx context.Context, at store.Store, url, id string, t *backup.Table, untilMS uint64) (plan.Reach, error) {
 	for {
 		r := k.startScan(at, saved{url, id, t.Number}, t, untilMS)
@@ -98,7 +101,8 @@ func (k *Scheduler) ScanArchive(ctx context.Context, at store.Store, url, id str
 	}
 }
 
-// collect reports whether a run has its result for untilMS. The next call then starts another.
+// collect reports whether the scan r has finished with a result for untilMS. If so, it marks the result as
+// delivered, so that the next request starts a new scan.
 func (s *scans) collect(r *scan, untilMS uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,8 +111,8 @@ func (s *scans) collect(r *scan, untilMS uint64) bool {
 	return ready
 }
 
-// startScan returns the run that is under way, or whose result has not been collected, or else a new one.
-// It returns nil if none can start now.
+// startScan returns the scan for key that is in progress or whose result has not been collected yet.
+// Otherwise it starts a new scan. It returns nil if no scan can be started now.
 func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilMS uint64) *scan {
 	s := &k.scans
 	s.mu.Lock()

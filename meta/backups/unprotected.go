@@ -19,24 +19,27 @@ import (
 )
 
 const (
-	// checkTimeout bounds Unprotected. The shell waits a third of its timeout for one meta server.
+	// checkTimeout is the timeout of Unprotected. It is short because the shell waits only a third of its own
+	// timeout for each meta server.
 	checkTimeout = 2 * time.Second
-	// soundFor is how long an archive counts as sound if there is no time to list it again.
+	// soundFor is how long a verified archive is still assumed to be intact when there is no time to list it
+	// again.
 	soundFor = 5 * time.Minute
-	// recheckAfter is the least time between two listings of a sound archive. It grows no faster.
+	// recheckAfter is the minimum interval between two listings of an intact archive. An archive does not get
+	// new pages more often than this.
 	recheckAfter = 5 * time.Second
-	// maxRemembered bounds the manifests, and the sound archives, that are remembered.
+	// maxRemembered is the maximum number of cached manifests, and of cached archive checks.
 	maxRemembered = 4096
 )
 
-// memory spares reads of the stores.
+// memory caches manifests and archive checks, to avoid repeated reads from the stores.
 type memory struct {
 	mu        sync.Mutex
-	manifests map[saved]*backup.Manifest // without their files
+	manifests map[saved]*backup.Manifest // without their file lists
 	sound     map[saved]time.Time
 }
 
-// saved names a backup, or a table in it.
+// saved identifies a backup, or one table in a backup.
 type saved struct {
 	url, id string
 	table   int64
@@ -50,7 +53,8 @@ func remember[V any](m map[saved]V, k saved, v V) map[saved]V {
 	return m
 }
 
-// manifest returns the manifest of a backup without its lists of files. Do not change it.
+// manifest returns the manifest of a backup without its file lists. The result is cached and must not be
+// modified.
 func (k *Scheduler) manifest(ctx context.Context, at store.Store, url, id string) (*backup.Manifest, error) {
 	k.memory.mu.Lock()
 	m := k.memory.manifests[saved{url: url, id: id}]
@@ -75,8 +79,8 @@ func (k *Scheduler) manifest(ctx context.Context, at store.Store, url, id string
 	return m, nil
 }
 
-// Unprotected lists the tables whose archives have no backup to go on from, and those for which
-// that is not known.
+// Unprotected lists the tables whose archived changes cannot be restored because there is no usable base
+// backup, and the tables for which this could not be determined.
 func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 	state := k.o.Group.State()
 	byPlace := map[string][]*catalog.Table{}
@@ -94,7 +98,7 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 		for _, t := range byPlace[url] {
 			why := cmp.Or(err, problems[t.Number])
 			if why != nil {
-				// The place has answered, but the time has run out.
+				// The store responded, but the check ran out of time.
 				unscanned := errors.Is(why, errUnscanned) || err == nil && errors.Is(why, ctx.Err())
 				if underWay(state, url, t.Name) {
 					why = fmt.Errorf("%w; a backup of the table is in progress", why)
@@ -126,7 +130,8 @@ var (
 	errUnread    = errors.New("the backup location cannot be read")
 )
 
-// unread marks an error of a store that says nothing about its content.
+// unread wraps err in errUnread if it is a failure to access the store, as opposed to damaged or missing
+// data.
 func unread(err error) error {
 	if err == nil || backup.IsDamage(err) {
 		return err
@@ -134,7 +139,8 @@ func unread(err error) error {
 	return fmt.Errorf("%w: %w", errUnread, err)
 }
 
-// ownBackups lists the backups in a place, and fails if this cluster cannot make any there.
+// ownBackups opens a backup location and lists its backups. It fails if this cluster cannot write backups
+// there.
 func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url string) (store.Store, []string, error) {
 	at, err := k.o.Stores.Open(url)
 	if err != nil {
@@ -154,15 +160,16 @@ func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url st
 	return at, ids, unread(err)
 }
 
-// listedPlace is an open place with the ids of its backups.
+// listedPlace is an open backup location together with the ids of its backups.
 type listedPlace struct {
 	at  store.Store
 	url string
 	ids []string
 }
 
-// checkArchives returns what is wrong with the archives of tables, by their numbers. Archives that were sound a few
-// minutes ago get only the time that the others leave, so that repeated calls reach all tables.
+// checkArchives checks the archives of tables and returns the problems, keyed by table number. Archives that
+// were verified within the last few minutes are only checked again if time remains after the others, so that
+// repeated calls eventually cover all tables.
 func (k *Scheduler) checkArchives(ctx context.Context, p listedPlace, tables []*catalog.Table) map[int64]error {
 	problems := map[int64]error{}
 	for _, t := range tables {
@@ -181,7 +188,8 @@ func (k *Scheduler) checkArchives(ctx context.Context, p listedPlace, tables []*
 	return problems
 }
 
-// protects returns nil if the archive of a table goes on from its newest backup, or did so within maxAge.
+// protects returns nil if a table's archive continues without a gap from the table's newest backup, or was
+// found to do so within maxAge.
 func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, maxAge time.Duration) error {
 	for _, id := range slices.Backward(p.ids) {
 		m, err := k.manifest(ctx, p.at, p.url, id)
@@ -195,7 +203,8 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 	return errors.New("no backup at this location contains the table")
 }
 
-// goesOn checks the pages of an archive by their names.
+// goesOn checks that the archive continues without a gap from the backup s, using only the names of the
+// archive's pages. It skips the check if it succeeded within maxAge.
 func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration) error {
 	k.memory.mu.Lock()
 	checked := k.memory.sound[s]
