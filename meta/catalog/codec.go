@@ -71,7 +71,7 @@ func (f *codec) values(pointers ...any) {
 		case *map[string]string:
 			pairs(f, p, 2, plain)
 		default:
-			panic("catalog: a field has a type that the codec does not know")
+			panic("catalog: the codec does not support the type of a field")
 		}
 	}
 }

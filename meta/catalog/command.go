@@ -112,11 +112,12 @@ func Encode(c Command) []byte { return encode([]byte{commandFormat, byte(kindOf(
 // Decode reads what Encode wrote. Any other bytes give ErrMalformed.
 func Decode(b []byte) (Command, error) {
 	if len(b) < 2 || b[0] < commandFormat {
-		return nil, fmt.Errorf("%w: not a command of the catalog", ErrMalformed)
+		return nil, fmt.Errorf("%w: not a catalog command", ErrMalformed)
 	}
 	c := newCommand(kind(b[1]))
 	if b[0] > commandFormat || c == nil {
-		return nil, fmt.Errorf("%w: command of format %d and kind %d, this build knows format %d: start it with the newer release",
+		return nil, fmt.Errorf("%w: command has format %d and kind %d, but this build only supports format %d: start "+
+			"the server with the newer release",
 			ErrMalformed, b[0], b[1], commandFormat)
 	}
 	if err := decode(b[2:], c.fields); err != nil {

@@ -56,11 +56,12 @@ func (c *UpdateEnvs) apply(s *State) Result {
 // then discards the copy.
 func (c *UpdateEnvs) change(t *Table) Result {
 	if len(c.Were) > 0 && len(c.Were) != len(c.Keys) {
-		return refuse(fault.Invalid, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
+		return refuse(fault.Invalid, "mismatched counts: %d keys, %d values and %d expected old values", len(c.Keys),
+			len(c.Values), len(c.Were))
 	}
 	for i, was := range c.Were {
 		if t.Envs[c.Keys[i]] != was {
-			return refuse(fault.SettingChanged, "somebody else has changed %s", c.Keys[i])
+			return refuse(fault.SettingChanged, "the setting %s was changed concurrently", c.Keys[i])
 		}
 	}
 	switch c.Op {
@@ -71,12 +72,13 @@ func (c *UpdateEnvs) change(t *Table) Result {
 	case EnvClear:
 		return Result{Keys: removeEnvs(t.Envs, func(k string) bool { return UnderPrefix(k, c.Prefix) })}
 	}
-	return refuse(fault.Invalid, "unknown operation %d on envs", c.Op)
+	return refuse(fault.Invalid, "unknown operation %d on table settings", c.Op)
 }
 
 func (c *UpdateEnvs) set(t *Table) Result {
 	if len(c.Keys) == 0 || len(c.Keys) != len(c.Values) {
-		return refuse(fault.Invalid, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
+		return refuse(fault.Invalid, "mismatched counts: %d keys, %d values and %d expected old values", len(c.Keys),
+			len(c.Values), len(c.Were))
 	}
 	for i, k := range c.Keys {
 		t.Envs[k] = c.Values[i]
@@ -87,11 +89,12 @@ func (c *UpdateEnvs) set(t *Table) Result {
 // checkEnvs enforces the limits on the number and size of a table's settings.
 func checkEnvs(envs map[string]string) Result {
 	if len(envs) > MaxEnvs {
-		return refuse(fault.Invalid, "a table has at most %d envs", MaxEnvs)
+		return refuse(fault.Invalid, "a table can have at most %d settings", MaxEnvs)
 	}
 	for _, k := range slices.Sorted(maps.Keys(envs)) {
 		if k == "" || len(k) > MaxEnvKeyLen || len(envs[k]) > MaxEnvValueLen {
-			return refuse(fault.Invalid, "an env has a key of 1 to %d bytes and a value of at most %d", MaxEnvKeyLen, MaxEnvValueLen)
+			return refuse(fault.Invalid, "a setting's key must have 1 to %d bytes, and its value at most %d bytes",
+				MaxEnvKeyLen, MaxEnvValueLen)
 		}
 	}
 	return Result{}

@@ -30,7 +30,7 @@ func (c *WithEvents) fields(f *codec) {
 	if !f.decoding {
 		f.out = append(f.out, byte(kindOf(c.Command)))
 	} else if c.Command = newCommand(kind(f.in.Byte())); c.Command == nil || kindOf(c.Command) == kindOf(c) {
-		f.in.Fail("kind of the command with events")
+		f.in.Fail("invalid kind of the command wrapped with events")
 		return
 	}
 	c.Command.fields(f)

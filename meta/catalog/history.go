@@ -39,7 +39,7 @@ func NewEra() *BeginEra { return &BeginEra{Number: DrawNumber(), ClusterID: Draw
 func (c *BeginEra) fields(f *codec) { f.values(&c.Number, &c.ClusterID) }
 func (c *BeginEra) apply(s *State) Result {
 	if c.Number <= 0 || c.ClusterID <= 0 {
-		return refuse(fault.Invalid, "an era needs random numbers above 0")
+		return refuse(fault.Invalid, "an era requires a positive random number and cluster id")
 	}
 	if s.Settings.ClusterID == 0 {
 		s.Settings.ClusterID = c.ClusterID

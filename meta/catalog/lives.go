@@ -41,7 +41,7 @@ func (c *NotePositions) fields(f *codec) {
 
 func (c *NotePositions) apply(s *State) Result {
 	if len(c.Positions) > MaxNodes {
-		return refuse(fault.Invalid, "more than %d nodes at once", MaxNodes)
+		return refuse(fault.Invalid, "more than %d nodes in one command", MaxNodes)
 	}
 	var all []*Node
 	// Map order does not matter here: the nodes are independent, and setNodes sorts them.

@@ -73,13 +73,13 @@ func (c *RecordMeta) apply(s *State) Result {
 	old, known := s.metas[c.ReplicaID]
 	switch {
 	case c.ReplicaID == 0 || c.NodeID <= 0 || len(c.Address) > MaxAddressLen:
-		return refuse(fault.Invalid, "a meta server has a replica id, a node id and an address")
+		return refuse(fault.Invalid, "a meta server requires a replica id, a node id and an address")
 	case known && old.NodeID != 0 && (old.NodeID != c.NodeID || old.Address != ""):
-		return refuse(fault.WrongState, "place %d of the metas belongs to node %x", c.ReplicaID, old.NodeID)
+		return refuse(fault.WrongState, "replica id %d of the meta group belongs to node %x", c.ReplicaID, old.NodeID)
 	case !known && len(s.LiveMetas()) >= MaxMetas:
-		return refuse(fault.LimitExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
+		return refuse(fault.LimitExceeded, "the limit of %d meta servers has been reached", MaxMetas)
 	case !known && c.ReplicaID > maxMetaID:
-		return refuse(fault.Invalid, "replica id %d of a meta server", c.ReplicaID)
+		return refuse(fault.Invalid, "invalid replica id %d for a meta server", c.ReplicaID)
 	}
 	s.editMeta(c.ReplicaID, Meta{NodeID: c.NodeID, Address: c.Address, State: old.State})
 	return Result{}
@@ -100,19 +100,20 @@ func (c *AddMeta) apply(s *State) Result {
 		m := s.metas[id]
 		next = max(next, id+1)
 		if m.State == MetaLeaving && m.Address == c.Address {
-			return refuse(fault.WrongState, "%s is a meta server already (%s); wait until meta.list shows it removed, then add it again", c.Address, m.State)
+			return refuse(fault.WrongState,
+				"%s is already a meta server (%s); wait until meta.list shows it as removed, then add it again", c.Address, m.State)
 		}
 		if m.State != MetaRemoved && m.Address == c.Address {
-			return refuse(fault.WrongState, "%s is a meta server already (%s)", c.Address, m.State)
+			return refuse(fault.WrongState, "%s is already a meta server (%s)", c.Address, m.State)
 		}
 	}
 	switch {
 	case c.Address == "" || len(c.Address) > MaxAddressLen || next > maxMetaID:
 		return refuse(fault.Invalid, "not an address: %q", c.Address)
 	case len(s.metas) == 0 || s.MetaChanging():
-		return refuse(fault.WrongState, "the metas are changing already")
+		return refuse(fault.WrongState, "another membership change of the meta group is in progress")
 	case len(s.LiveMetas()) >= MaxMetas:
-		return refuse(fault.LimitExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
+		return refuse(fault.LimitExceeded, "the limit of %d meta servers has been reached", MaxMetas)
 	}
 	s.editMeta(next, Meta{Address: c.Address, State: MetaJoining})
 	return Result{Value: int64(next)}
@@ -144,7 +145,7 @@ func (c *SetMeta) apply(s *State) Result {
 		}
 	}
 	if !legal || voters == 0 {
-		return refuse(fault.WrongState, "meta server %d cannot go from %s to %s now", c.ReplicaID, from, c.State)
+		return refuse(fault.WrongState, "meta server %d cannot change from %s to %s now", c.ReplicaID, from, c.State)
 	}
 	return Result{}
 }

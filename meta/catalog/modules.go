@@ -25,7 +25,7 @@ func (c *PutModule) fields(f *codec) { f.values(&c.File, &c.Source, &c.IfAbsent)
 
 func (c *PutModule) apply(s *State) Result {
 	if !validText(c.File) {
-		return refuse(fault.Invalid, "%q is no name for a module", c.File)
+		return refuse(fault.Invalid, "%q is not a valid module name", c.File)
 	}
 	if old := s.modules[c.File]; old == c.Source || old != "" && c.IfAbsent {
 		return Result{}
@@ -39,7 +39,8 @@ func (c *PutModule) apply(s *State) Result {
 		size += len(source)
 	}
 	if len(s.modules) > maxModules || size > maxModulesBytes {
-		return refuse(fault.LimitExceeded, "a cluster has at most %d modules of %d bytes together: remove one", maxModules, maxModulesBytes)
+		return refuse(fault.LimitExceeded,
+			"a cluster can have at most %d modules with a total of %d bytes: remove a module first", maxModules, maxModulesBytes)
 	}
 	s.changedForAll()
 	return Result{}

@@ -60,17 +60,20 @@ func (c *RegisterNode) check(s *State) Result {
 	case n.ID == 0 || n.RPCAddress == "" || tooLong(&n):
 		return refuse(fault.Invalid, "a node needs an id and addresses of at most %d bytes", MaxAddressLen)
 	case old != nil && old.Position.Life != c.Former:
-		return refuse(fault.WrongState, "node %x has begun another life meanwhile", n.ID)
+		return refuse(fault.WrongState, "node %x has restarted in the meantime", n.ID)
 	case old != nil && old.Cert != "" && old.Cert != n.Cert:
-		return refuse(fault.Denied, "node %x has the certificate of %q, not of %q", n.ID, old.Cert, n.Cert)
+		return refuse(fault.Denied, "node %x is registered with the certificate of %q, not %q", n.ID, old.Cert, n.Cert)
 	case n.ReleaseLevel < s.Settings.ReleaseLevel:
-		return refuse(fault.Inconsistent, "the cluster is at release level %d, and version %s knows only %d: start it with the newer release",
+		return refuse(fault.Inconsistent,
+			"the cluster is at release level %d, but version %s only supports level %d: start the server with the newer release",
 			s.Settings.ReleaseLevel, n.Version, n.ReleaseLevel)
 	case old == nil && len(s.nodes) >= MaxNodes:
-		return refuse(fault.LimitExceeded, "%d nodes are known: that is the limit", len(s.nodes))
+		return refuse(fault.LimitExceeded, "the limit of %d nodes has been reached", len(s.nodes))
 	}
 	if holder := s.certHolder(&n); old == nil && holder != nil {
-		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`; only if the other is gone for good, `node forget` that", n.Cert, holder.RPCAddress)
+		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: issue this server its own "+
+			"with `arion cert node`, or run `node forget` for the other server if it is permanently gone", n.Cert,
+			holder.RPCAddress)
 	}
 	return Result{}
 }
@@ -146,7 +149,7 @@ func (c *SetNodeState) apply(s *State) Result {
 	case n == nil:
 		return refuse(fault.NotFound, "no node %x", c.NodeID)
 	case n.State == NodeReplaced:
-		return refuse(fault.WrongState, "node %x is gone: another one has its address", c.NodeID)
+		return refuse(fault.WrongState, "node %x has been replaced by another node at the same address", c.NodeID)
 	case c.State != NodeActive && c.State != NodeDraining && c.State != NodeRelieved:
 		return refuse(fault.Invalid, "unknown state %d", c.State)
 	}
@@ -199,7 +202,7 @@ type SetOption struct {
 func (c *SetOption) fields(f *codec) { f.values(&c.Name, &c.Value) }
 func (c *SetOption) apply(s *State) Result {
 	if !validText(c.Name) {
-		return refuse(fault.Invalid, "not the name of a setting: %q", c.Name)
+		return refuse(fault.Invalid, "not a valid setting name: %q", c.Name)
 	}
 	options := maps.Clone(s.Settings.Options)
 	options[c.Name] = c.Value
@@ -207,7 +210,7 @@ func (c *SetOption) apply(s *State) Result {
 		delete(options, c.Name)
 	}
 	if len(options) > MaxOptions {
-		return refuse(fault.Invalid, "at most %d settings differ from their defaults", MaxOptions)
+		return refuse(fault.Invalid, "at most %d settings can differ from their defaults", MaxOptions)
 	}
 	s.Settings.Options = options
 	return Result{}
@@ -230,7 +233,7 @@ func (c *ConfirmLeaders) fields(f *codec) {
 
 func (c *ConfirmLeaders) apply(s *State) Result {
 	if len(c.Events) > maxLeaderEvents {
-		return refuse(fault.Invalid, "more than %d leaders at once", maxLeaderEvents)
+		return refuse(fault.Invalid, "more than %d leaders in one command", maxLeaderEvents)
 	}
 	edited := map[int32]*Table{} // a table is copied once per command, however many of its shards moved
 	var taken int64

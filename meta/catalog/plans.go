@@ -25,11 +25,11 @@ func (c *ChangePlan) fields(f *codec) { f.values(&c.Name, &c.Was, &c.Now) }
 func (c *ChangePlan) apply(s *State) Result {
 	switch {
 	case !validText(c.Name):
-		return refuse(fault.Invalid, "%q is no name for a plan", c.Name)
+		return refuse(fault.Invalid, "%q is not a valid plan name", c.Name)
 	case s.plans[c.Name] != c.Was:
-		return refuse(fault.TryAgain, "plan %q has changed meanwhile", c.Name)
+		return refuse(fault.TryAgain, "plan %q was changed concurrently", c.Name)
 	case len(c.Now) > maxPlanLen || c.Was == "" && len(s.plans) >= maxPlans:
-		return refuse(fault.LimitExceeded, "there are %d plans, or this one is too long", len(s.plans))
+		return refuse(fault.LimitExceeded, "there are too many plans (%d), or this plan is too long", len(s.plans))
 	}
 	s.plans = maps.Clone(s.plans)
 	if c.Now == "" {

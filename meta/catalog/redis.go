@@ -23,7 +23,8 @@ func (s *State) redisRival(envs map[string]string, self int32) *Table {
 // checkRedisDatabase refuses a database number that another table has.
 func (s *State) checkRedisDatabase(envs map[string]string, self int32) Result {
 	if other := s.redisRival(envs, self); other != nil {
-		r := refuse(fault.Invalid, "%s %s belongs to the table %q: choose another number, or delete the setting there",
+		r := refuse(fault.Invalid,
+			"%s %s belongs to the table %q: choose another number, or delete the setting from that table",
 			setting.RedisDatabase, envs[setting.RedisDatabase], other.Name)
 		r.Rival = other.Name
 		return r

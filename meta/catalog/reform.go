@@ -29,7 +29,7 @@ func (c *ReformShard) apply(s *State) Result {
 		return refuse(fault.NotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.ReplicaID)
 	}
 	if !validNumber(c.Number) {
-		return refuse(fault.Invalid, "a new group needs a random number")
+		return refuse(fault.Invalid, "a new raft group requires a random number")
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]

@@ -22,16 +22,17 @@ func (c *ReformMetas) fields(f *codec) { f.values(&c.Catalog, &c.ReplicaID, &c.N
 func (c *ReformMetas) apply(s *State) Result {
 	old, err := Restore([]byte(c.Catalog))
 	if err != nil {
-		return refuse(fault.Invalid, "the catalog to begin with: %v", err)
+		return refuse(fault.Invalid, "invalid initial catalog: %v", err)
 	}
 	_, taken := old.metas[c.ReplicaID]
 	switch {
 	case len(s.metas) > 0 || len(s.nodes) > 0 || len(s.tables) > 0:
-		return refuse(fault.WrongState, "a catalog that is in use is not replaced")
+		return refuse(fault.WrongState, "cannot replace a catalog that is in use")
 	case len(s.history) == 0:
-		return refuse(fault.WrongState, "the new group has not begun an era")
+		return refuse(fault.WrongState, "the new meta group has not started an era yet")
 	case taken || c.ReplicaID == 0 || c.ReplicaID > maxMetaID || c.NodeID <= 0 || c.Address == "" || len(c.Address) > MaxAddressLen:
-		return refuse(fault.Invalid, "replica id %d at %q on node %d cannot be the survivor", c.ReplicaID, c.Address, c.NodeID)
+		return refuse(fault.Invalid, "replica id %d at %q on node %d is not valid for the surviving meta server",
+			c.ReplicaID, c.Address, c.NodeID)
 	}
 	base := old.Index + reformGap
 	index, eras := s.Index+base, s.history
@@ -63,9 +64,9 @@ func (c *ReplaceCatalog) apply(s *State) Result {
 	next, err := Restore([]byte(c.Catalog))
 	switch {
 	case err != nil:
-		return refuse(fault.Invalid, "the catalog to go on with: %v", err)
+		return refuse(fault.Invalid, "invalid replacement catalog: %v", err)
 	case c.Index != s.before.Index:
-		return refuse(fault.CatalogChanged, "the catalog has changed meanwhile")
+		return refuse(fault.CatalogChanged, "the catalog was changed concurrently")
 	}
 	raise := max(s.Index, next.Index+1) - s.Index // above what nodes have seen
 	index, base := s.Index+raise, s.base+raise

@@ -9,11 +9,12 @@ type RaiseRelease struct{ Level int32 }
 func (c *RaiseRelease) fields(f *codec) { f.values(&c.Level) }
 func (c *RaiseRelease) apply(s *State) Result {
 	if c.Level <= s.Settings.ReleaseLevel {
-		return refuse(fault.WrongState, "the release level is %d, and only rises", s.Settings.ReleaseLevel)
+		return refuse(fault.WrongState, "the release level is %d and can only be raised", s.Settings.ReleaseLevel)
 	}
 	for _, n := range s.Nodes() {
 		if n.State != NodeReplaced && n.ReleaseLevel < c.Level {
-			return refuse(fault.WrongState, "node %s runs %s, which knows release level %d: upgrade it first", n.RPCAddress, n.Version, n.ReleaseLevel)
+			return refuse(fault.WrongState, "node %s runs %s, which only supports release level %d: upgrade it first",
+				n.RPCAddress, n.Version, n.ReleaseLevel)
 		}
 	}
 	s.Settings.ReleaseLevel = c.Level

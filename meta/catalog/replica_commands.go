@@ -28,21 +28,21 @@ func (c *AddReplica) apply(s *State) Result {
 		return refuse(fault.NotFound, "no such shard or node")
 	}
 	if len(p.Initial) == 0 {
-		return refuse(fault.WrongState, "shard %d.%d has not begun yet", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d has not started yet", c.TableID, c.Shard)
 	}
 	if _, taken := p.On(c.NodeID); taken || node.State != NodeActive {
-		return refuse(fault.WrongState, "the node has a replica of the shard already or takes none")
+		return refuse(fault.WrongState, "the node already has a replica of the shard, or does not accept new replicas")
 	}
 	if _, there := p.Find(c.Replaces); c.Replaces != 0 && !there {
 		return refuse(fault.NotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.Replaces)
 	}
 	if p.Cut() {
-		return refuse(fault.WrongState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d is splitting: try again after the split", c.TableID, c.Shard)
 	}
 	// A shard may exceed MaxReplicas by one, because a replacement is added before the old replica
 	// leaves.
 	if len(p.Replicas) > MaxReplicas || p.Changing() {
-		return refuse(fault.WrongState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "the membership of shard %d.%d is already changing", c.TableID, c.Shard)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]
@@ -85,11 +85,11 @@ func (c *RetireReplica) apply(s *State) Result {
 		return r
 	}
 	if p.Cut() {
-		return refuse(fault.WrongState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d is splitting: try again after the split", c.TableID, c.Shard)
 	}
 	for i, o := range p.Replicas {
 		if i != at && !o.Settled() {
-			return refuse(fault.WrongState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
+			return refuse(fault.WrongState, "the membership of shard %d.%d is already changing", c.TableID, c.Shard)
 		}
 	}
 	p.Replicas[at].Leaving = true
@@ -209,11 +209,11 @@ func (c *SetReplicaCount) apply(s *State) Result {
 	case c.Count < 1 || c.Count > MaxReplicas:
 		return refuse(fault.Invalid, "replica count %d is not in 1..%d", c.Count, MaxReplicas)
 	case t.Envs[CountEnv] != "":
-		return refuse(fault.Disabled, "the replica count of %q is being changed already (%s)", c.Name, t.Envs[CountEnv])
+		return refuse(fault.Disabled, "the replica count of %q is already being changed (%s)", c.Name, t.Envs[CountEnv])
 	}
 	old := int64(t.ReplicaCount)
 	if t.ReplicaCount == c.Count {
-		return Result{TableID: t.ID, Value: old, Hint: "the replica count is that already: nothing to do"}
+		return Result{TableID: t.ID, Value: old, Hint: "the table already has this replica count: nothing to do"}
 	}
 	t = s.editTable(t.ID)
 	t.ReplicaCount = c.Count
@@ -230,7 +230,7 @@ func (c *ReplicaCountDone) fields(f *codec) { f.values(&c.TableID) }
 func (c *ReplicaCountDone) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || t.Envs[CountEnv] == "" {
-		return refuse(fault.WrongState, "no change of the replica count of table %d is under way", c.TableID)
+		return refuse(fault.WrongState, "table %d has no replica count change in progress", c.TableID)
 	}
 	t = s.editTable(t.ID)
 	delete(t.Envs, CountEnv)

@@ -26,7 +26,8 @@ func (c *SkipEntry) apply(s *State) Result {
 	case slices.Contains(p.Skip, c.Index):
 		return Result{TableID: c.TableID}
 	case len(p.Skip) >= maxSkips:
-		return refuse(fault.WrongState, "shard %d.%d passes over %d entries already", c.TableID, c.Shard, maxSkips)
+		return refuse(fault.WrongState, "shard %d.%d already skips %d log entries, which is the limit", c.TableID, c.Shard,
+			maxSkips)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]

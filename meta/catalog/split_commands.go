@@ -66,11 +66,12 @@ func (c *DoublePartitions) apply(s *State) Result {
 	case t.Status != StatusAvailable:
 		return refuse(fault.TableDropped, "table %q is not available", c.Name)
 	case t.Envs[setting.ModelName] != "" && t.Envs[setting.ModelName] != "records":
-		return refuse(fault.Invalid, "table %q keeps its %d partitions: they are what clients of its model know", c.Name, t.PartitionCount)
+		return refuse(fault.Invalid,
+			"table %q must keep its %d partitions, because clients of its model rely on that count", c.Name, t.PartitionCount)
 	case c.Count != 2*t.PartitionCount:
 		return refuse(fault.Invalid, "the new partition count must be twice the old one: %d", 2*t.PartitionCount)
 	case c.Count > MaxPartitions:
-		return refuse(fault.Invalid, "a table has at most %d partitions", MaxPartitions)
+		return refuse(fault.Invalid, "a table can have at most %d partitions", MaxPartitions)
 	}
 	t = s.editTable(t.ID)
 	t.PartitionCount = c.Count
@@ -104,9 +105,9 @@ func (c *SplitShard) apply(s *State) Result {
 	case t.Status != StatusAvailable:
 		return refuse(fault.TableDropped, "table %q is not available", t.Name)
 	case p.SplitAt != 0 || t.Unborn(c.Shard):
-		return refuse(fault.Busy, "shard %d.%d is splitting already", t.ID, c.Shard)
+		return refuse(fault.Busy, "shard %d.%d is already splitting", t.ID, c.Shard)
 	case len(t.Shards)+t.pendingChildren() >= MaxShards:
-		return refuse(fault.LimitExceeded, "table %q has had %d shards: that is the limit", t.Name, MaxShards)
+		return refuse(fault.LimitExceeded, "table %q has reached the limit of %d shards", t.Name, MaxShards)
 	}
 	at, width := uint32(c.At), key.SlotCount/uint32(t.PartitionCount)
 	if at == 0 {
@@ -114,9 +115,13 @@ func (c *SplitShard) apply(s *State) Result {
 	}
 	switch {
 	case p.Slots.To-p.Slots.From <= width:
-		return refuse(fault.Invalid, "shard %d.%d holds one partition, which lies in one shard always: give table %q more partitions first", t.ID, c.Shard, t.Name)
+		return refuse(fault.Invalid,
+			"shard %d.%d holds only one partition, and a partition cannot span shards: give table %q more partitions first",
+			t.ID, c.Shard, t.Name)
 	case at <= p.Slots.From || at >= p.Slots.To || at%width != 0:
-		return refuse(fault.Invalid, "shard %d.%d cannot be split at slot %04x: it has %v, and each partition %d slots", t.ID, c.Shard, at, p.Slots, width)
+		return refuse(fault.Invalid,
+			"shard %d.%d cannot be split at slot %04x: it covers %v, and each partition has %d slots", t.ID, c.Shard, at,
+			p.Slots, width)
 	}
 	t = s.editTable(t.ID)
 	t.Shards[c.Shard].SplitAt = at
@@ -194,19 +199,21 @@ func (c *SpawnChild) apply(s *State) Result {
 		return r
 	}
 	if len(t.Shards) >= MaxShards {
-		return refuse(fault.LimitExceeded, "table %q has had %d shards: that is the limit", t.Name, len(t.Shards))
+		return refuse(fault.LimitExceeded, "table %q has reached the limit of %d shards", t.Name, len(t.Shards))
 	}
 	parent := &t.Shards[c.Shard]
 	var nodes []int64
 	for i, id := range c.Replicas {
 		rep, ok := parent.Find(id)
 		if !ok || !rep.Settled() || slices.Contains(c.Replicas[:i], id) {
-			return refuse(fault.WrongState, "replica %d of %d.%d cannot have a child", id, t.ID, c.Shard)
+			return refuse(fault.WrongState, "replica %d of %d.%d cannot be the base for a replica of the child shard", id,
+				t.ID, c.Shard)
 		}
 		nodes = append(nodes, rep.NodeID)
 	}
 	if voters := parent.voters(); 2*len(nodes) <= voters {
-		return refuse(fault.NoMajority, "%d bases of %d replicas are no majority", len(nodes), voters)
+		return refuse(fault.NoMajority, "only %d of %d replicas have a base for the child shard, which is not a majority",
+			len(nodes), voters)
 	}
 	t = s.editTable(t.ID)
 	parent = &t.Shards[c.Shard]
@@ -254,7 +261,8 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 	case p == nil || p.SplitAt == 0:
 		return nil, refuse(fault.WrongState, "shard %d.%d is not splitting", tableID, shard)
 	case p.Cut():
-		return nil, refuse(fault.SplitDecided, "shard %d.%d has split or is about to: there is no way back", tableID, shard)
+		return nil, refuse(fault.SplitDecided,
+			"shard %d.%d has split or is about to, so the split can no longer be cancelled", tableID, shard)
 	}
 	return s.Table(tableID), Result{}
 }
@@ -264,7 +272,7 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 func (s *State) childless(tableID, shard, attempt int32) (*Table, Result) {
 	p := s.Shard(tableID, shard)
 	if p == nil || !p.Cut() || p.Attempt != attempt || p.Child != 0 {
-		return nil, refuse(fault.WrongState, "shard %d.%d is not at this point of a split", tableID, shard)
+		return nil, refuse(fault.WrongState, "shard %d.%d is not at this stage of a split", tableID, shard)
 	}
 	return s.Table(tableID), Result{}
 }

@@ -43,7 +43,8 @@ func (c *SwapTables) Check(s *State) Result {
 		case t.Status != StatusAvailable:
 			return refuse(fault.TableCreating, "table %q is still being created, restored or recalled", name)
 		case t.ID != c.IDs[i] || i == 0 && t.Route().ID != c.Route:
-			return refuse(fault.WrongState, "table %q has been replaced, swapped or doubled since this swap was planned", name)
+			return refuse(fault.WrongState,
+				"table %q has been replaced or swapped, or its partitions have been doubled, since this swap was planned", name)
 		}
 	}
 	return Result{}

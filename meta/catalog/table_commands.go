@@ -116,7 +116,7 @@ func newShard(group int64, slots key.Slots, nodes []int64) Shard {
 func (c *CreateTable) Check(s *State) Result {
 	switch {
 	case s.Settings.Level <= LevelFreezed:
-		return refuse(fault.Frozen, "the meta level is %s: no table can be created", s.Settings.Level)
+		return refuse(fault.Frozen, "cannot create tables while the meta level is %s", s.Settings.Level)
 	case !validText(c.Name):
 		return refuseName(c.Name)
 	case c.PartitionCount < 1 || c.PartitionCount > MaxPartitions || c.PartitionCount&(c.PartitionCount-1) != 0:
@@ -131,7 +131,8 @@ func (c *CreateTable) Check(s *State) Result {
 		return c.onExisting(t)
 	}
 	if len(s.tables) >= MaxTables || s.Settings.NextTableID < 1 {
-		return refuse(fault.LimitExceeded, "the cluster holds %d tables, dropped ones included: that is the limit", len(s.tables))
+		return refuse(fault.LimitExceeded, "the cluster has reached the limit of %d tables, including dropped tables",
+			len(s.tables))
 	}
 	if c.Envs[setting.RestoredFrom] == "" { // a restored table does without the number
 		return s.checkRedisDatabase(c.Envs, 0)
@@ -166,10 +167,12 @@ func (c *CreateTable) describes(t *Table) bool {
 // checkPlacement guards the invariant that no two replicas of a shard share a node, and that nodes exist.
 func (c *CreateTable) checkPlacement(s *State) Result {
 	if !validNumber(c.Number) {
-		return refuse(fault.Invalid, "a table needs a random number")
+		return refuse(fault.Invalid, "a new table requires a random number")
 	}
 	if n := len(c.Placement); n < 1 || n > MaxShards || !c.wholePartitions() {
-		return refuse(fault.Invalid, "%d shards for %d partitions: it takes a power of two of them, and no more than partitions", n, c.PartitionCount)
+		return refuse(fault.Invalid,
+			"cannot create %d shards for %d partitions: the shard count must be a power of two and at most the partition "+
+				"count", n, c.PartitionCount)
 	}
 	for i, nodes := range c.Placement {
 		if len(nodes) != int(c.ReplicaCount) {
@@ -190,7 +193,8 @@ func refuseName(name string) Result {
 	if len(name) > shown {
 		name = name[:shown] + "…"
 	}
-	return refuse(fault.Invalid, "%q is no name for a table: it takes 1 to %d bytes of text without control characters",
+	return refuse(fault.Invalid,
+		"%q is not a valid table name: it must be 1 to %d bytes of text without control characters",
 		name, MaxNameLen)
 }
 
@@ -208,7 +212,7 @@ func (c *TableReady) fields(f *codec) { f.values(&c.TableID) }
 func (c *TableReady) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || (t.Status != StatusCreating && t.Status != StatusRecalling) {
-		return refuse(fault.WrongState, "table %d is not being made ready", c.TableID)
+		return refuse(fault.WrongState, "table %d is not being created or recalled", c.TableID)
 	}
 	t = s.editTable(t.ID)
 	t.Revive()
