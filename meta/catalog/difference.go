@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// Difference is a table before and after a command. Before is nil for a new table.
+// Difference holds a table's state before and after a command. Before is nil for a new table.
 type Difference struct{ Before, After *Table }
 
-// Differences returns the tables that have been created or edited in s since the state before.
+// Differences returns the tables that were created or modified between the state before and s.
 func (s *State) Differences(before *State) (all []Difference) {
 	for _, t := range s.tables {
-		if old := before.Table(t.ID); old != t { // states share the tables that no command has touched
+		if old := before.Table(t.ID); old != t { // unmodified tables are shared between states
 			all = append(all, Difference{old, t})
 		}
 	}
 	return all
 }
 
-// FormerSettings returns the settings of Before, which a new table lacks.
+// FormerSettings returns the table's settings before the command, or nil for a new table.
 func (d Difference) FormerSettings() map[string]string {
 	if d.Before == nil {
 		return nil
@@ -26,7 +26,7 @@ func (d Difference) FormerSettings() map[string]string {
 	return d.Before.Envs
 }
 
-// Settings returns the sorted names of the settings that are set, changed or deleted.
+// Settings returns the sorted names of the settings that were added, changed or deleted.
 func (d Difference) Settings() []string {
 	before, after := d.FormerSettings(), d.After.Envs
 	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))

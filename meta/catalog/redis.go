@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// redisRival returns the live table other than self that has the database number of envs, or nil.
+// redisRival returns the live table, other than self, that uses the Redis database number given in envs. It
+// returns nil if there is none.
 func (s *State) redisRival(envs map[string]string, self int32) *Table {
 	number := envs[setting.RedisDatabase]
 	if number == "" || !release.RedisDatabases.In(s.Settings.ReleaseLevel) {
@@ -20,7 +21,7 @@ func (s *State) redisRival(envs map[string]string, self int32) *Table {
 	return nil
 }
 
-// checkRedisDatabase refuses a database number that another table has.
+// checkRedisDatabase rejects a Redis database number that another table already uses.
 func (s *State) checkRedisDatabase(envs map[string]string, self int32) Result {
 	if other := s.redisRival(envs, self); other != nil {
 		r := refuse(fault.Invalid,
@@ -32,8 +33,8 @@ func (s *State) checkRedisDatabase(envs map[string]string, self int32) Result {
 	return Result{}
 }
 
-// yieldRedisDatabase takes the number from a table that comes back, if another has it by now. t must
-// be a private copy.
+// yieldRedisDatabase removes the Redis database number from a recalled or restored table if another table now
+// uses that number. t must be a private copy.
 func (s *State) yieldRedisDatabase(t *Table) {
 	if s.redisRival(t.Envs, t.ID) != nil {
 		delete(t.Envs, setting.RedisDatabase)

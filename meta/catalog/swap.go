@@ -7,14 +7,16 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// SwapTables exchanges the names of two tables, and retires the ids by which clients have known them.
-// It says which tables it expects under the names, so applying it again changes nothing.
+// SwapTables exchanges the names of two tables, and invalidates the ids that clients have used for them. The
+// command records which table it expects under each name, so applying it a second time changes nothing.
 type SwapTables struct {
 	Names [2]string
-	IDs   [2]int32 // of the tables that have the names before the swap
-	// Route is the latest route id of the first table. It stops a late retry after a swap back.
+	IDs   [2]int32 // ids of the tables that have these names before the swap
+	// Route is the latest route id of the first table. It prevents a delayed retry from being applied after the
+	// tables have been swapped back.
 	Route int32
-	// Settings are exchanged with the names. The proposer lists them, since builds know different ones.
+	// Settings lists the settings that stay with the names instead of the data. The proposer supplies the list,
+	// because different builds support different settings.
 	Settings []string
 }
 
@@ -25,13 +27,14 @@ func (c *SwapTables) fields(f *codec) {
 	f.values(&c.Names[0], &c.Names[1], &c.IDs[0], &c.IDs[1], &c.Route, &c.Settings)
 }
 
-// Done reports whether each table has the other's name already.
+// Done reports whether the swap has already been applied.
 func (c *SwapTables) Done(s *State) bool {
 	a, b := s.TableNamed(c.Names[0]), s.TableNamed(c.Names[1])
 	return a != nil && b != nil && a != b && a.ID == c.IDs[1] && b.ID == c.IDs[0]
 }
 
-// Check returns why the catalog would refuse a swap that is not Done, without changing s.
+// Check returns the result with which the catalog would reject the swap, if any, without changing s. The swap
+// must not be Done.
 func (c *SwapTables) Check(s *State) Result {
 	if c.Names[0] == c.Names[1] {
 		return refuse(fault.Invalid, "table %q cannot be swapped with itself", c.Names[0])
@@ -76,8 +79,8 @@ func (c *SwapTables) apply(s *State) Result {
 	return Result{}
 }
 
-// retireRoutes gives t, a private copy, a new route in place of all that clients know. The route with the
-// table's own id stays for the servers.
+// retireRoutes replaces all routes of t that clients may have cached with one new route. The route with the
+// table's original id is kept for use by the servers. t must be a private copy.
 func (s *State) retireRoutes(t *Table) {
 	id := s.Settings.NextTableID
 	if t.Envs[setting.ModelName] == "ordered" {
@@ -87,7 +90,8 @@ func (s *State) retireRoutes(t *Table) {
 	s.Settings.NextTableID = id + 1
 }
 
-// swapped reports whether the table's own id is retired. Only a swap gives two routes the same partition count.
+// swapped reports whether a swap has invalidated the table's original id for clients. Only a swap creates two
+// routes with the same partition count.
 func (t *Table) swapped() bool {
 	return len(t.Routes) > 1 && t.Routes[0].Partitions == t.Routes[1].Partitions
 }
