@@ -84,7 +84,8 @@ func (s *Server) commandRefusal(who *auth.Caller, q *admin.Command) error {
 	}
 	if q.Cmd == metacmd.BackupCreate.Name && len(q.Arguments) == metacmd.BackupCreate.Min {
 		if err := s.Guard.May(who, acl.Grant, ""); err != nil {
-			return fmt.Errorf("%w; a backup of all tables holds the hashes of passwords: name the tables to leave them out", err)
+			return fmt.Errorf(
+				"%w; a backup of all tables includes the password hashes: list the tables explicitly to omit the hashes", err)
 		}
 	}
 	return nil

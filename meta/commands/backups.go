@@ -44,7 +44,7 @@ func createBackup(ctx context.Context, r request) (string, error) {
 func backupPlans(_ context.Context, r request) ([]plan.Status, error) { return r.Plans(r.state) }
 
 func cancelBackup(ctx context.Context, r request) (string, error) {
-	return fmt.Sprintf("plan %q is ended; what it made stays", r.args[0]), r.CancelPlan(ctx, r.state, r.args[0])
+	return fmt.Sprintf("plan %q is cancelled; its backups are kept", r.args[0]), r.CancelPlan(ctx, r.state, r.args[0])
 }
 
 func listBackups(ctx context.Context, r request) ([]plan.Summary, error) {
@@ -105,7 +105,7 @@ func restoreUsers(ctx context.Context, r request) (plan.Users, error) {
 func restores(_ context.Context, r request) ([]plan.Restore, error) { return r.Restores(r.state), nil }
 
 func abandonRestore(ctx context.Context, r request) (string, error) {
-	return fmt.Sprintf("table %q is given up", r.args[0]), r.AbandonRestore(ctx, r.state, r.args[0])
+	return fmt.Sprintf("the restore of table %q is abandoned", r.args[0]), r.AbandonRestore(ctx, r.state, r.args[0])
 }
 
 // startLoad accepts files generated for a different table id or partition count, as they are in a
@@ -113,7 +113,8 @@ func abandonRestore(ctx context.Context, r request) (string, error) {
 func startLoad(ctx context.Context, r request) (string, error) {
 	var q setting.BulkLoad
 	if len(r.args) != 2 || json.Unmarshal([]byte(r.args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {
-		return "", fault.Errorf(fault.Invalid, "want a table, and an object with url and a data_version of 0 or 1")
+		return "",
+			fault.Errorf(fault.Invalid, "expected a table name and a JSON object with url and a data_version of 0 or 1")
 	}
 	t, err := api.LoadTable(r.state, r.args[0])
 	if err != nil {

@@ -61,7 +61,7 @@ func putModule(ctx context.Context, r request) (string, error) {
 // mergeCatalog resets the tracker after a committed merge. Its reports were evaluated against the old
 // catalog, and would mislead an operator who checks the result.
 func mergeCatalog(_ context.Context, r request) (string, error) {
-	addrs, really, last := r.args, false, "nothing was changed; with yes it is done"
+	addrs, really, last := r.args, false, "nothing was changed; add yes to apply these changes"
 	if n := len(addrs); n > 0 && addrs[n-1] == "yes" {
 		addrs, really, last = addrs[:n-1], true, "done"
 	}
@@ -70,7 +70,7 @@ func mergeCatalog(_ context.Context, r request) (string, error) {
 		r.Tracker.Lead()
 	}
 	if len(report) == 0 {
-		return "no replica server holds tables that this catalog may have lost: there is nothing to take in", err
+		return "no replica server holds tables that may be missing from this catalog: there is nothing to merge", err
 	}
 	return strings.Join(append(report, last), "\n"), err
 }
@@ -112,9 +112,10 @@ func metaRemove(ctx context.Context, r request) (string, error) {
 		return "", err
 	}
 	if r.state.Meta(id).State == catalog.MetaLeaving {
-		return r.args[0] + " is leaving already", nil
+		return r.args[0] + " is already leaving", nil
 	}
-	return fmt.Sprintf("%s (replica %d of the catalog) is leaving; stop it when meta.list shows it removed", r.Address(id), id), nil
+	return fmt.Sprintf("%s (replica %d of the catalog) is leaving; stop it when meta.list shows it as removed",
+		r.Address(id), id), nil
 }
 
 // clockList goes by the readings that servers have recently sent to this leader. A server that is
@@ -133,5 +134,5 @@ func clockList(_ context.Context, r request) (ops.ClockList, error) {
 // clockFollow acts on this leader's memory and commits nothing.
 func clockFollow(_ context.Context, r request) (string, error) {
 	r.Clocks.Follow()
-	return "the cluster's time goes to the median of the clocks within seconds", nil
+	return "the cluster's time will move to the median of the servers' clocks within seconds", nil
 }

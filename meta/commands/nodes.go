@@ -47,7 +47,7 @@ func setNodeState(ctx context.Context, r request, to catalog.NodeState) (string,
 	}
 	text := fmt.Sprintf("%s is %s", n.RPCAddress, to)
 	if level := r.state.Settings.Level; to != catalog.NodeActive && level <= catalog.LevelFreezed {
-		text += fmt.Sprintf("; the meta level is %s: nothing moves before it is steady or lively", level)
+		text += fmt.Sprintf("; the meta level is %s, so nothing will move until it is set to steady or lively", level)
 	}
 	if to == catalog.NodeDraining && api.LeavesTooFewZones(r.state, n) {
 		text += fmt.Sprintf("; it is the last node of zone %s, so shards will not survive the loss of another zone", n.Zone)
@@ -113,7 +113,7 @@ func nodeReplace(ctx context.Context, r request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("node %016x is given up, %s takes its place", old.ID, n.RPCAddress), nil
+	return fmt.Sprintf("node %016x is removed and replaced by %s", old.ID, n.RPCAddress), nil
 }
 
 func nodeForget(ctx context.Context, r request) (string, error) {
