@@ -18,7 +18,8 @@ func hidesContents(_ context.Context, r request) (bool, error) {
 	return r.Knobs.With(r.state).HideContents, nil
 }
 
-// showAccess omits the hashes of credentials, which would allow offline guessing.
+// showAccess returns the access rules without the credential hashes, which would allow offline password
+// guessing.
 func showAccess(_ context.Context, r request) (*acl.Rules, error) {
 	return r.state.Rules().Shown(), nil
 }
@@ -37,8 +38,8 @@ func (s *Server) whoami(who *auth.Caller) string {
 	return text
 }
 
-// audited is what the audit log says of a command. Arguments may be secret, and stay out of it unless
-// they are understood.
+// audited returns the text that the audit log records for a command. Arguments may contain secrets, so they
+// are omitted unless they can be parsed and redacted.
 func audited(q *admin.Command) string {
 	if q.Cmd == metacmd.AccessChange.Name && len(q.Arguments) == 1 {
 		if c, err := acl.ParseChange(q.Arguments[0]); err == nil {
@@ -48,7 +49,8 @@ func audited(q *admin.Command) string {
 	return q.Cmd
 }
 
-// auditedOutcome is what the audit log says of a command's answer, in which the leader may have refused it.
+// auditedOutcome returns the outcome that the audit log records for a command's reply. It recognises a denial
+// by the leader in the reply text.
 func auditedOutcome(answer string) error {
 	if _, err := remotecmd.Unwrap(answer); err != nil && fault.Parse(err.Error()).Code == fault.Denied {
 		return acl.ErrRefused
@@ -64,7 +66,7 @@ func Rights(name string) acl.Rights {
 	return needs.Command(name)
 }
 
-// tablesOf returns the tables on which q needs its rights. "" stands for the cluster as a whole.
+// tablesOf returns the tables on which q requires rights. The name "" stands for the whole cluster.
 func tablesOf(q *admin.Command) []string {
 	if c := named(q.Cmd); c != nil && c.Tables > 0 && len(q.Arguments) >= c.Tables {
 		return q.Arguments[:c.Tables]
@@ -75,7 +77,7 @@ func tablesOf(q *admin.Command) []string {
 // commandRefusal returns an error if who may not run q.
 func (s *Server) commandRefusal(who *auth.Caller, q *admin.Command) error {
 	if q.Cmd == metacmd.HidesContents.Name && s.Guard.MayAnywhere(who, acl.Read) {
-		return nil // the console asks for users of single tables, too
+		return nil // the console also sends this for users with rights on only some tables
 	}
 	for _, table := range tablesOf(q) {
 		if err := s.Guard.May(who, Rights(q.Cmd), table); err != nil {

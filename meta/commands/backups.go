@@ -59,7 +59,7 @@ func unprotected(ctx context.Context, r request) ([]plan.Unprotected, error) {
 	return r.Backups.Unprotected(ctx), nil
 }
 
-// prepareRestore reads the arguments of backup.restore and backup.check.
+// prepareRestore parses the arguments of backup.restore and backup.check, and validates the restore's source.
 func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas int32, _ error) {
 	until, err := amount(r.args[4], "until", math.MaxInt64)
 	count, err2 := amount(r.args[5], "replicas", catalog.MaxReplicas)
@@ -70,7 +70,7 @@ func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas in
 	return restore, int32(count), err
 }
 
-// restoreTable returns the id of the new table.
+// restoreTable starts a restore and returns the id of the new table.
 func restoreTable(ctx context.Context, r request) (int32, error) {
 	restore, replicas, err := prepareRestore(ctx, r)
 	if err != nil {
@@ -108,8 +108,8 @@ func abandonRestore(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("the restore of table %q is abandoned", r.args[0]), r.AbandonRestore(ctx, r.state, r.args[0])
 }
 
-// startLoad accepts files generated for a different table id or partition count, as they are in a
-// migration from another cluster. Pegasus's own call does not.
+// startLoad starts a bulk load. Unlike Pegasus's own call, it accepts files that were generated for a
+// different table id or partition count, as happens in a migration from another cluster.
 func startLoad(ctx context.Context, r request) (string, error) {
 	var q setting.BulkLoad
 	if len(r.args) != 2 || json.Unmarshal([]byte(r.args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {

@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// status is the answer to server-stat. A follower receives no SYNC, and so does not say how many
-// nodes are alive.
+// status returns the reply to server-stat. A follower receives no SYNC, so it does not report how many nodes
+// are alive.
 func (s *Server) status() string {
 	state := s.Group.State()
 	leader, self := s.LeaderAddress()
@@ -30,8 +30,8 @@ func (s *Server) status() string {
 		role, leader, state.Settings.Level, len(state.Tables()), nodes, state.Index, s.Running())
 }
 
-// clusterSetting shows all cluster settings or one, after changing it if a value is given. It shows
-// the values in force, with defaults filled in.
+// clusterSetting shows one or all cluster settings. If a value is given, it changes the setting first. It
+// shows the effective values, with defaults filled in.
 func clusterSetting(ctx context.Context, r request) (all ops.SettingList, _ error) {
 	if len(r.args) == 2 {
 		if err := r.SetClusterSetting(ctx, r.args[0], r.args[1]); err != nil {
@@ -58,8 +58,8 @@ func putModule(ctx context.Context, r request) (string, error) {
 	return "", r.PutModule(ctx, r.args[0], r.args[1])
 }
 
-// mergeCatalog resets the tracker after a committed merge. Its reports were evaluated against the old
-// catalog, and would mislead an operator who checks the result.
+// mergeCatalog serves catalog.merge. After a committed merge it resets the tracker, whose reports were
+// evaluated against the old catalog and would mislead an operator who checks the result.
 func mergeCatalog(_ context.Context, r request) (string, error) {
 	addrs, really, last := r.args, false, "nothing was changed; add yes to apply these changes"
 	if n := len(addrs); n > 0 && addrs[n-1] == "yes" {
@@ -118,8 +118,8 @@ func metaRemove(ctx context.Context, r request) (string, error) {
 		r.Address(id), id), nil
 }
 
-// clockList goes by the readings that servers have recently sent to this leader. A server that is
-// down, or refused, is missing from it.
+// clockList lists the clock offsets, based on the readings that servers have recently sent to this leader.
+// Servers that are down or refused are not listed.
 func clockList(_ context.Context, r request) (ops.ClockList, error) {
 	var clocks []ops.Clock
 	for id, by := range r.Clocks.Ahead() {
@@ -131,7 +131,8 @@ func clockList(_ context.Context, r request) (ops.ClockList, error) {
 	return ops.ClockList{Clocks: clocks, TooFew: len(clocks) < clock.Enough}, nil
 }
 
-// clockFollow acts on this leader's memory and commits nothing.
+// clockFollow makes the cluster's time follow the median of the servers' clocks. It changes only this
+// leader's in-memory state and commits nothing.
 func clockFollow(_ context.Context, r request) (string, error) {
 	r.Clocks.Follow()
 	return "the cluster's time will move to the median of the servers' clocks within seconds", nil

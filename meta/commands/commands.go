@@ -1,8 +1,8 @@
-// Package commands serves the commands that package metacmd declares, such as node.drain. A handler
+// Package commands implements the commands that package metacmd declares, such as node.drain. A handler
 // parses its arguments, calls package api, and returns a value of the declared type.
 //
-// The RPC returns a plain string: the reply in the form that the client asked for, or an error behind
-// the prefix "error: ".
+// The RPC returns a plain string: either the reply in the format that the client requested, or an error
+// message with the prefix "error: ".
 package commands
 
 import (
@@ -23,15 +23,15 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// request is one run of a command on the leader.
+// A request is one invocation of a command on the leader.
 type request struct {
 	*dispatch.Dispatcher
 	state *catalog.State
 	args  []string
-	typed bool // the client reads the typed form of the reply
+	typed bool // whether the client accepts the typed form of the reply
 }
 
-// form says what the client of a command can read.
+// form describes which reply formats a client supports: fault codes in errors, and typed replies.
 type form struct{ codes, typed bool }
 
 func formOf(req *rpc.Request) form {
@@ -41,13 +41,14 @@ func formOf(req *rpc.Request) form {
 
 var errArguments = fault.Errorf(fault.Invalid, "wrong arguments, see help")
 
-// Server answers text commands.
+// Server serves the text commands of a meta server.
 type Server struct {
 	*dispatch.Dispatcher
-	local *remotecmd.Registry // has the commands that concern this process, and help
+	local *remotecmd.Registry // commands that concern only this process, and help
 }
 
-// New adds the commands of the meta role to a registry that has those of every role.
+// New adds the meta server's commands to registry, which already contains the commands common to all roles,
+// and returns a Server for them.
 func New(d *dispatch.Dispatcher, registry *remotecmd.Registry) *Server {
 	s := &Server{d, registry}
 	registry.Add(remotecmd.Command{Name: "server-stat", Help: "short status of this server", Run: func([]string) (string, error) { return s.status(), nil }})
@@ -59,7 +60,7 @@ func New(d *dispatch.Dispatcher, registry *remotecmd.Registry) *Server {
 	return s
 }
 
-// Register enters the RPC that carries text commands.
+// Register registers the handlers for the RPC that carries text commands.
 func (s *Server) Register(mux *rpc.Mux) {
 	mux.Handle(frame.RPCCLICall, s.accept)
 	mux.Handle(frame.RPCCLICall+dispatch.Forwarded, s.acceptForwarded)
@@ -71,7 +72,7 @@ func (s *Server) accept(req *rpc.Request) {
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	if q.Cmd == metacmd.WhoAmI.Name { // which everybody may ask
+	if q.Cmd == metacmd.WhoAmI.Name { // requires no rights
 		req.Reply(&base.String{V: s.whoami(req.Who())})
 		return
 	}
@@ -93,8 +94,8 @@ func (s *Server) accept(req *rpc.Request) {
 	}
 }
 
-// call has the leader carry a command out, and returns the answer for the client. If an attempt got
-// no reply and a later one fails, the error says so, because the earlier one may have taken effect.
+// call runs a command on the leader and returns the reply for the client. If one attempt got no reply and a
+// later attempt fails, the error mentions the earlier attempt, because it may have taken effect.
 func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
 	c := named(q.Cmd)
 	if c == nil {
@@ -117,7 +118,8 @@ func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
 	return text
 }
 
-// acceptForwarded serves a text command from another meta server, which has checked the client's rights.
+// acceptForwarded serves a text command forwarded by another meta server, which has already checked the
+// client's rights.
 func (s *Server) acceptForwarded(req *rpc.Request) {
 	q, text := admin.NewCommand(), ""
 	if !req.DecodeOrFail(q) {
@@ -144,8 +146,8 @@ func (s *Server) serve(c *command, args []string, f form, text *string) func(con
 	}
 }
 
-// answerOf encodes the result of a command as the single string that the RPC returns. A rejection by
-// the catalog comes behind its Pegasus status, which scripts may match, with or without codes.
+// answerOf encodes the result of a command as the single string that the RPC returns. A rejection by the
+// catalog is always prefixed with its Pegasus status, which scripts may match, whether or not codes is set.
 func answerOf(text string, err error, codes bool) string {
 	if err == nil {
 		return text

@@ -15,7 +15,7 @@ func nodeList(_ context.Context, r request) (all ops.NodeList, _ error) {
 	for _, n := range r.Nodes(r.state) {
 		entry := ops.NodeEntry{Addr: n.RPCAddress, ID: fmt.Sprintf("%016x", n.ID), Alive: n.Alive, State: n.State.String(), Zone: n.Zone,
 			Replicas: n.Replicas, Leaders: n.Leaders, Copies: n.Copies}
-		if n.AwaySinceUnixSec != 0 { // perhaps stamped by a leader whose clock was ahead
+		if n.AwaySinceUnixSec != 0 { // clamp: a leader whose clock was ahead may have set the time
 			entry.AwaySec = new(max(0, r.Now().Unix()-n.AwaySinceUnixSec))
 		}
 		all = append(all, entry)
@@ -25,7 +25,8 @@ func nodeList(_ context.Context, r request) (all ops.NodeList, _ error) {
 
 func zoneStatus(_ context.Context, r request) (ops.Topology, error) { return r.Topology(r.state), nil }
 
-// nodeDrain with "leaders" leaves the node its replicas, which avoids copying data for a short absence.
+// nodeDrain starts draining a node. With the argument "leaders" it moves only the leaders and keeps the
+// replicas, which avoids copying data for a short absence.
 func nodeDrain(ctx context.Context, r request) (string, error) {
 	switch {
 	case len(r.args) == 1:
@@ -74,7 +75,8 @@ func drainStatus(_ context.Context, r request) (all ops.DrainList, _ error) {
 	return all, nil
 }
 
-// nodeNeeded shows the first maxShown needs, which begin with those that a restart has to wait for.
+// nodeNeeded lists up to maxShown shards that cannot spare a node, starting with those that a restart has to
+// wait for.
 func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	var only *catalog.Node
 	if len(r.args) > 0 {
@@ -86,8 +88,8 @@ func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	return append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err
 }
 
-// nodeRefused lists the servers whose SYNC is rejected, and those that started with an empty
-// directory and wait in case the old disk returns.
+// nodeRefused lists the servers whose SYNC is rejected, and the servers that started with an empty directory
+// and are waiting in case the old disk returns.
 func nodeRefused(_ context.Context, r request) (all ops.RefusalList, _ error) {
 	for _, refusal := range r.Tracker.Refusals() {
 		all = append(all, ops.Refusal{Addr: refusal.Node.RPCAddress, What: fmt.Sprintf("refused, keeps %d replicas", refusal.Replicas), Why: refusal.Why})
