@@ -109,5 +109,5 @@ func TestInterruptKeepsThePlace(t *testing.T) {
 	st.out.Reset()
 	status := repl.Script(ctx, st.session, repl.Options{Name: "t"}, strings.NewReader("count_data\n"))
 	require.Equal(t, command.ExitInterrupted, status, st.out.String())
-	require.Contains(t, st.out.String(), "the same with --resume")
+	require.Contains(t, st.out.String(), "repeat the command with --resume")
 }
