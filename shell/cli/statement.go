@@ -47,7 +47,7 @@ func (c *Run) HasChangeStatement() bool {
 // Statement returns the arguments as one text.
 func (c *Run) Statement() (string, error) {
 	if dash := c.Flags.ArgsLenAtDash(); dash > 0 && dash < len(c.Args) && !strings.HasPrefix(c.Text(dash), "-") {
-		return "", Usagef("-- begins no comment on a command line; leave it out, with the words after it")
+		return "", Usagef("-- does not start a comment on a command line; remove it and the words after it")
 	}
 	return strings.Join(c.Texts(0), " "), nil
 }
@@ -63,7 +63,7 @@ func (c *Run) RefuseStrayWords() error {
 		return nil
 	}
 	return &UsageError{
-		Text: "the statement is followed by " + Quoted(next[0]) + ", which begins no command, so nothing was changed",
+		Text: "the statement is followed by " + Quoted(next[0]) + ", which is not a command, so nothing was changed",
 		Try:  "check its spelling, and put flags before the semicolon",
 	}
 }

@@ -16,7 +16,7 @@ import (
 // StrictFlags adds the flags of a verb that calls Run.CheckStrict.
 func StrictFlags(f *pflag.FlagSet) {
 	f.Bool("strict", false, "change nothing if there is a warning; default: ARION_STRICT, or the profile")
-	f.StringArray("accept", nil, "with --strict: go on despite the warnings that contain this text; repeatable")
+	f.StringArray("accept", nil, "with --strict: continue despite warnings that contain this text; repeatable")
 }
 
 // Strictness reports whether commands without a --strict of their own are strict, and where that setting comes from.
@@ -48,7 +48,7 @@ func (c *Run) CheckStrict(pending []string) error {
 	}
 	accepted := c.FlagList("accept")
 	if slices.ContainsFunc(accepted, func(text string) bool { return strings.TrimSpace(text) == "" }) {
-		return Usagef("--accept is empty, and would accept every warning; give it a part of one")
+		return Usagef("--accept is empty, and would accept every warning; give it part of a warning's text")
 	}
 	stopping := slices.DeleteFunc(slices.Concat(c.warned.list(), pending), func(warning string) bool {
 		return slices.ContainsFunc(accepted, func(text string) bool { return strings.Contains(warning, text) })

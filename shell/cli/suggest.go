@@ -15,7 +15,7 @@ func Suggestion(words []string) string {
 		return advice
 	}
 	if strings.HasPrefix(name, "--") {
-		return "a flag follows its command, and a comment begins with # or with -- and a space"
+		return "flags must follow their command; a comment starts with #, or with -- and a space"
 	}
 	if below := Under(name); len(below) > 0 {
 		return name + " needs a verb: " + strings.Join(below, ", ")

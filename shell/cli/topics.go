@@ -20,7 +20,7 @@ const AllTopics = "all"
 // Topics returns the pages of the help, in the order of the first page.
 func Topics() []Topic {
 	return []Topic{
-		{"records", "get, set, del, incr, their forms for many, transactions", []string{"Records"}},
+		{"records", "get, set, del, incr, their batch forms, transactions", []string{"Records"}},
 		{"scans", "list, count and query records; indexes", []string{"Scans"}},
 		{"data", "import, export, copy from other stores, follow changes", []string{"Data in bulk"}},
 		{"models", "tables of the models bins and ordered", []string{"Tables of the model bins", "Ordered tables"}},

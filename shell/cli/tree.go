@@ -210,9 +210,9 @@ func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]st
 var nouns = map[string]string{
 	"table": "tables", "envs": "settings of a table", "shard": "the replicated parts of tables",
 	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "saved connections to clusters", "config": "settings of the shell",
-	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
+	"key": "keys as they are stored", "job": "background jobs", "backup": "backups", "debug": "troubleshooting",
 	"bins": "records of named values", "bulk_load": "loading prepared files", "dup": "duplication to other clusters",
-	"group": "consumer groups of the change feed", "index": "secondary indexes", "explain": "plans of queries",
+	"group": "consumer groups of the change feed", "index": "secondary indexes", "explain": "query plans",
 	"user": "users", "role": "roles", "token": "access tokens", "oidc": "logins through an identity provider", "session": "sessions of an ordered table",
 }
 
