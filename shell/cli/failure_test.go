@@ -40,7 +40,8 @@ func TestAsWord(t *testing.T) {
 }
 
 func TestAdviceFitsTheRefusal(t *testing.T) {
-	for c, advice := range map[fault.Code]string{fault.Unavailable: "repeat the command", fault.Invalid: "help cluster status", fault.Busy: "under way"} {
+	for c, advice := range map[fault.Code]string{fault.Unavailable: "repeat the command",
+		fault.Invalid: "help cluster status", fault.Busy: "current operation has finished"} {
 		f := failureOf(&admin.Refusal{Text: "no", Code: c}, "cluster status")
 		require.Contains(t, f.Try, advice)
 		require.Equal(t, ExitFailed, f.Exit)
