@@ -14,35 +14,37 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Plan is what an administering verb is about to do.
+// Plan describes the change that an administrative verb is about to make.
 type Plan struct {
-	Act    string // "drop table "users""
-	Radius string // what it touches: "8 partitions, about 1.2 M records"
-	// Object is what a person at the prompt has to repeat. Empty for what does no
-	// harm.
+	Act    string // the action, such as: drop table "users"
+	Radius string // what is affected, such as "8 partitions, about 1.2 M records"
+	// Object is the name that the user must type at the prompt to confirm. It is empty for harmless changes.
 	Object string
-	// Lost marks an irreversible action, for which scripts need --yes as well.
+	// Lost marks an irreversible action. Scripts must pass --yes to run it.
 	Lost bool
-	// Removes says which existing records will be deleted or will expire as a side effect. A person at a
-	// terminal then has to repeat Object, also outside the prompt. A script runs, and gets a warning.
+	// Removes describes existing records that will be deleted or will expire as a side effect. If it is set, a
+	// user at a terminal must confirm by typing Object, even outside the prompt. A script only gets a warning.
 	Removes string
-	// Agreed: another flag of the verb says what --yes does.
+	// Agreed is true if another flag of the verb has the same effect as --yes.
 	Agreed bool
-	// Check, unless nil, runs only if the command Previews. It looks for reasons why the servers would refuse, and may
-	// correct the plan. A real run leaves that to the servers, which decide it atomically with the change.
+	// Check, if not nil, looks for reasons why the servers would reject the change, and may correct the plan.
+	// It runs only for previews (see Run.Previews). A real run leaves validation to the servers, which do it
+	// atomically with the change.
 	Check func(context.Context, *admin.Admin, *Plan) error
-	// Unchecked is what a dry run cannot find out, and says so: "whether the directory is empty".
+	// Unchecked describes what a dry run cannot verify, such as "whether the directory is empty". The dry run
+	// prints it.
 	Unchecked string
-	// Notes are further consequences, each shown on a line of its own by a dry run and before a confirmation.
+	// Notes lists further consequences. A dry run and the confirmation prompt print each on its own line.
 	Notes []string
-	// Fields are further members of a dry run's JSON.
+	// Fields are additional members of a dry run's JSON output.
 	Fields []render.Field
 }
 
-// nothingChecked is the Unchecked of a plan that was made without asking the servers.
+// nothingChecked is the value of Plan.Unchecked for a plan that was made without querying the servers.
 const nothingChecked = "whether the servers would accept it"
 
-// check runs Check. A server that cannot or may not tell does not make the dry run fail.
+// check runs p.Check. If the server does not support the check or denies access, the dry run still succeeds
+// and reports that nothing was checked.
 func (p *Plan) check(ctx context.Context, a *admin.Admin) error {
 	if p.Check == nil {
 		return nil
@@ -55,17 +57,18 @@ func (p *Plan) check(ctx context.Context, a *admin.Admin) error {
 	return err
 }
 
-// Previews reports whether the command only shows its plan: in a dry run, and in the console before the confirmation.
+// Previews reports whether the command will only show its plan. That is the case in a dry run, and in the web
+// console before the user has confirmed.
 func (c *Run) Previews() bool {
 	return c.FlagOn("dry_run") || c.Session.Allow != nil && c.Session.Interactive && !c.Session.Enabled
 }
 
-// WouldFail is the error of a dry run that has found why the servers would refuse.
+// WouldFail returns the error for a dry run that found a reason why the servers would reject the change.
 func (c *Run) WouldFail(cause, try string) error {
 	return &Refusal{Code: "WOULD_FAIL", What: c.Verb + ": the servers would refuse", Cause: cause, Try: try, Exit: ExitFailed}
 }
 
-// preview is the result of a dry run.
+// preview returns the result of a dry run.
 func (p Plan) preview() render.Summary {
 	s := render.Summary{
 		Text: "dry run: would " + p.text(), Local: true,
@@ -82,7 +85,7 @@ func (p Plan) preview() render.Summary {
 	return WithNotes(s, p.Notes)
 }
 
-// WithNotes adds sentences to a summary: a line for each, and the member "notes".
+// WithNotes adds notes to a summary, both as lines of text and as the JSON member "notes".
 func WithNotes(s render.Summary, notes []string) render.Summary {
 	if len(notes) > 0 {
 		s.Text += noteLines(notes)
@@ -99,17 +102,17 @@ func noteLines(notes []string) string {
 	return b.String()
 }
 
-// Proceed decides whether the verb may do what it plans. Unless it may, the
-// result was ended here or the error says why.
+// Proceed reports whether the verb may carry out plan p. If it returns false, it has either finished the
+// result or returned an error that explains why.
 //
-// At the prompt, where slips happen, administration is read-only until enable,
-// and what destroys asks for the name. A script says in writing what it wants: it
-// runs, but for what cannot be undone, which needs --yes.
+// At the prompt, where mistakes are easy to make, administrative commands are disabled until the user types
+// enable, and destructive commands require typing the object's name. Scripts run without confirmation, except
+// that irreversible changes need --yes.
 //
-// Callers must test the boolean and not the error: a dry run returns false and nil.
+// Callers must test the boolean rather than the error, because a dry run returns false and nil.
 func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
-	if !c.FlagOn("dry_run") || s.Allow != nil { // the console makes its question of a dry run
+	if !c.FlagOn("dry_run") || s.Allow != nil { // the web console builds its confirmation prompt from a dry run
 		for _, d := range c.doubts {
 			p.Radius = strings.TrimPrefix(p.Radius+"; the filter may be wrong, because "+d.cause, "; ")
 		}
@@ -134,16 +137,16 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	return true, nil
 }
 
-// Change runs an administrative verb in two steps. look inspects the cluster and returns the plan;
-// it also runs for --dry-run and must not modify anything. act runs once the plan is approved and
-// must end the result. Each step has its own timeout, so time spent at the confirmation prompt does
-// not count. The cluster may change between the two.
+// Change runs an administrative verb in two steps. look inspects the cluster and returns the plan. It also
+// runs for --dry-run, so it must not modify anything. act runs once the plan is approved, and must finish the
+// result. Each step has its own timeout, so time spent at the confirmation prompt does not count. The cluster
+// may change between the two steps.
 func (c *Run) Change(ctx context.Context, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
 	return c.ChangeFor(ctx, c.Session.Timeout, look, act)
 }
 
-// ChangeFor is like change but gives act the time limit. Verbs that wait for a job pass jobWait and
-// bound their individual calls with brief.
+// ChangeFor is like Change, but uses limit as the timeout for act. Verbs that wait for a job pass JobWait,
+// and use Brief to put a timeout on each individual call.
 func (c *Run) ChangeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
 	var p Plan
 	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) (err error) {
@@ -166,14 +169,16 @@ func (c *Run) ChangeFor(ctx context.Context, limit time.Duration, look func(cont
 	return c.AdministerFor(ctx, limit, act)
 }
 
-// Brief runs one call of a job, whose own time limit is that of the whole job.
+// Brief runs f with the session timeout. Use it for a single call within a long job, whose context has a much
+// later deadline.
 func (c *Run) Brief(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
 	return f(ctx)
 }
 
-// Fixed is the first step of a change whose plan needs no look at the cluster.
+// Fixed returns p. Use it as the look function of Run.Change if the plan does not depend on the state of the
+// cluster.
 func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) {
 	if p.Check == nil && p.Unchecked == "" {
 		p.Unchecked = nothingChecked
@@ -181,7 +186,8 @@ func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) {
 	return p, nil
 }
 
-// TablePlan returns the first step of a change to a table, which must exist.
+// TablePlan returns a look function for Run.Change that fetches the table and passes it to plan. It fails if
+// the table does not exist.
 func TablePlan(table string, plan func(context.Context, *admin.Admin, admin.Table) Plan) func(context.Context, *admin.Admin) (Plan, error) {
 	return func(ctx context.Context, a *admin.Admin) (Plan, error) {
 		t, err := a.GetTable(ctx, table)
@@ -203,7 +209,7 @@ func (p Plan) text() string {
 	return text
 }
 
-// confirm asks for the name of the object.
+// confirm asks the user to confirm the plan by typing p.Object.
 func (c *Run) confirm(p Plan, ask func(prompt string) (string, error)) (bool, error) {
 	_, _ = fmt.Fprintf(c.Session.Printer.Err, "This will %s.%s\n", render.SafeText(p.text()), noteLines(p.Notes))
 	answer, err := ask("repeat " + render.SafeText(p.Object) + " to go on: ")
@@ -216,8 +222,8 @@ func (c *Run) confirm(p Plan, ask func(prompt string) (string, error)) (bool, er
 	return true, nil
 }
 
-// Refusal is an error whose code, advice and exit status the verb has chosen itself. It wraps no
-// Cause, so failureOf does not reclassify it.
+// Refusal is an error with a code, advice and exit status chosen by the verb. It does not wrap another error,
+// so failureOf does not reclassify it.
 type Refusal struct {
 	Code, What, Cause, Try string
 	Exit                   int // 0 = ExitRefused

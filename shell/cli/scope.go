@@ -11,26 +11,29 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// A swap or a rename can give a table's name to another table at any time. A command therefore reaches each table
-// through one pinned handle, whose calls fail once that has happened.
+// A swap or a rename can reassign a table's name to another table at any time. To stay on the same table, a
+// command accesses each table through a single pinned handle, whose calls fail once the name has been
+// reassigned.
 
-// scope holds the handles of the running command. Its workers may ask for them concurrently.
+// scope holds the pinned handles of the running command. It is safe for concurrent use by the command's
+// workers.
 type scope struct {
 	mu        sync.Mutex
-	client    *client.Client // to which the handles belong
+	client    *client.Client // the client that created the handles
 	tables    map[string]*client.Table
 	admin     *admin.Admin
 	usesTable bool // see Run.usesTable
 }
 
-// beginScope gives a command handles of its own, until the returned function is called.
+// beginScope starts a new set of pinned handles for a command. The returned function restores the previous
+// set.
 func (s *Session) beginScope() (end func()) {
 	outer := s.scope
 	s.scope = new(scope)
 	return func() { s.scope = outer }
 }
 
-// inScope calls f with the locked scope. Outside a command, every call has a scope of its own.
+// inScope calls f with the current scope locked. Outside a command, each call gets a new scope.
 func (s *Session) inScope(ctx context.Context, f func(*scope)) error {
 	conn, err := s.Connect(ctx)
 	if err != nil {
@@ -61,8 +64,9 @@ func (s *Session) TableNamed(ctx context.Context, name string) (t *client.Table,
 	return t, err
 }
 
-// KeepTable extends the pin of t to a run that is resumed. number is part of the run's saved progress, and 0 for a new
-// run. A new run can begin without the meta servers, and its number then stays 0.
+// KeepTable ensures that a resumed run uses the same table as the original run. number identifies the table.
+// It is saved in the run's checkpoint, and is 0 for a new run, in which case KeepTable sets it. A new run can
+// start while the meta servers are unreachable, and number then stays 0.
 func (c *Run) KeepTable(ctx context.Context, t *client.Table, number *int64) error {
 	return c.Brief(ctx, func(ctx context.Context) error {
 		now, err := t.Identify(ctx, *number)
@@ -79,13 +83,14 @@ func (s *Session) pinnedAdmin(ctx context.Context) (a *admin.Admin, _ error) {
 	return a, err
 }
 
-// TableInUse returns the name of the current table, and counts as a use of --table.
+// TableInUse returns the name of the current table, and marks --table as used.
 func (c *Run) TableInUse() string {
 	c.Session.scope.usesTable = true
 	return c.Session.Table
 }
 
-// TableIsFromProgramFlag reports whether a script or command line has chosen its table as in "arion --table T COMMAND".
+// TableIsFromProgramFlag reports whether a non-interactive session got its table from the program's flag, as
+// in "arion --table T COMMAND".
 func (c *Run) TableIsFromProgramFlag() bool {
 	return !c.Session.Interactive && c.Session.Origins["table"] == "flag --table"
 }
@@ -96,7 +101,8 @@ func (c *Run) TableIsDefault() bool {
 	return !c.Flags.Changed("table") && (source == "profile" || source == "environment")
 }
 
-// checkTables fails if a table that the plan has looked at has lost its name while the user was asked.
+// checkTables returns an error if the name of a table in the plan was reassigned while the confirmation
+// prompt was open.
 func (c *Run) checkTables(ctx context.Context, p Plan) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		for _, name := range []string{p.Object, c.Optional(0, c.Session.Table)} {
@@ -104,6 +110,6 @@ func (c *Run) checkTables(ctx context.Context, p Plan) error {
 				return err
 			}
 		}
-		return nil // the change itself reports any other trouble
+		return nil // any other error will be reported by the change itself
 	})
 }

@@ -20,60 +20,62 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// DefaultTimeout of one command. Scans take it per page.
+// DefaultTimeout is the default timeout of a command. Scans apply it to each page.
 const DefaultTimeout = 5 * time.Second
 
-// Session is what commands share: where they connect and how they print.
-// Commands run one at a time.
+// Session holds the state that commands share, such as the connection and output settings. Commands run one
+// at a time.
 type Session struct {
 	Metas []string
-	Table string // the current one; empty = none
+	Table string // the current table; empty if none
 	Proof
 	Timeout time.Duration
 	Printer *render.Printer
-	Stdin   io.Reader // what the argument - reads; nil = the terminal is the script
+	Stdin   io.Reader // input for the argument "-"; nil if commands are read from standard input
 	Version string
-	// ClientOptions are added to those of every connection, such as a dialer.
+	// ClientOptions are extra options for every connection, such as a dialer.
 	ClientOptions []client.Option
-	// Interactive: a person types, and administration is read-only until Enabled.
+	// Interactive is true at the prompt, where administrative changes are rejected until Enabled is set.
 	Interactive bool
 	Enabled     bool
 	Yes         bool // changes need no confirmation
 	Profile     *profile.Profile
 	Profiles    profile.Store
-	Origins     Origins // where the settings come from
+	Origins     Origins // the source of each setting
 	// Allow is set when the session runs inside a server on behalf of a remote user. It is called
 	// with a verb's canonical name and returns an error to forbid it. A non-nil Allow also disables
 	// file: arguments, resume files and --yes. Verbs that open files themselves, such as export,
 	// must be forbidden by Allow.
 	Allow func(verb string) error
-	// HideKeys keeps the keys of records out of hot_keys and slow_log.
+	// HideKeys omits record keys from the output of hot_keys and slow_log.
 	HideKeys bool
-	// Strict is the program's --strict or ARION_STRICT. If it is nil, the profile decides.
+	// Strict is the value of the program's --strict flag or of ARION_STRICT. If it is nil, the profile's
+	// setting applies.
 	Strict *bool
-	// At is the file and line of the script that the command is from.
+	// At is the script file and line of the current command.
 	At string
-	// Variables are those of the running script, for commands that parse further lines of it.
+	// Variables holds the variables of the running script, for commands that read and parse further script
+	// lines.
 	Variables map[string]string
-	// Queued holds the commands that were entered with the running one, on its line or in one paste,
-	// and have yet to run. check_and_mutate takes its mutations from here before it calls More.
-	// Confirmations and passwords never come from here.
+	// Queued holds the commands that were entered together with the running command, on the same line or in the
+	// same paste, and have not run yet. check_and_mutate reads its mutations from Queued before it calls More.
+	// Confirmations and passwords are never read from it.
 	Queued [][]parse.Word
-	// More reads one more line for a command that asks for it. io.EOF ends.
+	// More prompts for and reads another line of input. It returns io.EOF at the end of the input.
 	More func(prompt string) (string, error)
-	// Secret is More without an echo; nil where nobody types.
+	// Secret is like More, but does not echo the input. It is nil if there is no terminal.
 	Secret func(prompt string) (string, error)
-	// Ask reads an answer from the terminal on which a single command was typed. It is nil for scripts,
-	// and if any standard stream is redirected.
+	// Ask reads an answer from the terminal when a single command was given on the command line. It is nil for
+	// scripts, and if any standard stream is redirected.
 	Ask func(prompt string) (string, error)
-	// AcceptAmbiguous, if set, decides whether a change runs although its arguments may mean something else.
-	// The warnings about them have been printed.
+	// AcceptAmbiguous, if set, decides whether to run a change whose arguments are ambiguous. The warnings have
+	// already been printed when it is called.
 	AcceptAmbiguous func(warnings []string) bool
-	// ScriptLine reads the next line of the running script. It is nil if none runs.
+	// ScriptLine reads the next line of the running script. It is nil if no script is running.
 	ScriptLine func() (string, error)
-	// Source runs a script file, and returns its status. It is nil outside scripts and the prompt.
+	// Source runs a script file and returns its exit status. It is set only in scripts and at the prompt.
 	Source func(ctx context.Context, path, encoding string) (int, error)
-	Prompt Prompt // nil unless a person types
+	Prompt Prompt // nil unless the session is interactive
 	Output Output
 
 	Client   *client.Client
@@ -82,27 +84,27 @@ type Session struct {
 	trace    trace
 	names    names
 	models   map[string]knownModel // by table
-	rest     *rest                 // of the last long result
-	paging   bool                  // a command that shows pages is running
+	rest     *rest                 // the unshown part of the last long result
+	paging   bool                  // a paged command is running
 	Quitting bool
-	Failed   bool // the last command; see Stops
-	// What timeout, escape_all and output choose. The flags of a command are for the command
-	// alone, so these take effect once it is over.
+	Failed   bool // the last command returned an error; see Stops
+	// Pending settings from the commands timeout, escape_all and output. They are applied after the command has
+	// finished, because the session's settings are restored at that point to undo the command's flags.
 	NextTimeout time.Duration
 	NextBytes   *render.ByteForm
 	NextFormat  render.Format
 }
 
-// Prompt is what commands may do with the prompt.
+// Prompt gives commands access to the interactive prompt.
 type Prompt interface {
-	// History returns the earlier lines, the oldest first.
+	// History returns the previously entered lines, oldest first.
 	History() []string
-	// Offer puts a text into the next line, where Enter runs it.
+	// Offer pre-fills the next input line with text, which the user can run by pressing Enter.
 	Offer(text string)
 }
 
-// NextLine reads a further line of the running command from where its first one came. That differs from More in a
-// script that runs at the prompt.
+// NextLine reads a continuation line for the running command from the same source as its first line. It
+// differs from More when a script is run from the prompt.
 func (s *Session) NextLine(prompt string) (string, error) {
 	if s.ScriptLine != nil {
 		return s.ScriptLine()
@@ -110,14 +112,14 @@ func (s *Session) NextLine(prompt string) (string, error) {
 	return s.More(prompt)
 }
 
-// lastCall is a hook of the client that remembers where the latest call went, for the footer. The
-// client runs it on its own goroutines, before it hands the call's result to the verb.
+// lastCall is a client hook that records the destination of the latest call, for the result's footer. The
+// client calls it on its own goroutines, before it returns the call's result to the verb.
 type lastCall struct {
 	mu    sync.Mutex
 	event client.CallEvent
 }
 
-// OnCall keeps the event.
+// OnCall records e as the latest call.
 func (l *lastCall) OnCall(e client.CallEvent) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,11 +139,12 @@ func (s *Session) Dequeue() []parse.Word {
 	return words
 }
 
-// Quit tells whether exit was typed.
+// Quit reports whether the user has run the exit command.
 func (s *Session) Quit() bool { return s.Quitting }
 
-// Stops tells whether a script ends after the last command, which gave this status. ExitNotFound
-// is an answer when it is about a record or a condition, and an error when a table is missing.
+// Stops reports whether a script must stop after the last command, which returned status. ExitNotFound does
+// not stop a script if it means a missing record or an unmet condition, but it does if it means an error such
+// as a missing table.
 func (s *Session) Stops(status int) bool {
 	return status != ExitOK && (status != ExitNotFound || s.Failed)
 }
@@ -156,22 +159,23 @@ func (s *Session) Close() {
 	}
 }
 
-// Run executes one command and prints its result. It gives the exit status of
-// the command; see Exit… for the meanings.
+// Run executes one command, prints its result, and returns its exit status (see ExitOK and the related
+// constants).
 //
-// words must not be empty. Errors are printed, not returned. Run may be re-entered by a verb, as
-// watch does, but must not be called concurrently.
+// words must not be empty. Errors are printed, not returned. A verb may call Run recursively, as watch does,
+// but Run must not be called concurrently.
 func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	words = reorder(words)
 	texts := parse.Texts(words)
 	if s.Printer.Screen != nil {
 		s.Printer.Width, _ = s.Printer.Screen()
 	}
-	s.last.OnCall(client.CallEvent{}) // calls on bins tell no hook: their footer must not show an earlier call
+	// calls on bins do not invoke the hook, and their footer must not show an earlier call
+	s.last.OnCall(client.CallEvent{})
 	s.Failed = false
 	inv := &Invocation{Session: s, begin: time.Now(), Verb: texts[0], typed: texts}
 	v, used := Find(texts)
-	if v == nil && wantsHelp(words[1:]) { // of a noun, as of a verb
+	if v == nil && wantsHelp(words[1:]) { // --help also works after a noun such as "cluster"
 		words, texts = helpOf(words)
 		v, used = Find(texts)
 	}
@@ -195,7 +199,7 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	}
 	defer s.settle()
 	defer s.divert(v)()
-	if v.Changes { // a name may be that of another table afterwards
+	if v.Changes { // the change may reassign a table name
 		defer clear(s.models)
 	}
 	return inv.execute(ctx, v, args)
@@ -206,7 +210,7 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 func (s *Session) settle() {
 	if s.NextTimeout > 0 {
 		s.Timeout, s.NextTimeout = s.NextTimeout, 0
-		s.Close() // the client has the old one
+		s.Close() // reconnect, because the client was opened with the old timeout
 		s.Origins.Set("timeout", "timeout")
 	}
 	if s.NextBytes != nil {
@@ -227,8 +231,8 @@ func unknownVerb(words []string) error {
 	return &UsageError{Text: what, Try: Suggestion(words)}
 }
 
-// Connect opens the client at first use, so that help and mistakes need no
-// network.
+// Connect returns the session's client. It opens the client on first use, so that help and usage errors need
+// no network access.
 func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 	if s.Client != nil {
 		return s.Client, nil
@@ -246,8 +250,8 @@ func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 
 // Open connects to a cluster. The caller must close the client.
 //
-// The client's timeouts are fixed here. They are what bounds each step of a verb that sets no
-// deadline itself, such as multi_del_range or the scan of an ordered table.
+// The client's timeouts are set here and cannot be changed later. They limit each step of a verb that sets no
+// deadline of its own, such as multi_del_range or a scan of an ordered table.
 func (s *Session) Open(ctx context.Context, metas []string, proof Proof) (*client.Client, error) {
 	if proof.Refusal != nil {
 		return nil, Usagef(proof.Refusal.Error())
@@ -257,9 +261,9 @@ func (s *Session) Open(ctx context.Context, metas []string, proof Proof) (*clien
 	return client.Open(ctx, metas, s.CommandOptions(proof)...)
 }
 
-// CommandOptions are the options of a client that runs commands.
+// CommandOptions returns the options for a client that runs commands.
 func (s *Session) CommandOptions(proof Proof) []client.Option {
-	limit := 2 * s.Timeout // the command's own limit is to come first
+	limit := 2 * s.Timeout // the command's own timeout should expire first
 	return append(s.options(proof), client.WithHooks(&s.last, &s.trace),
 		client.WithTimeouts(client.Timeouts{Read: limit, Write: limit, Scan: limit, Meta: limit}))
 }
@@ -270,19 +274,19 @@ func (s *Session) options(proof Proof) []client.Option {
 
 // Proof holds the credentials of a session. The zero value connects without TLS or authentication.
 type Proof struct {
-	// Cert is either a directory with a client certificate, for mutual TLS, or the file of a CA
-	// certificate. The latter only verifies the servers, and the session then authenticates with
-	// Token or, if that is empty, with User and Password.
+	// Cert is either a directory that contains a client certificate, for mutual TLS, or a CA certificate file.
+	// A CA certificate only verifies the servers. The session then authenticates with Token or, if Token is
+	// empty, with User and Password.
 	Cert           string
 	Token          string
 	User, Password string
-	// ClusterID, unless 0, is the only cluster that may get requests.
+	// ClusterID, if not 0, restricts the session to the cluster with this ID.
 	ClusterID int64
-	// Refusal, if set, is why no connection may be made with these credentials.
+	// Refusal, if set, makes every attempt to connect with these credentials fail with this error.
 	Refusal error
 }
 
-// Options are those of the client.
+// Options returns the client options for these credentials.
 func (p Proof) Options() (all []client.Option) {
 	if p.Refusal != nil {
 		return []client.Option{client.WithDialer(func(context.Context, string, string) (net.Conn, error) { return nil, p.Refusal })}
@@ -304,7 +308,7 @@ func (p Proof) Options() (all []client.Option) {
 	return all
 }
 
-// CurrentTable is TableNamed for the current table.
+// CurrentTable calls TableNamed for the current table. It returns a usage error if there is no current table.
 func (s *Session) CurrentTable(ctx context.Context) (*client.Table, error) {
 	if s.Table == "" {
 		return nil, Usagef("no table is in use; choose one: add --table <table>, or at the prompt: use <table>")
@@ -312,8 +316,8 @@ func (s *Session) CurrentTable(ctx context.Context) (*client.Table, error) {
 	return s.TableNamed(ctx, s.Table)
 }
 
-// ExistingTable is like table, but asks the meta servers for its partition count. That reports a
-// missing table before a long job begins.
+// ExistingTable is like CurrentTable, but also fetches the table's partition count from the meta servers.
+// This detects a missing table before a long job starts.
 func (s *Session) ExistingTable(ctx context.Context) (t *client.Table, partitions int, err error) {
 	if t, err = s.CurrentTable(ctx); err == nil {
 		partitions, err = s.PartitionsOf(ctx, t)
@@ -321,19 +325,19 @@ func (s *Session) ExistingTable(ctx context.Context) (t *client.Table, partition
 	return t, partitions, err
 }
 
-// SettingsOf asks for the settings of a table.
+// SettingsOf fetches the settings of a table from the meta servers.
 func (s *Session) SettingsOf(ctx context.Context, table string) (values setting.Values, err error) {
 	c, err := s.Connect(ctx)
 	if err != nil {
 		return values, err
 	}
 	t, err := admin.New(c).GetTable(ctx, table)
-	values, _ = setting.Parse(t.Envs) // what does not parse is not in force
+	values, _ = setting.Parse(t.Envs) // a setting that does not parse is not in effect
 	return values, err
 }
 
-// DefaultTTLOf returns the default_ttl of a table, for a warning. It is 0 if the table has none, and if
-// the user may not read its settings.
+// DefaultTTLOf returns the default_ttl of a table, for use in warnings. It returns 0 if the table has none,
+// or if the user is not allowed to read its settings.
 func (s *Session) DefaultTTLOf(ctx context.Context, table string) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
@@ -341,14 +345,14 @@ func (s *Session) DefaultTTLOf(ctx context.Context, table string) time.Duration 
 	return time.Duration(values.DefaultTTL) * time.Second
 }
 
-// PartitionsOf gives the number of partitions, within the time of one command.
+// PartitionsOf fetches the table's partition count, using the session timeout.
 func (s *Session) PartitionsOf(ctx context.Context, t *client.Table) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	return t.Partitions(ctx)
 }
 
-// UsageError is a mistake of the user: nothing was sent.
+// UsageError reports an invalid command. Nothing was sent to the servers.
 type UsageError struct {
 	Text string
 	Try  string
@@ -363,14 +367,14 @@ func Usagef(text string) error {
 	return &UsageError{Text: what, Try: try}
 }
 
-// IsUsage tells usage errors from others.
+// IsUsage reports whether err is or wraps a UsageError.
 func IsUsage(err error) bool {
 	var usage *UsageError
 	return errors.As(err, &usage)
 }
 
-// Complain shows a mistake found before any command ran. shown is the text it
-// is about, perhaps with a caret below.
+// Complain prints a usage error that was found before any command ran, and returns the exit status. shown is
+// the offending input, optionally followed by a line with a caret that marks the position.
 func (s *Session) Complain(what, shown string) int {
 	f := render.Failure{What: what, Code: "USAGE", Cause: shown, Exit: ExitUsage}
 	people := s.Printer.Format != render.JSON && s.Printer.Format != render.JSONL

@@ -10,41 +10,45 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// This file tells statements in SQL's spelling from the other arguments of update and delete, and gives verbs their
-// text. Only arguments that could name neither a record nor a table are a statement.
+// This file distinguishes SQL-style update and delete statements from the other forms of those commands, and
+// extracts the statement text. Arguments count as a statement only if they could not name a record or a
+// table.
 
-// isChangeStatement takes the words of a command, and the flags that were parsed from them.
+// isChangeStatement reports whether a command is an SQL-style update or delete. words are all the words of
+// the command, and flags is the result of parsing them.
 func isChangeStatement(words []string, flags *pflag.FlagSet) bool {
-	if flags.NArg() == 1 && !flags.Changed("where") { // the whole statement in quotes, as on a command line
+	if flags.NArg() == 1 && !flags.Changed("where") { // the whole statement is one quoted argument, as on a command line
 		words = strings.Fields(words[0] + " " + parse.Text(flags.Arg(0)))
 		lead := parse.ChangeLead(words)
 		return lead > 0 && len(words) > lead
 	}
-	// No flag may interrupt the lead, since the prompt would then have removed the statement's quotes.
+	// The opening words must not be interrupted by a flag. The prompt would not have recognised the statement
+	// in that case, and would have removed its quotes.
 	lead := parse.ChangeLead(words)
 	return lead > 0 && flags.NArg() >= lead
 }
 
-// changeStatementIn returns the text after the verb if words are SQL's update or delete, and otherwise "".
+// changeStatementIn returns the text after the verb if words form an SQL-style update or delete, and ""
+// otherwise.
 func changeStatementIn(words []string) string {
 	v, used := Find(words)
 	if v == nil {
 		return ""
 	}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	_ = v.ParseArgs(flags, words[used:]) // the run reports mistakes
+	_ = v.ParseArgs(flags, words[used:]) // errors are reported when the command runs
 	if !isChangeStatement(words, flags) {
 		return ""
 	}
 	return strings.Join(flags.Args(), " ")
 }
 
-// HasChangeStatement reports whether the command is SQL's update or delete.
+// HasChangeStatement reports whether the command is an SQL-style update or delete.
 func (c *Run) HasChangeStatement() bool {
-	return len(c.typed) > 0 && isChangeStatement(c.typed, c.Flags) // nothing was typed for a further page
+	return len(c.typed) > 0 && isChangeStatement(c.typed, c.Flags) // typed is empty when more reruns a command
 }
 
-// Statement returns the arguments as one text.
+// Statement joins the arguments into the text of a statement.
 func (c *Run) Statement() (string, error) {
 	if dash := c.Flags.ArgsLenAtDash(); dash > 0 && dash < len(c.Args) && !strings.HasPrefix(c.Text(dash), "-") {
 		return "", Usagef("-- does not start a comment on a command line; remove it and the words after it")
@@ -52,8 +56,9 @@ func (c *Run) Statement() (string, error) {
 	return strings.Join(c.Texts(0), " "), nil
 }
 
-// RefuseStrayWords stops a statement if the words that were entered after it are no command. They may be a misspelt
-// clause on a line of its own, or flags behind the semicolon, without which it would change more than was meant.
+// RefuseStrayWords returns a usage error if the input queued after a statement is not a command. That input
+// may be a misspelt clause on its own line, or flags after the semicolon, and without it the statement could
+// change more records than intended.
 func (c *Run) RefuseStrayWords() error {
 	if len(c.Session.Queued) == 0 {
 		return nil
@@ -68,14 +73,15 @@ func (c *Run) RefuseStrayWords() error {
 	}
 }
 
-// SQLUpdate is Update for a statement, where a name in double quotes is a field.
+// SQLUpdate is like Update, but for SQL-style statements, where a name in double quotes refers to a field.
 func (p *Parameters) SQLUpdate(place, text string) (*expr.Update, error) {
 	return parseExpression(p, place, writtenExpression{text: text, isSQL: true}, expr.ParseSQLUpdate)
 }
 
 var quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
 
-// MaskQuoted hides the quoted texts of a statement, and keeps all offsets.
+// MaskQuoted replaces every byte of each quoted string in text with a single quote. The length and all
+// offsets are preserved.
 func MaskQuoted(text string) string {
 	return quotedText.ReplaceAllStringFunc(text, func(quoted string) string { return strings.Repeat("'", len(quoted)) })
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// A warning does not stop a command, because right commands get warnings too. But nobody reads those of a script. In
-// strict mode, a verb therefore collects its warnings before its first write, and goes on only if all are accepted.
+// Warnings normally do not stop a command, because correct commands can get warnings too. In a script,
+// however, nobody sees them. In strict mode, a verb therefore collects its warnings before its first write,
+// and continues only if all of them are accepted with --accept.
 
 // StrictFlags adds the flags of a verb that calls Run.CheckStrict.
 func StrictFlags(f *pflag.FlagSet) {
@@ -19,7 +20,8 @@ func StrictFlags(f *pflag.FlagSet) {
 	f.StringArray("accept", nil, "with --strict: continue despite warnings that contain this text; repeatable")
 }
 
-// Strictness reports whether commands without a --strict of their own are strict, and where that setting comes from.
+// Strictness reports whether strict mode applies to commands that have no --strict flag of their own, and
+// returns the source of that setting.
 func (s *Session) Strictness() (on bool, origin string) {
 	switch {
 	case s.Strict != nil:
@@ -30,9 +32,9 @@ func (s *Session) Strictness() (on bool, origin string) {
 	return false, "default"
 }
 
-// IsStrict reports whether a warning stops this command.
+// IsStrict reports whether this command runs in strict mode, in which a warning stops it.
 func (c *Run) IsStrict() bool {
-	c.FlagList("accept") // marks it as used, since a script may run both with and without strict mode
+	c.FlagList("accept") // mark --accept as used, because a script may run both with and without strict mode
 	if c.Flags.Changed("strict") {
 		return c.FlagOn("strict")
 	}
@@ -40,8 +42,9 @@ func (c *Run) IsStrict() bool {
 	return on
 }
 
-// CheckStrict refuses a strict command that has a warning which is not accepted. It judges the warnings that the
-// command has printed, and the pending ones. If it returns nil, the caller still has to print the latter.
+// CheckStrict returns a Refusal if the command runs in strict mode and has a warning that --accept does not
+// cover. It checks both the warnings already printed and those in pending. If it returns nil, the caller must
+// still print the pending warnings.
 func (c *Run) CheckStrict(pending []string) error {
 	if !c.IsStrict() {
 		return nil
@@ -68,14 +71,14 @@ func (c *Run) CheckStrict(pending []string) error {
 }
 
 var (
-	// placeOfWarning matches the file and line with which a warning may begin.
+	// placeOfWarning matches the file name and line number at the start of a warning.
 	placeOfWarning = regexp.MustCompile(`^([^;]*?: )??line \d+( and \d+ more)?: `)
-	// detailsOfWarning matches an example or advice, and all that follows it.
+	// detailsOfWarning matches the end of a warning, starting at its first example or advice.
 	detailsOfWarning = regexp.MustCompile(`(?s)(; |(, because|:) line \d).*`)
 )
 
-// acceptFlag returns the flag that accepts a warning, also if tomorrow's file has it in another line. Its quotes suit
-// both a POSIX shell and the prompt.
+// acceptFlag returns an --accept flag that matches warning. It omits line numbers and examples, so that the
+// flag also works for other input files. The quoting is valid both in a POSIX shell and at the prompt.
 func acceptFlag(warning string) string {
 	text := detailsOfWarning.ReplaceAllString(placeOfWarning.ReplaceAllString(warning, ""), "")
 	return "--accept '" + strings.ReplaceAll(text, "'", `'\''`) + "'"

@@ -8,7 +8,7 @@ import (
 	"github.com/hbollon/go-edlib"
 )
 
-// Suggestion is the advice for a verb that does not exist.
+// Suggestion returns the advice for an unknown command.
 func Suggestion(words []string) string {
 	name := words[0]
 	if advice := AdviceFor(name); advice != "" {
@@ -28,19 +28,20 @@ func Suggestion(words []string) string {
 	return "help lists the commands"
 }
 
-// Under lists the verbs of a noun.
+// Under returns the words that can follow noun in a command name, such as "list" and "create" for "table".
 func Under(noun string) []string {
 	if below := continuations(registry.names, []string{noun}); len(below) > 0 {
 		return below
 	}
-	return continuations(Names(), []string{strings.ReplaceAll(noun, "-", "_")}) // table-env
+	// also accept spellings such as table-env
+	return continuations(Names(), []string{strings.ReplaceAll(noun, "-", "_")})
 }
 
-// mostSuggestions keeps the advice on one line.
+// mostSuggestions is the maximum number of suggestions, which keeps the advice on one line.
 const mostSuggestions = 4
 
-// Nearest gives the names that are a slip or two away from what was typed, the closest
-// first, then those that begin with it.
+// Nearest returns the names that are within one or two typos of the typed words, closest first, and the names
+// that start with those words.
 func Nearest(words, names []string) []string {
 	type candidate struct {
 		name     string
@@ -65,5 +66,6 @@ func Nearest(words, names []string) []string {
 	return near
 }
 
-// EditDistance counts the typing mistakes between two words.
+// EditDistance returns the number of insertions, deletions, substitutions and transpositions that turn a into
+// b.
 func EditDistance(a, b string) int { return edlib.OSADamerauLevenshteinDistance(a, b) }

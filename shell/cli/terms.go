@@ -7,20 +7,22 @@ import (
 	"strings"
 )
 
-// Subject leads from the standard terms for a task to the commands that do it. The help looks for a term only if its
-// words name no command or topic. A term may begin with a noun, as "group by" does, but must not be one.
+// Subject maps the standard terms for a task, such as "failover", to the relevant commands. The help looks up
+// a term only if the words do not name a command or topic. A term may start with a command noun, as "group
+// by" does, but must not be just a noun.
 type Subject struct {
-	Terms    []string // the page uses the first one
+	Terms    []string // the manual page uses the first term
 	Commands []string
-	Page     string // of the manual
+	Page     string // path of the relevant manual page
 }
 
-// termSeparators are ignored, so that "hot spot", "hot-spot" and "hotspot" are one term.
+// termSeparators removes separators, so that "hot spot", "hot-spot" and "hotspot" are the same term.
 var termSeparators = strings.NewReplacer(" ", "", "-", "", "_", "")
 
 func normalizeTerm(term string) string { return termSeparators.Replace(strings.ToLower(term)) }
 
-// subjectOf returns the subject that has words as a term, in the singular or the plural, or else nil.
+// subjectOf returns the subject with a term that matches words, in the singular or plural. It returns nil if
+// there is none.
 func subjectOf(words []string) *Subject {
 	asked := normalizeTerm(strings.Join(words, " "))
 	for i, subject := range Subjects {
@@ -34,7 +36,7 @@ func subjectOf(words []string) *Subject {
 	return nil
 }
 
-// groups returns the groups of the help with only the subject's commands.
+// groups returns the help's command groups, filtered to the subject's commands.
 func (s *Subject) groups() []Group {
 	groups := slices.Clone(Groups())
 	for i, group := range groups {
@@ -50,7 +52,7 @@ func (s *Subject) print(out io.Writer) {
 	_, _ = fmt.Fprintf(out, "\nhelp COMMAND explains one. In the manual, see %s.\n", s.Page)
 }
 
-// Subjects has the terms that the help knows.
+// Subjects lists the terms that the help command recognises.
 var Subjects = []Subject{
 	{
 		Terms:    []string{"troubleshooting", "troubleshoot", "runbook"},

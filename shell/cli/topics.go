@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Topic is one page of the help, which lists the commands of some groups.
+// Topic is a help page that lists the commands of one or more groups.
 type Topic struct {
-	Name    string   // what follows "help"; no command may have this name
-	Summary string   // for the first page
-	Groups  []string // by their titles
+	Name    string   // the word after "help"; must not be the name of a command
+	Summary string   // shown on the first help page
+	Groups  []string // titles of the groups
 }
 
-// AllTopics is the name under which the help lists every command.
+// AllTopics is the name of the help topic that lists every command.
 const AllTopics = "all"
 
-// Topics returns the pages of the help, in the order of the first page.
+// Topics returns the help topics, in the order in which the first help page lists them.
 func Topics() []Topic {
 	return []Topic{
 		{"records", "get, set, del, incr, their batch forms, transactions", []string{"Records"}},
@@ -33,7 +33,7 @@ func Topics() []Topic {
 	}
 }
 
-// TopicNames returns the words that may follow "help" besides the names of commands.
+// TopicNames returns the names of all help topics, including AllTopics.
 func TopicNames() []string {
 	names := []string{AllTopics}
 	for _, t := range Topics() {
@@ -42,8 +42,8 @@ func TopicNames() []string {
 	return names
 }
 
-// TopicList returns the end of the first page: a line for each topic, and for those of a program
-// that has further commands.
+// TopicList returns the list of topics for the first help page, one per line. further adds the topics of a
+// program that has additional commands.
 func TopicList(further ...Topic) string {
 	var list strings.Builder
 	for _, t := range slices.Concat(Topics(), further, []Topic{{Name: AllTopics, Summary: "every command"}}) {
@@ -52,7 +52,7 @@ func TopicList(further ...Topic) string {
 	return list.String()
 }
 
-// groupsOfTopic returns the groups that words ask for, or none if they name no topic.
+// groupsOfTopic returns the command groups of the topic that words name, or nil if there is no such topic.
 func groupsOfTopic(words []string) []Group {
 	name := strings.ToLower(strings.Join(words, " "))
 	if name == AllTopics {
@@ -66,7 +66,7 @@ func groupsOfTopic(words []string) []Group {
 	return nil
 }
 
-// firstPage is the help at the prompt.
+// firstPage prints the page that help shows without arguments.
 func firstPage(out io.Writer) {
 	_, _ = fmt.Fprint(out, `  table list             show the tables
   use temp               choose one

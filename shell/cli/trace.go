@@ -9,16 +9,15 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// trace writes what the client does for a command, as far as it sees it: where the
-// table is, connections, tries, and the answer. The steps within a server are not
-// on the wire. It is a hook of the client.
+// trace is a client hook that logs the client's activity for --trace: routing, connections, retries and
+// replies. It cannot show what happens inside a server.
 type trace struct {
 	mu    sync.Mutex
 	out   *render.Printer // nil = off
 	begin time.Time
 }
 
-// to begins a trace, or ends it with nil.
+// to starts tracing to out, or stops tracing if out is nil.
 func (t *trace) to(out *render.Printer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,25 +39,25 @@ func outcome(err error) string {
 	return ": " + err.Error()
 }
 
-// OnRoute tells of the routing of a table, asked of the meta servers.
+// OnRoute logs a lookup of a table's routing information on the meta servers.
 func (t *trace) OnRoute(table string, took time.Duration, err error) {
 	t.say("route    %s from the meta servers, %.1f ms%s", table, float64(took.Microseconds())/1000, outcome(err))
 }
 
-// OnConnect tells of a new connection.
+// OnConnect logs a connection attempt.
 func (t *trace) OnConnect(node string, took time.Duration, err error) {
 	t.say("connect  %s, %.1f ms%s", node, float64(took.Microseconds())/1000, outcome(err))
 }
 
-// OnDisconnect tells of a lost one.
+// OnDisconnect logs a lost connection.
 func (t *trace) OnDisconnect(node string, err error) { t.say("lost     %s%s", node, outcome(err)) }
 
-// OnRetry tells of a try that failed and is repeated.
+// OnRetry logs a failed attempt that will be retried.
 func (t *trace) OnRetry(e client.RetryEvent) {
 	t.say("retry    %s of partition %d on %s in %v, after try %d%s", e.Op, e.Partition, e.Node, e.Delay.Round(time.Millisecond), e.Attempt, outcome(e.Err))
 }
 
-// OnCall tells of a call that is over.
+// OnCall logs a completed call.
 func (t *trace) OnCall(e client.CallEvent) {
 	index := ""
 	if e.Index > 0 {

@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// execute parses the arguments, runs a verb and returns its exit status. Every run has a new flag
-// set, so that no value carries over to the next command.
+// execute parses the arguments, runs the verb and returns its exit status. Each run uses a new flag set, so
+// that no value carries over to the next command.
 func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
 	warnings, misuse := v.Parse(flags, args)
@@ -28,10 +28,12 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	}
 	unread := watchFlags(flags)
 	defer i.Session.beginScope()()
-	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
+	// apply even after a parse error, so that the error is printed in the requested format
+	restore, err := i.override(flags)
 	defer restore()
 	c := &Run{Invocation: i, Args: flags.Args(), Flags: flags, Deletes: v.Deletes}
-	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
+	// Reject an empty --resume, which usually comes from an unset variable. It would start from scratch,
+	// without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
 		c.PrintWarnings(warnings)
 		err = c.checkAmbiguity(v)
@@ -58,13 +60,14 @@ func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
 	return err
 }
 
-// Parse is ParseArgs, and also returns warnings about values that have no effect.
+// Parse is like ParseArgs, but also returns warnings about flag values that have no effect.
 func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
-	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" { // also where -h is a filter, which would need a value
+	// a lone -h asks for help even if the verb uses -h for a filter, which would need a value
+	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" {
 		args = []string{"--help"}
 	}
 	if warnings, err = parseFlags(flags, args, v.Deletes); err != nil {
-		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
+		_ = flags.Set("help", "false") // a mistyped flag such as -hello starts with -h, but is not a request for help
 		return nil, &UsageError{Text: err.Error(), Try: cmp.Or(adviseOnFlag(flags, err), "usage: "+v.Use)}
 	}
 	if isChangeStatement(append([]string{v.Name()}, Mapped(args, parse.Text)...), flags) {
@@ -73,16 +76,17 @@ func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, er
 	return warnings, v.checkArgs(flags)
 }
 
-// flagForms say what flags take, by their type.
+// flagForms describes the valid values of each flag type, for error messages.
 var flagForms = map[string]string{
 	"int": "a whole number from 0", "int32": "a whole number from 0", "int64": "a whole number from 0", "float64": "a number from 0",
 	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false", "uint16": "a whole number from 0 to 65535",
 }
 
-// setFlag parses the value of a flag. A number may be negative only if it equals the default. Verbs
-// read a negative partition as "all", so a miscalculated one would widen the command.
+// setFlag parses and sets the value of a flag. It rejects a negative number unless it is the flag's default.
+// Verbs treat a negative partition as "all", so a miscalculated number could apply the command to the whole
+// table.
 func setFlag(flags *pflag.FlagSet, f *pflag.Flag, typed, arg string) error {
-	if f.Value.Type() == "string" { // flagBytes has to know whether it was quoted
+	if f.Value.Type() == "string" { // keep the quoting marker, which FlagBytes needs
 		return flags.Set(f.Name, arg)
 	}
 	text, form := parse.Text(arg), flagForms[f.Value.Type()]
@@ -93,8 +97,8 @@ func setFlag(flags *pflag.FlagSet, f *pflag.Flag, typed, arg string) error {
 	return nil
 }
 
-// AddFlags declares the verb's own flags first, so that they keep their letters. The scans of the
-// Pegasus shell use -h for a filter, and then only --help asks for help.
+// AddFlags adds the verb's own flags and the common flags to flags. The verb's flags come first, so that they
+// keep their shorthands. The Pegasus shell's scans use -h for a filter, so those verbs have only --help.
 func (v *Verb) AddFlags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
 	flags.SetNormalizeFunc(underscores)
@@ -115,7 +119,8 @@ func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(strings.ReplaceAll(name, "-", "_"))
 }
 
-// keyHints are for users of stores with a single key, who leave out the sort key.
+// keyHints gives advice for a missing sort key, a common mistake among users of stores that have a single
+// key.
 var keyHints = map[string]string{
 	"set": `set user1 name Ada; for a single key, leave the sort key empty: set greeting "" hello`,
 	"get": `get user1 name; for a single key: get greeting ""; for all records of a hash key: multi_get user1`,
@@ -142,9 +147,9 @@ func (v *Verb) checkArgs(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// Tree returns the verbs as cobra commands, for `arion table list` on the system's command line.
-// Cobra only finds the verb and provides completion and manual pages. It parses no flags: run gets
-// all words, including the verb's name, so that they take the same path as at the prompt.
+// Tree returns the verbs as cobra commands, for use on the system command line, as in `arion table list`.
+// Cobra only finds the verb and provides completion and manual pages. It does not parse flags: run receives
+// all words, including the verb's name, so that they are processed exactly as at the prompt.
 func Tree(run func(words []string) error, complete func(words []string, last string) []string) []*cobra.Command {
 	var roots []*cobra.Command
 	byPath := map[string]*cobra.Command{}
@@ -161,7 +166,7 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	}
 	addNames := func(v *Verb, hidden bool) {
 		for n, name := range append([]string{v.Name()}, v.Aliases...) {
-			for i, c := range name { // the nouns above it
+			for i, c := range name { // create the parent commands first
 				if c == ' ' && byPath[name[:i]] == nil {
 					add(name[:i], nil, hidden || n > 0)
 				}
@@ -180,8 +185,8 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	return roots
 }
 
-// attach makes cmd pass its words to run. v is nil for a noun that is not a verb itself. Aliases
-// are hidden from cobra's lists, unless they are also nouns.
+// attach configures cmd to pass its words to run. v is nil for a noun that is not a command itself. Aliases
+// are hidden from cobra's command lists, unless they are also nouns.
 func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]string) error, complete func([]string, string) []string) {
 	cmd.Hidden = hidden && nouns[path] == ""
 	cmd.DisableFlagParsing = true
@@ -199,14 +204,14 @@ func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]st
 	case v != nil:
 		cmd.Short = v.Short
 	}
-	if v != nil { // for the manual page; help and run go their own way
+	if v != nil { // used only for the manual page; help and run do not go through cobra
 		cmd.Use += strings.TrimPrefix(v.Use, v.Name())
 		cmd.Example = v.Example
 		v.AddFlags(cmd.Flags())
 	}
 }
 
-// nouns describes the first words of multi-word names, for the overview of the command line.
+// nouns describes the first words of multi-word command names, for the command-line overview.
 var nouns = map[string]string{
 	"table": "tables", "envs": "settings of a table", "shard": "the replicated parts of tables",
 	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "saved connections to clusters", "config": "settings of the shell",

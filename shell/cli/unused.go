@@ -11,10 +11,12 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// No command ignores a flag in silence. The framework notes which flags a verb reads, and warns of the others when the
-// verb has succeeded. That is too late for a flag that seems to limit a change, so such a flag is refused beforehand.
+// No command silently ignores a flag. The framework tracks which flags a verb reads, and warns about the
+// others after the verb has succeeded. That would be too late for a flag that appears to limit a change, so
+// such flags are rejected before the verb runs.
 
-// watchedValue is the value of a given flag. All getters of pflag go through String.
+// watchedValue wraps a flag's value and records whether it has been read. This works because all of pflag's
+// getters call String.
 type watchedValue struct {
 	pflag.Value
 	read atomic.Bool
@@ -25,7 +27,7 @@ func (v *watchedValue) String() string {
 	return v.Value.String()
 }
 
-// watchedList is a watchedValue that may be repeated.
+// watchedList is a watchedValue for a repeatable flag.
 type watchedList struct {
 	*watchedValue
 	pflag.SliceValue
@@ -36,7 +38,8 @@ func (v watchedList) GetSlice() []string {
 	return v.SliceValue.GetSlice()
 }
 
-// watchFlags returns a function that names the given flags which have not been read since.
+// watchFlags starts tracking reads of the flags that the user gave. The returned function lists the flags
+// that have not been read yet.
 func watchFlags(flags *pflag.FlagSet) (unread func() []string) {
 	watched := map[string]*watchedValue{}
 	flags.Visit(func(f *pflag.Flag) {
@@ -58,18 +61,19 @@ func watchFlags(flags *pflag.FlagSet) (unread func() []string) {
 	}
 }
 
-// viewFlags are the common flags that work on the printed rows.
+// viewFlags are the common flags that affect only the printed rows.
 var viewFlags = []string{"like", "sort", "columns"}
 
-// consentFlags allow a change, and are right also if there was nothing to confirm.
+// consentFlags are the flags that authorise a change. They cause no warning if there was nothing to confirm.
 var consentFlags = []string{"yes", "force", "overwrite"}
 
-// Always is the Verb.ShowsRows of a verb whose result always has rows.
+// Always returns true. Use it as Verb.ShowsRows for a verb that always prints rows.
 func Always(*Run) bool { return true }
 
 func (v *Verb) changesData() bool { return v.Writes || v.Copies || v.Deletes || v.Changes }
 
-// printsNoRowsFor reports whether the help of a verb that changes data leaves out a common flag.
+// printsNoRowsFor reports whether the help should omit the given common flag, because the verb changes data
+// and prints no rows that the flag could apply to.
 func (v *Verb) printsNoRowsFor(flag string) bool {
 	ofRecords := v.Writes || v.Copies || v.Deletes
 	return v.ShowsRows == nil && (ofRecords && slices.Contains(viewFlags, flag) || v.Changes && flag == "like")
@@ -78,8 +82,8 @@ func (v *Verb) printsNoRowsFor(flag string) bool {
 // recordColumns are the columns of a whole record.
 var recordColumns = []string{"hash_key", "sort_key", "value"}
 
-// seemsToLimit reports whether a given flag of viewFlags reads as a limit on what the verb changes. Otherwise it is
-// harmless, as when a wrapper passes it to every command.
+// seemsToLimit reports whether the user could have meant flag, one of viewFlags, to limit what the verb
+// changes. Otherwise the flag is harmless, for example when a wrapper script passes it to every command.
 func (c *Run) seemsToLimit(v *Verb, flag string) bool {
 	columns := c.Session.Printer.View.Columns
 	switch {
@@ -87,9 +91,9 @@ func (c *Run) seemsToLimit(v *Verb, flag string) bool {
 		return v.changesData()
 	case flag == "sort":
 		return v.changesData() && c.Flags.Changed("limit")
-	case v.Copies: // which would copy the other columns too
+	case v.Copies: // the other columns would be copied too
 		return !containsAll(columns, recordColumns)
-	case v.Deletes: // which would delete more than the named fields
+	case v.Deletes: // whole records would be deleted, not just the named fields
 		return !containsAll(append([]string{"key", "version", "deleted"}, recordColumns...), columns)
 	}
 	return false
@@ -129,7 +133,8 @@ func (c *Run) filterNames() (names []string) {
 	return names
 }
 
-// RefuseFlags returns a usage error for the first of the named flags that is given. The reason follows the flag's name.
+// RefuseFlags returns a usage error for the first of the named flags that was given. The message consists of
+// the flag's name followed by reason.
 func (c *Run) RefuseFlags(reason string, names ...string) error {
 	for _, name := range names {
 		if c.Flags.Changed(name) {
@@ -139,7 +144,8 @@ func (c *Run) RefuseFlags(reason string, names ...string) error {
 	return nil
 }
 
-// warnOfUnused runs after a verb has succeeded. A preview stops before the verb has read all its flags.
+// warnOfUnused warns about flags that had no effect. It is called after a verb has succeeded, and does
+// nothing after a dry run, which stops before the verb has read all its flags.
 func (c *Run) warnOfUnused(v *Verb, unread []string) {
 	if c.previewed || c.Exit != ExitOK {
 		return
@@ -164,15 +170,16 @@ func (c *Run) warnOfUnused(v *Verb, unread []string) {
 	}
 }
 
-// usesTable reports whether the verb has worked on the current table, or has compared it with the table that it names.
+// usesTable reports whether the verb has accessed the current table, or has compared it with the table in its
+// arguments.
 func (c *Run) usesTable(v *Verb) bool {
 	return v.Model != "" || v.Deletes || c.Session.scope.usesTable
 }
 
-// Shown returns how many of the result's rows are left after --like.
+// Shown returns rows minus the number of rows that --like has hidden.
 func (c *Run) Shown(rows int) int { return rows - c.Session.Printer.View.Effect.Hidden }
 
-// warnOfPartialView says that --sort or --like has seen only the rows before a limit.
+// warnOfPartialView warns if --sort or --like was applied to a result that a limit had cut short.
 func (c *Run) warnOfPartialView() {
 	view := c.Session.Printer.View
 	if view.Effect == nil {

@@ -8,47 +8,51 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Verb describes one command. Its flags follow the Pegasus shell; a dash in a
-// name works for an underscore.
+// Verb describes one command. Its flags follow the Pegasus shell. Dashes and underscores in names are
+// interchangeable.
 type Verb struct {
 	// Use is the synopsis, such as "table create <table>". It is parsed as well as displayed: the
 	// leading words are the verb's canonical name, and the placeholders select what tab completion
 	// offers (see Session.candidates).
 	Use     string
 	Short   string
-	Details string // for the help, if the synopsis cannot show the arguments
-	Example string // two or three lines that work as they stand
-	// Aliases are other names, among them those of the Pegasus tools.
+	Details string // extra help text, for arguments that the synopsis cannot explain
+	Example string // two or three commands that can be run unchanged
+	// Aliases lists other names of the verb, including the names used by the Pegasus tools.
 	Aliases []string
-	Min     int // positional arguments
-	Max     int // unlimited when below min
+	Min     int // minimum number of positional arguments
+	Max     int // maximum number; unlimited if less than Min
 	Flags   func(*pflag.FlagSet)
 	Run     func(ctx context.Context, c *Run) error
 	// Next, if set, returns the words that may follow the given arguments, for completion.
 	Next func(args []string) []string
-	// Changes marks an administrative verb and gives it the flags --yes and --dry-run. It does not
-	// enforce anything: run must call verbRun.proceed or verbRun.change before it acts. Verbs such
-	// as set and del, which only write records, do not set it.
+	// Changes marks an administrative verb, and adds the flags --yes and --dry-run. It does not enforce
+	// anything: Run must call Run.Proceed or Run.Change before it acts. Verbs that only write records, such as
+	// set and del, do not set it.
 	Changes bool
-	// Confirms, if set, reports whether a statement in SQL's spelling asks as if the verb were marked with Changes.
+	// Confirms, if set, reports whether the given SQL-style statement needs confirmation, as if Changes were
+	// set.
 	Confirms func(statement string) bool
 	// AnyReplica marks a verb that only reads records, and gives it the flag --max-age.
 	AnyReplica bool
-	// Deletes marks a verb that deletes what its filters select. See pegasusFilter.
+	// Deletes marks a verb that deletes the records which its filters select. Its filter flags are validated
+	// more strictly.
 	Deletes bool
-	// Writes marks a verb that writes records, and Copies one that takes them from a table, a file or another store.
-	// They refuse a flag for printed rows that seems to limit the change, unless ShowsRows says that the run prints some.
+	// Writes marks a verb that writes records, and Copies marks one that copies records from a table, a file or
+	// another store. Such verbs reject an output flag, such as --like, that appears to limit the change, unless
+	// ShowsRows reports that the command prints rows.
 	Writes    bool
 	Copies    bool
 	ShowsRows func(*Run) bool
-	// Model is that of the tables it works on; empty = any, or it checks by itself.
+	// Model is the data model of the tables that the verb supports. It is empty if the verb supports all models
+	// or checks the model itself.
 	Model string
 
-	// Related are the verbs that its help points to.
+	// Related lists the commands that the verb's help refers to.
 	Related []string
 }
 
-// Unlimited stands for any number of arguments.
+// Unlimited is the value of Verb.Max for a verb that takes any number of arguments.
 const Unlimited = -1
 
 // Name returns the canonical name: the words of the synopsis before its first argument or flag.
@@ -63,31 +67,31 @@ func (v *Verb) Name() string {
 	return v.Use[:end]
 }
 
-// Arguments are the placeholders of the synopsis.
+// Arguments returns the words of the synopsis that follow the verb's name.
 func (v *Verb) Arguments() []string {
 	return strings.Fields(strings.TrimPrefix(v.Use, v.Name()))
 }
 
-// Group is a heading of the help, with its verbs.
+// Group is a titled section of the help and the verbs that it lists.
 type Group struct {
 	Title string
 	Verbs []*Verb
 }
 
-// registry holds what register was given.
+// registry holds the verbs passed to Register.
 var registry struct {
 	groups  []Group
-	byName  map[string]*Verb // every spelling, words parted by one blank
-	names   []string         // the spellings shown first, in order of the help
-	former  []*Verb          // deprecated ones, which run but are not listed
-	ordered []Verb           // variants for ordered tables, which replace the verb of their name
+	byName  map[string]*Verb // by canonical name and alias, with words separated by one space
+	names   []string         // canonical names, in help order
+	former  []*Verb          // deprecated verbs, which still run but are not listed
+	ordered []Verb           // variants that replace the verb of the same name for ordered tables
 }
 
 // Groups returns the listed verbs, in the order of the help.
 func Groups() []Group { return registry.groups }
 
-// enter registers a verb under its name and its aliases. Two verbs with one name are a programming
-// error, which the first test to run any command reveals.
+// enter registers a verb under its name and its aliases. It panics if a name is already taken, which any test
+// that runs a command will reveal.
 func enter(v *Verb) {
 	for _, name := range append([]string{v.Name()}, v.Aliases...) {
 		if registry.byName[name] != nil {
@@ -97,16 +101,16 @@ func enter(v *Verb) {
 	}
 }
 
-// Find returns the verb that words begin with and the length of its name in words, or nil. The
-// longest name wins, so "table list" is not the verb "table" with an argument. Names cannot be
-// abbreviated.
+// Find returns the verb whose name words start with, and the number of words in that name. It returns nil if
+// there is no such verb. The longest name wins, so "table list" is not the verb "table" with an argument.
+// Names cannot be abbreviated.
 func Find(words []string) (*Verb, int) {
 	for n := min(len(words), longestName); n > 0; n-- {
 		name := strings.Join(words[:n], " ")
 		if v := registry.byName[name]; v != nil {
 			return v, n
 		}
-		// list-tables, list_tables and LIST_TABLES are one name to a person.
+		// Treat list-tables, list_tables and LIST_TABLES as the same name.
 		if v := registry.byName[strings.ReplaceAll(strings.ToLower(name), "-", "_")]; v != nil {
 			return v, n
 		}
@@ -114,10 +118,10 @@ func Find(words []string) (*Verb, int) {
 	return nil, 0
 }
 
-// longestName is the number of words of the longest name.
+// longestName is the maximum number of words in a verb's name.
 const longestName = 3
 
-// Names lists every spelling of every verb, those of the help first.
+// Names returns the canonical names of all listed verbs, followed by their aliases.
 func Names() []string {
 	names := append([]string(nil), registry.names...)
 	for _, g := range registry.groups {
@@ -128,7 +132,7 @@ func Names() []string {
 	return names
 }
 
-// Usage gives the synopsis of a verb, empty when there is none.
+// Usage returns the synopsis of the named verb, or "" if there is no such verb.
 func Usage(name string) string {
 	if v, n := Find(strings.Fields(name)); v != nil && n == len(strings.Fields(name)) {
 		return v.Use
@@ -136,8 +140,8 @@ func Usage(name string) string {
 	return ""
 }
 
-// Name gives the name in the help of the verb that words call, which may be by
-// another spelling; empty for none.
+// Name returns the canonical name of the verb that words invoke, possibly through an alias. It returns "" if
+// there is no such verb.
 func Name(words []string) string {
 	v, _ := Find(words)
 	if v == nil {
@@ -146,7 +150,8 @@ func Name(words []string) string {
 	return v.Name()
 }
 
-// Changes reports whether the verb that words call administers or asks for confirmation, and so knows --dry-run.
+// Changes reports whether words invoke an administrative change or a statement that needs confirmation. Such
+// commands support --dry-run.
 func Changes(words []string) bool {
 	v, _ := Find(words)
 	return v != nil && (v.Changes || (v.Confirms != nil && v.Confirms(changeStatementIn(words))))
@@ -161,7 +166,7 @@ func Each(f func(group, name, use, short, example string)) {
 	}
 }
 
-// NewGroup returns a group with the verbs of several lists.
+// NewGroup returns a group that contains the verbs of all the lists.
 func NewGroup(title string, lists ...[]Verb) Group {
 	g := Group{Title: title}
 	for _, v := range slices.Concat(lists...) {
@@ -170,8 +175,9 @@ func NewGroup(title string, lists ...[]Verb) Group {
 	return g
 }
 
-// Register makes the verbs known. It is called once, before any session runs. Those of groups are
-// listed in the help, and former ones only run. ordered has the variants for ordered tables.
+// Register registers the verbs. It must be called once, before any session runs. The verbs in groups are
+// listed in the help. former contains deprecated verbs, which run but are not listed, and ordered contains
+// the variants for ordered tables.
 func Register(groups []Group, former, ordered []Verb) {
 	registry.groups, registry.ordered, registry.byName = groups, ordered, map[string]*Verb{}
 	for _, g := range groups {

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// DoneWithWarnings is done for work that has left something out or has guessed. In JSON the warnings
-// are a member of the result.
+// DoneWithWarnings is like Done, but also reports warnings, for example about skipped data or guesses. In
+// JSON output the warnings are a member of the result.
 func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
 	if f := c.Session.Printer.Format; len(warnings) > 0 && (f == render.JSON || f == render.JSONL && c.Result == nil) {
 		s.Fields = append(s.Fields, render.Field{Name: "warnings", Value: warnings})
@@ -21,25 +21,25 @@ func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
 	return err
 }
 
-// PrintWarnings writes to standard error, even with --quiet.
+// PrintWarnings writes warnings to standard error, even with --quiet, and records them for CheckStrict.
 func (c *Run) PrintWarnings(warnings []string) {
 	c.warned.add(warnings)
 	c.Session.PrintWarnings(warnings)
 }
 
-// PrintWarnings is Run.PrintWarnings for what concerns no command.
+// PrintWarnings is like Run.PrintWarnings, for warnings that do not belong to a command.
 func (s *Session) PrintWarnings(warnings []string) {
 	for _, text := range warnings {
 		line := []byte("warning: " + render.SafeText(text))
-		if s.Printer.Format == render.JSONL { // its standard error has only objects
-			line, _ = json.Marshal(map[string]string{"warning": text}) // a string always encodes
+		if s.Printer.Format == render.JSONL { // in JSONL mode, standard error contains only JSON objects
+			line, _ = json.Marshal(map[string]string{"warning": text}) // encoding a string cannot fail
 			line = render.AppendSafeJSON(nil, line)
 		}
 		_, _ = fmt.Fprintf(s.Printer.Err, "%s\n", line)
 	}
 }
 
-// warningLog has the warnings that a command has printed, from any goroutine.
+// warningLog records the warnings that a command has printed. It is safe for concurrent use.
 type warningLog struct {
 	mu    sync.Mutex
 	texts []string

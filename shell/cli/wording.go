@@ -11,9 +11,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Wording chooses the closing line of a command that the Pegasus shell also has. Scripts may match
-// that shell's words, so they stay if the command was called by its name there and the output goes
-// neither to a terminal nor to the console.
+// Wording chooses between two closing lines for a command that also exists in the Pegasus shell. Scripts may
+// match the Pegasus shell's text, so Wording returns pegasus if the command was called by its Pegasus name
+// and the output goes neither to a terminal nor to the web console. Otherwise it returns plain.
 func (i *Invocation) Wording(plain, pegasus string) string {
 	ownName := strings.Contains(i.Called, " ") || i.Called == "scan"
 	if ownName || i.Session.Printer.Screen != nil || i.Session.Allow != nil {
@@ -22,14 +22,16 @@ func (i *Invocation) Wording(plain, pegasus string) string {
 	return pegasus
 }
 
-// Say prints a remark to standard error, where it does not disturb the result. --quiet omits it.
+// Say prints an informational message to standard error, so that it does not mix with the result. --quiet
+// suppresses it.
 func (c *Run) Say(format string, args ...any) {
 	if !c.Session.Printer.Quiet {
 		_, _ = fmt.Fprintln(c.Session.Printer.Err, render.SafeText(fmt.Sprintf(format, args...)))
 	}
 }
 
-// ForPeople chooses between words for people and the value that programs rely on.
+// ForPeople returns words if the output is human-readable, and otherwise value, the stable form that programs
+// rely on.
 func (c *Run) ForPeople(words, value string) string {
 	if c.Session.Printer.People() {
 		return words
@@ -37,12 +39,13 @@ func (c *Run) ForPeople(words, value string) string {
 	return value
 }
 
-// ShardNames returns a function that turns a shard's name from the servers, such as 2.7, into the one
-// that people type, such as users.7. Programs keep the ids, and so do the shards of dropped tables.
+// ShardNames returns a function that converts a shard ID from the servers, such as 2.7, to the name that
+// users type, such as users.7. IDs are left unchanged in machine-readable output and for the shards of
+// dropped tables.
 func (c *Run) ShardNames(ctx context.Context, a *admin.Admin) func(string) string {
 	var tables []admin.Table
 	if c.Session.Printer.People() {
-		tables, _ = a.ListTables(ctx, admin.StatusAvailable) // without them the ids will do
+		tables, _ = a.ListTables(ctx, admin.StatusAvailable) // on error, fall back to the IDs
 	}
 	byID := map[string]string{}
 	for _, t := range tables {
@@ -58,5 +61,6 @@ func (c *Run) ShardNames(ctx context.Context, a *admin.Admin) func(string) strin
 
 var countOfOne = regexp.MustCompile(`(^|[ ,;])(1 (?:shard|replica|leader))s\b`)
 
-// Singulars corrects counts of one in the Left of a job, whose form programs rely on.
+// Singulars replaces "1 shards" with "1 shard", and likewise for replicas and leaders, in a job's Left field.
+// The field itself always uses the plural, because programs parse it.
 func Singulars(text string) string { return countOfOne.ReplaceAllString(text, "$1$2") }
