@@ -5,12 +5,13 @@ import (
 	"unicode"
 )
 
-// buffer is the text that is being edited. A character is a rune with the combining marks that follow it.
+// buffer holds the text being edited. For editing, a rune and the combining marks that follow it count as one
+// character.
 type buffer struct {
 	text    []rune
 	cursor  int
-	killed  []rune // what Ctrl-Y inserts; it outlasts the line
-	killing bool   // the previous key has killed text, which another kill extends
+	killed  []rune // the text that Ctrl-Y inserts; kept across lines
+	killing bool   // the previous key was a kill, so the next kill adds to killed
 }
 
 // set replaces the text, and puts the cursor at its end.
@@ -19,7 +20,7 @@ func (b *buffer) set(text string) {
 	b.cursor = len(b.text)
 }
 
-// apply performs a key that moves the cursor or changes the text. Any other key only ends a series of kills.
+// apply handles a key that moves the cursor or changes the text. Any other key only ends a sequence of kills.
 func (b *buffer) apply(k key) {
 	extend := b.killing
 	b.killing = false
@@ -39,7 +40,7 @@ func (b *buffer) apply(k key) {
 	}
 }
 
-// reach returns the position up to which an action moves or deletes.
+// reach returns the position to which action a moves the cursor or deletes.
 func (b *buffer) reach(a action) int {
 	switch a {
 	case toStart, killToStart:
@@ -119,7 +120,8 @@ func (b *buffer) kill(to int, extend bool) {
 	b.killing = true
 }
 
-// transpose drags the character before the cursor over the next one. At the end it swaps the last two.
+// transpose swaps the characters before and after the cursor, and moves the cursor past both. At the end of
+// the line, it swaps the last two characters.
 func (b *buffer) transpose() {
 	between := min(b.cursor, b.previous(len(b.text)))
 	if between == 0 {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// complete inserts what all candidates have in common, or lists them if that is nothing.
+// complete inserts the common prefix of all completions. If that prefix is empty, it lists the completions.
 func (e *Editor) complete() {
 	b := &e.buffer
 	endings, typed := e.request.Complete(b.text, b.cursor)
@@ -28,7 +28,7 @@ func (e *Editor) complete() {
 	}
 }
 
-// list prints names in columns, as many as fit on the screen between two prompts.
+// list prints names in columns. It prints only as many as fit on the screen between two prompts.
 func (s *screen) list(names [][]cell) {
 	const gap, otherRows = 2, 3
 	width := 0

@@ -1,7 +1,7 @@
-// Package lineedit reads a line from a terminal, with the editing keys of bash.
+// Package lineedit reads a line from a terminal, with the same editing keys as bash.
 //
-// keys.go decodes the input, buffer.go changes the text, layout.go places it in rows, and screen.go draws it.
-// Only terminal.go and the files on signals touch the operating system.
+// keys.go decodes the input, buffer.go edits the text, layout.go wraps it into rows, and screen.go draws it.
+// Only terminal.go and the signals_*.go files call the operating system.
 package lineedit
 
 import (
@@ -17,33 +17,34 @@ var ErrInterrupt = errors.New("interrupted")
 
 // Request describes the line to read. All fields are optional.
 type Request struct {
-	Prompt  string   // may select colours
-	Text    string   // is in the line from the start
-	Secret  bool     // the text is neither shown nor left for Ctrl-Y
-	History []string // the oldest line first
+	Prompt  string   // may contain colour escape sequences
+	Text    string   // initial contents of the line
+	Secret  bool     // do not echo the text or keep it for Ctrl-Y
+	History []string // oldest line first
 	// Complete returns the possible endings of the word before the cursor, and the length of that word.
 	Complete func(line []rune, cursor int) (endings [][]rune, typed int)
-	// Hint returns what to show in grey behind a line.
+	// Hint returns the text to show in grey after the line.
 	Hint func(line string) string
 }
 
-// Editor reads one line at a time. Between lines it leaves the terminal alone, so that other programs can use it.
+// Editor reads one line at a time. It does not use the terminal between lines, so that other programs can.
 type Editor struct {
 	terminal terminal
 	in       *bufio.Reader
 
-	mu        sync.Mutex // guards the rest, since another goroutine draws after a change of the size
+	mu        sync.Mutex // guards the fields below, because another goroutine redraws after a resize
 	request   Request
 	buffer    buffer
 	screen    screen
-	lines     []string // the history, and the new line
-	current   int      // in lines
-	search    *search  // nil unless one is under way
+	lines     []string // the history, followed by the new line
+	current   int      // index into lines
+	search    *search  // nil unless a search is in progress
 	lastQuery string
 }
 
-// ReadLine returns a line after Enter. Pasted line ends are a part of it. The error is io.EOF after Ctrl-D on an
-// empty line and after a hangup. ErrInterrupt comes with what had been typed.
+// ReadLine reads a line and returns it when the user presses Enter. Pasted line breaks become part of the
+// line. It returns io.EOF after Ctrl-D on an empty line or after a hangup. After Ctrl-C it returns the text
+// typed so far and ErrInterrupt.
 func (e *Editor) ReadLine(r Request) (string, error) {
 	if r.Secret {
 		defer func() { e.buffer = buffer{} }()
@@ -67,10 +68,11 @@ func (e *Editor) ReadLine(r Request) (string, error) {
 	return "", io.EOF
 }
 
-// echoes has the keys that end the editing, and what they leave behind the line.
+// echoes maps each key that ends editing to the text that is printed after the line.
 var echoes = map[action]string{accept: "", interrupt: "^C", suspend: "^Z", deleteOrEnd: "^D"}
 
-// edit holds the terminal in raw mode until one of the keys in echoes, which it returns.
+// edit puts the terminal in raw mode and processes keys until it reads one that is listed in echoes. It
+// returns that key's action.
 func (e *Editor) edit() (last action, _ error) {
 	restore, err := e.terminal.makeRaw()
 	if err != nil {
@@ -91,13 +93,13 @@ func (e *Editor) readKeys() (last action) {
 	e.redraw()
 	for {
 		k, err := readKey(e.in)
-		if err != nil { // the terminal is gone, and a half-typed line must not run
+		if err != nil { // the terminal is gone; do not run a half-typed line
 			return deleteOrEnd
 		}
 		if ended := e.press(k); ended {
 			return k.action
 		}
-		if e.in.Buffered() == 0 { // keys that arrive together are drawn together
+		if e.in.Buffered() == 0 { // redraw only once for keys that arrive together
 			e.redraw()
 		}
 	}
@@ -165,6 +167,6 @@ func (e *Editor) leave(echo string) {
 }
 
 func (e *Editor) flush() {
-	_, _ = e.terminal.Write(e.screen.out.Bytes()) // the next read notices a terminal that is gone
+	_, _ = e.terminal.Write(e.screen.out.Bytes()) // if the terminal is gone, the next read will fail
 	e.screen.out.Reset()
 }

@@ -5,7 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// recall shows line n of the history, if there is one. The line that is left keeps its changes until Enter.
+// recall switches to line n of the history, if it exists. Edits to the current line are kept until the user
+// presses Enter.
 func (e *Editor) recall(n int) {
 	if n >= 0 && n < len(e.lines) {
 		e.lines[e.current] = string(e.buffer.text)
@@ -14,12 +15,12 @@ func (e *Editor) recall(n int) {
 	}
 }
 
-// search is an incremental search of the history, which ignores case.
+// search is the state of an incremental, case-insensitive history search.
 type search struct {
 	query        string
 	step         int // -1 towards older lines, 1 towards newer ones
 	failed       bool
-	line, cursor int // where it began
+	line, cursor int // position at which the search started
 }
 
 func (s *search) prompt() string {
@@ -33,7 +34,8 @@ func (s *search) prompt() string {
 	return "(" + name + ")`" + s.query + "': "
 }
 
-// searchKey reports whether a key belongs to a search. Any other key ends the search, and then has its usual effect.
+// searchKey handles k as part of a history search, and reports whether it consumed the key. Any other key
+// ends the search and then has its usual effect.
 func (e *Editor) searchKey(k key) bool {
 	s := e.search
 	step := map[action]int{searchOlder: -1, searchNewer: 1}[k.action]
@@ -66,7 +68,7 @@ func (e *Editor) searchKey(k key) bool {
 	return true
 }
 
-// find goes to the nearest match from line n on. It passes over repetitions of the line that is shown.
+// find moves to the nearest match, starting at line n. It skips duplicates of the current line.
 func (e *Editor) find(n int) {
 	query := strings.ToLower(e.search.query)
 	for ; n >= 0 && n < len(e.lines); n += e.search.step {
