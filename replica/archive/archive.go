@@ -107,7 +107,8 @@ func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 		err := r.archive(ctx, t, until)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotMounted) { // the next try waits for the mount
 			t.Task.Report(err)
-			log.WithError(err).Warn("changes are not archived, restores to a point in time end here until they are")
+			log.WithError(err).Warn("changes are not archived because of an error; point-in-time restores cannot go past " +
+				"this time until archiving resumes")
 			wait.Sleep(ctx, pause)
 		}
 	}
