@@ -251,12 +251,12 @@ const (
 	look = 500 * time.Millisecond
 )
 
-var errItself = errors.New("it is the same table")
+var errItself = errors.New("the destination is the source table itself")
 
 // errAnew makes the sender discard its cursor and start over with a full copy.
 type errAnew struct{ why string }
 
-func (e errAnew) Error() string { return "the table is copied anew: " + e.why }
+func (e errAnew) Error() string { return "restarting with a full copy of the table: " + e.why }
 
 // run repeats step until ctx ends. No error is final, since an operator may mend the other cluster
 // at any time. Status shows the latest error, and only the first of an outage is logged.
@@ -275,11 +275,11 @@ func (s *sending) run(ctx context.Context) {
 			failing = false
 			continue
 		case errors.As(err, &anew):
-			log.WithField("reason", anew.why).Info("table is copied anew to another cluster")
+			log.WithField("reason", anew.why).Info("restarting duplication with a full copy of the table")
 			s.cursor = s.cursor.anew()
 			continue
 		case !failing:
-			log.WithError(err).Warn("changes are not sent to another cluster, they wait")
+			log.WithError(err).Warn("cannot send changes to the destination cluster; retrying")
 			failing = true
 		}
 		wait.Sleep(ctx, pause)
@@ -339,7 +339,7 @@ func (s *sending) loadCursor(ctx context.Context) error {
 	s.cursor, s.loaded = decodeCursor(b), err == nil
 	if s.cursor.Table != 0 && !s.cursor.Slots.Holds(s.Source.Slots()) {
 		// A split that was tried again: meanwhile the parent has passed over the changes of this half.
-		return errAnew{"the shard has inherited the cursor of other slots"}
+		return errAnew{"the shard inherited a cursor for a different slot range"}
 	}
 	return err
 }
@@ -351,7 +351,7 @@ func (s *sending) note(ctx context.Context) error {
 	s.cursor.Slots = s.Source.Slots()
 	err := wait.Callback(ctx, func(done func(error)) { s.Source.NoteSent(s.To.ID, s.cursor.encode(), done) })
 	if err != nil {
-		return fmt.Errorf("note how far it is: %w", err)
+		return fmt.Errorf("save duplication progress: %w", err)
 	}
 	s.news, s.notedAt = false, s.runner.now()
 	s.mu.Lock()

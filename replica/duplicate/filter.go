@@ -23,7 +23,7 @@ import (
 func (s *sending) loadFilter() error {
 	if len(s.To.Filter) == 0 {
 		if s.cursor.Filtered {
-			return errAnew{"its filter has been removed"}
+			return errAnew{"the duplication's filter was removed"}
 		}
 		return nil
 	}

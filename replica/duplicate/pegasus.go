@@ -27,7 +27,8 @@ const (
 	pegasusCalls = 32
 )
 
-var errWipe = errors.New("the table was wiped, which Apache Pegasus cannot be told: dup rm, empty the table there, and dup add")
+var errWipe = errors.New("the table was wiped, and a wipe cannot be sent to Apache Pegasus; run dup rm, empty the " +
+	"destination table, and run dup add")
 
 // sendToPegasus is send for a cluster of Apache Pegasus.
 func (s *sending) sendToPegasus(ctx context.Context, page []byte, copied bool) error {
@@ -50,7 +51,7 @@ func (s *sending) sendToPegasus(ctx context.Context, page []byte, copied bool) e
 	// A request is routed by its first record, which is wrong for others once partitions are split.
 	now, err := s.to.Partitions(ctx)
 	if err == nil && now != count {
-		err = errors.New("the partitions there were split meanwhile")
+		err = errors.New("the destination table's partitions were split during the request")
 	}
 	return err
 }

@@ -216,10 +216,12 @@ func (s *sending) probe(ctx context.Context) error {
 	return nil
 }
 
-var errReplaced = errAnew{"the table there is another one, or was recovered from a replica that lacked some"}
+var errReplaced = errAnew{"the destination table was replaced, or was recovered from a replica that was missing " +
+	"changes"}
 
-var errRestored = errors.New("the table there was restored from a backup, and a copy of this one, which takes no writes, would undo that: " +
-	"dup rm here ends it, and dup add then copies all the same")
+var errRestored = errors.New("the destination table was restored from a backup, and a full copy of this table, " +
+	"which accepts no writes, would undo the restore; run dup rm here to end the duplication, then dup add if you " +
+	"want to copy anyway")
 
 // spareRestored keeps a standby from copying itself into a restored table that has replaced its
 // destination. That is the way back to the active side, where somebody has rolled back bad writes which
@@ -316,7 +318,7 @@ func (s *sending) follow(ctx context.Context) error {
 		return err // another replica leads, and may have more
 	}
 	if s.cursor.UntilMS+uint64(maxBehind.Milliseconds()) < now {
-		return errAnew{"it was sent nothing for too long"}
+		return errAnew{"no changes were sent to the destination for too long"}
 	}
 	if err := s.beginTracking(ctx); err != nil {
 		return err

@@ -38,8 +38,8 @@ func (s survey) majority() int64 {
 	return 0
 }
 
-var errSeveralClusters = errors.New("the configured addresses lead to several clusters, so nothing is sent; " +
-	"use dup move to name the meta servers of one cluster")
+var errSeveralClusters = errors.New("duplication is suspended because the configured addresses belong to several " +
+	"clusters; use dup move to specify the meta servers of one cluster")
 
 // choose returns the cluster to connect to, given the one that the sender has used so far. The id is 0 if neither the
 // sender nor the survey knows a cluster.
@@ -67,8 +67,9 @@ func (s survey) check(used int64, addresses []string) error {
 	if id == 0 || id == used || s.nodeless[id] {
 		return nil
 	}
-	return fmt.Errorf("%s now leads to cluster %d, but cluster %d has received the changes so far, so nothing is sent; "+
-		"to keep the old cluster, correct the address or use dup move; to use the new one, run dup rm and dup add",
+	return fmt.Errorf("duplication is suspended because %s now points to cluster %d, but cluster %d has received the "+
+		"changes so far; to keep the old cluster, correct the address or use dup move; to use the new one, run dup rm "+
+		"and dup add",
 		strings.Join(addresses, ","), id, used)
 }
 
