@@ -9,5 +9,5 @@ import (
 
 func TestSendersOpenNoSocket(t *testing.T) {
 	_, err := new(Runner).dial(t.Context(), "unix", filepath.Join(t.TempDir(), "socket"))
-	require.ErrorContains(t, err, "cannot go to the socket")
+	require.ErrorContains(t, err, "cannot duplicate to the local socket")
 }
