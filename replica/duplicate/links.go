@@ -14,39 +14,40 @@ import (
 )
 
 const (
-	// metasEvery is how often the other cluster is asked for its meta servers.
+	// metasEvery is the interval at which the destination cluster's list of meta servers is refreshed.
 	metasEvery = 3 * time.Second
-	// linkIdle is how long a link stays open that no sender uses.
+	// linkIdle is how long an unused link stays open.
 	linkIdle = 10 * time.Minute
 )
 
-// endpoint is what the duplications with the same addresses and certificate share. The addresses can lead to different
-// clusters over time, so there is one link for each cluster.
+// An endpoint holds the state shared by all duplications with the same addresses and certificate. The
+// addresses can point to different clusters over time, so an endpoint has one link per cluster.
 type endpoint struct {
-	ctx      context.Context // ends when no duplication has these addresses any more
+	ctx      context.Context // cancelled when no duplication uses these addresses any more
 	end      context.CancelFunc
 	options  []client.Option
-	surveyor *surveyor // nil for Apache Pegasus, whose clusters have no id
+	surveyor *surveyor // nil for Apache Pegasus, whose clusters have no ID
 
 	mu    sync.Mutex
 	links []*link
 }
 
-// link is the connection to another cluster.
+// A link is a client connection to another cluster.
 type link struct {
-	// These functions hide the client's types. Otherwise every package that can reach a Runner would compile their
-	// generic methods again.
+	// These function fields hide the client's types. Otherwise every package that can reach a Runner would
+	// compile the client's generic methods again.
 	table   func(name string) remote
-	cluster func() int64 // changes if the client follows a cluster that has replaced its own
+	cluster func() int64 // changes if the client switches to a cluster that has replaced the original one
 	end     context.CancelFunc
 
-	// These are guarded by endpoint.mu.
-	group  metaGroup // as the cluster has last reported it
+	// The following fields are guarded by endpoint.mu.
+	group  metaGroup // as last reported by the cluster
 	usedAt time.Time
 }
 
-// endpointKey includes the certificate, which determines what a client may do. Duplications to Apache Pegasus share
-// nothing, because only a new connection is sure to go where the addresses lead now.
+// endpointKey returns the key under which duplications share an endpoint. It includes the certificate, which
+// determines the client's permissions. Duplications to Apache Pegasus never share an endpoint, because only a
+// new connection is certain to reach the cluster that the addresses currently point to.
 func endpointKey(d *setting.Duplication) string {
 	name := strings.Join(d.Metas, ",") + " " + d.Certs
 	if d.ToPegasus() {
@@ -55,8 +56,9 @@ func endpointKey(d *setting.Duplication) string {
 	return name
 }
 
-// table returns the destination table and its cluster, connecting on first use. known is the cluster that the sender
-// has used so far. It fails rather than return a cluster that the configured addresses contradict.
+// table returns the destination table and its cluster, connecting on first use. known is the cluster that the
+// sender has used so far. table returns an error if the configured addresses now point to a different cluster
+// than the one it would return.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
 	e, err := r.endpointOf(ctx, d)
 	if err != nil {
@@ -64,7 +66,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 	}
 	var found survey
 	if e.surveyor != nil {
-		// A new duplication must not rely on an earlier survey, unless the servers there never report an id.
+		// A new duplication needs a fresh survey, unless the destination's servers never report a cluster ID.
 		fresh := known.cluster == 0 && e.find(0) == nil
 		if found, err = e.surveyor.result(ctx, fresh); err != nil {
 			return nil, known, err
@@ -90,7 +92,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 	return l.table(d.Table), now, nil
 }
 
-// endpointOf returns the endpoint of a duplication, which it creates on first use.
+// endpointOf returns the duplication's endpoint, creating it on first use.
 func (r *Runner) endpointOf(ctx context.Context, d *setting.Duplication) (*endpoint, error) {
 	name := endpointKey(d)
 	r.mu.Lock()
@@ -109,14 +111,15 @@ func (r *Runner) endpointOf(ctx context.Context, d *setting.Duplication) (*endpo
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if ctx.Err() != nil || r.endpoints[name] != nil { // the sender was cancelled, or another shard was faster
+	// the sender was cancelled, or another shard created the endpoint first
+	if ctx.Err() != nil || r.endpoints[name] != nil {
 		return r.endpoints[name], context.Cause(ctx)
 	}
 	e = &endpoint{options: options}
 	e.ctx, e.end = context.WithCancel(context.Background())
 	if !d.ToPegasus() {
 		e.surveyor = newSurveyor()
-		addresses := strings.Split(strings.Join(d.Metas, ","), ",") // an element may itself be a list
+		addresses := strings.Split(strings.Join(d.Metas, ","), ",") // an element may itself be a comma-separated list
 		for i := range addresses {
 			addresses[i] = strings.TrimSpace(addresses[i])
 		}
@@ -128,7 +131,7 @@ func (r *Runner) endpointOf(ctx context.Context, d *setting.Duplication) (*endpo
 	return e, nil
 }
 
-// find returns the link to a cluster, or nil.
+// find returns the link to the given cluster, or nil if there is none.
 func (e *endpoint) find(cluster int64) *link {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -145,11 +148,12 @@ func (e *endpoint) findLocked(cluster int64) *link {
 	return nil
 }
 
-// addLink takes over c, and returns the link to its cluster. It is not a method, for the reason that link.table gives.
+// addLink takes ownership of c and returns the link to its cluster. It is a function rather than a method,
+// for the reason given at link.table.
 func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if l := e.findLocked(c.ClusterID()); l != nil { // another shard was faster
+	if l := e.findLocked(c.ClusterID()); l != nil { // another shard connected first
 		_ = c.Close()
 		return l
 	}
@@ -173,7 +177,8 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 	return l
 }
 
-// groupOf describes the cluster of a link that was found or opened for the cluster wanted.
+// groupOf returns the current identity and meta servers of l's cluster. l was found or opened for the cluster
+// wanted, but may since have switched to a replacement.
 func (e *endpoint) groupOf(l *link, wanted metaGroup) metaGroup {
 	now := wanted
 	if id := l.cluster(); id != wanted.cluster {

@@ -5,18 +5,20 @@ import (
 	"slices"
 )
 
-// The other cluster may replace its meta servers. A running client follows that by itself. For the next one, after
-// a restart or on another leader, each sender stores the cluster's id and addresses in its cursor.
+// The destination cluster may replace its meta servers. A running client follows such changes automatically.
+// So that a new client can connect after a restart or a leader change, each sender stores the cluster's ID
+// and meta server addresses in its cursor.
 
-// metaGroup identifies a receiving cluster. The zero value means that the cluster is unknown.
+// A metaGroup identifies a destination cluster. The zero value means that the cluster is unknown.
 type metaGroup struct {
 	cluster int64
-	metas   []string // as the cluster has named them; nil until it has
-	left    int64    // the cluster that this one has replaced as the destination, or 0
+	metas   []string // meta server addresses as reported by the cluster; nil until it has reported them
+	left    int64    // ID of the previous destination cluster, which this one replaced, or 0
 }
 
-// trusted returns the addresses that decide which cluster is meant. Those that were learnt may have passed to
-// another cluster, so they count only if an earlier release has stored them without the cluster's id.
+// trusted returns the addresses that determine which cluster is the destination. Normally these are the
+// configured addresses in given, because addresses learnt from the cluster may since have been reused by
+// another cluster. Learnt addresses are included only if an earlier release stored them without a cluster ID.
 func (g metaGroup) trusted(given []string) []string {
 	if g.cluster != 0 {
 		return given
@@ -24,7 +26,8 @@ func (g metaGroup) trusted(given []string) []string {
 	return slices.Concat(g.metas, without(given, g.metas))
 }
 
-// learnt returns the cluster in the cursor, unless an operator has configured other addresses since.
+// learnt returns the destination cluster stored in the cursor. It returns the zero value if an operator has
+// since configured different addresses.
 func (s *sending) learnt() metaGroup {
 	if !slices.Equal(s.cursor.Given, s.To.Metas) {
 		return metaGroup{}
@@ -32,7 +35,8 @@ func (s *sending) learnt() metaGroup {
 	return metaGroup{s.cursor.Cluster, s.cursor.Metas, s.cursor.Left}
 }
 
-// keepMetas stores the cursor if the next sender would not know the receiving cluster or one of its meta servers.
+// keepMetas saves the cursor if the stored one lacks the current destination cluster or any of its meta
+// servers.
 func (s *sending) keepMetas(ctx context.Context) error {
 	now, stored := s.receiver, s.learnt()
 	known := now.cluster == stored.cluster && len(without(now.metas, stored.metas)) == 0
@@ -49,7 +53,7 @@ func (s *sending) keepMetas(ctx context.Context) error {
 	return err
 }
 
-// without returns those of addrs that are not among others, in a new slice.
+// without returns a new slice with the elements of addrs that are not in others.
 func without(addrs, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return slices.Contains(others, addr) })
 }

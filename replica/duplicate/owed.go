@@ -15,24 +15,27 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The changes of a large hash key follow the mark of their transaction by many pages; see deferred.Rule.Owed. So the
-// sender repeats that mark as txn.Partly where a rule begins, and as it was where the rule ends. A large write outside of
-// a transaction is atomic too, and is given the marks of a transaction of its own.
+// In the change feed, the changes to a large hash key can appear many pages after their transaction's mark;
+// see deferred.Rule.Owed. The sender therefore repeats the mark: as txn.Partly where the deferred rule
+// starts, and in its original form where the rule ends. A large write outside a transaction is also atomic,
+// so it is given the marks of a synthetic transaction.
 
-// unfinished is a rule whose beginning has been sent, and whose end has not. A shard has a bounded number of rules.
+// unfinished describes a deferred rule whose start has been sent to the other cluster, but whose end has not.
+// The number of rules per shard is bounded.
 type unfinished struct {
-	Hash, Version uint64 // of its hash key, and of the rule
+	Hash, Version uint64 // hash of the rule's hash key, and version of the rule
 	Mark          feed.Txn
 }
 
-// markWriter collects the marks that are sent with a page.
+// A markWriter collects the transaction marks to send with a page.
 type markWriter struct {
 	feed.Writer
 	unfinished []unfinished
 }
 
-// marksOf returns the marks for a page, and the rules within some slots that are unfinished after it. ahead is the
-// batch behind the page, or nil: a rule that begins there may belong to the page's last mark.
+// marksOf returns the transaction marks for a page, and the deferred rules in the slots own that are still
+// unfinished after it. ahead is the first batch after the page, or nil. It is needed because a rule that
+// starts there may belong to the page's last mark.
 func marksOf(page, ahead []byte, before []unfinished, own key.Slots) (marks []byte, after []unfinished, err error) {
 	w := markWriter{unfinished: slices.Clone(before)}
 	w.Reset(0)
@@ -70,7 +73,8 @@ func (w *markWriter) takeNote(batch []byte) error {
 	return nil
 }
 
-// begin finds the rule's transaction by the mark that apply repeats in its batch.
+// begin handles the start of a deferred rule. It identifies the rule's transaction from the mark that apply
+// repeats in the rule's batch, and creates a synthetic transaction if there is none.
 func (w *markWriter) begin(rule *deferred.Rule, batch []byte) error {
 	u := unfinished{Hash: key.Hash(rule.HashKey(), nil), Version: rule.Version}
 	err := feed.Marks(batch, func(stored []byte, mark feed.Txn) error {
@@ -89,11 +93,12 @@ func (w *markWriter) begin(rule *deferred.Rule, batch []byte) error {
 	return err
 }
 
-// end completes a hash key, unless its transaction has made a further rule there.
+// end handles the end of a deferred rule. It marks the hash key as complete, unless the same transaction has
+// another unfinished rule on that key.
 func (w *markWriter) end(rule *deferred.Rule) {
 	hash := key.Hash(rule.HashKey(), nil)
 	i := slices.IndexFunc(w.unfinished, func(u unfinished) bool { return u.Hash == hash && u.Version == rule.Version })
-	if i < 0 { // it began before the marks did
+	if i < 0 { // the rule started before marks were being sent
 		return
 	}
 	mark := w.unfinished[i].Mark

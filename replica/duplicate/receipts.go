@@ -12,25 +12,27 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A client whose transaction went unanswered repeats it after a switch, in the other cluster. So the receipts of
-// transactions are sent with their changes.
+// A client whose transaction got no reply retries it in the other cluster after a failover. Transaction
+// receipts are therefore sent along with the changes, so that the retry is recognised.
 
-// announceEvery is how long a sender may go without a report before it announces itself instead.
+// announceEvery is how long a sender may go without sending a progress report before it calls announce
+// instead.
 const announceEvery = 2 * settleEvery
 
-// hasReceipts reports whether this table passes receipts on.
+// hasReceipts reports whether this duplication sends transaction receipts.
 func (s *sending) hasReceipts() bool {
 	return s.Model == setting.ModelRecords && !s.To.ToPegasus() && release.SharedReceipts.In(s.runner.level.Load())
 }
 
-// receiverTakesReceipts reports whether all shards of the other table do.
+// receiverTakesReceipts reports whether all shards of the destination table accept transaction receipts.
 func (s *sending) receiverTakesReceipts(ctx context.Context) (bool, error) {
 	err := s.ask(ctx)
 	return err == nil && !slices.ContainsFunc(s.places, func(d client.Duplicated) bool { return !release.SharedReceipts.In(d.ReleaseLevel) }), err
 }
 
-// announce tells every shard of the other table that receipts are still to come, so that none calls an unknown id unused
-// if this cluster is lost. It stands in for the reports while there are none: during a copy, and behind a backlog.
+// announce notifies every shard of the destination table that more receipts may follow, so that no shard
+// reports an unknown transaction ID as unused if this cluster is lost. It replaces the regular progress
+// reports when none are sent, which is during a full copy or a backlog.
 func (s *sending) announce(ctx context.Context) error {
 	if !s.hasReceipts() || s.runner.now().Sub(s.announcedAt).Abs() < announceEvery {
 		return nil
@@ -42,7 +44,7 @@ func (s *sending) announce(ctx context.Context) error {
 	for i := range requests {
 		r := &requests[i]
 		if slots := r.within(own); slots.Valid() {
-			// This is a report that vouches for nothing: it has the earliest time, and names no receiving shard.
+			// This report guarantees nothing: it has the earliest possible time, and names no destination shard.
 			r.Track = kv.Track{On: true, UnmarkedMS: cmp.Or(s.cursor.MarkedMS, s.cursor.BeganMS), SettledMS: 1, Slots: slots, Receipts: true}
 		}
 	}
@@ -53,7 +55,8 @@ func (s *sending) announce(ctx context.Context) error {
 	return nil
 }
 
-// beginReceipts copies the stored receipts once both clusters share them. Later ones come by the feed.
+// beginReceipts copies the stored transaction receipts to the destination, once both clusters support them.
+// Later receipts are sent through the change feed.
 func (s *sending) beginReceipts(ctx context.Context) error {
 	if s.cursor.Receipts || !s.tracks() || !s.hasReceipts() {
 		return nil
@@ -83,7 +86,8 @@ func (s *sending) beginReceipts(ctx context.Context) error {
 	}
 }
 
-// addReceipts adds the receipts of a page within the slots of the request's Track, but none that have come from there.
+// addReceipts writes to w the receipts in page that fall within the slots of r.Track. It omits receipts that
+// came from the destination table.
 func (r *request) addReceipts(w *feed.Writer, page []byte) error {
 	r.Track.Receipts = true
 	return (&kv.Duplicate{Page: page}).EachReceipt(func(c *feed.Change) error {
@@ -94,8 +98,9 @@ func (r *request) addReceipts(w *feed.Writer, page []byte) error {
 	})
 }
 
-// mayLackReceipts reports whether a page has a commit from before its shard came to release.SharedReceipts. It may be
-// younger than the copy of the stored receipts, which is then made again.
+// mayLackReceipts reports whether page contains a commit made before its shard reached
+// release.SharedReceipts. Such a commit may be newer than the initial copy of the stored receipts, so the
+// caller repeats that copy.
 func mayLackReceipts(page []byte) bool {
 	for len(page) > 0 {
 		_, batch, rest, err := feed.CutBatch(page)

@@ -13,22 +13,24 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// A client stays with its cluster for as long as that cluster answers, even if the configured addresses have been
-// pointed at another one. So the addresses are also surveyed regularly, each time over new connections.
+// A client stays connected to its cluster for as long as that cluster responds, even if the configured
+// addresses now point to a different one. To detect this, a survey periodically asks each address for its
+// cluster ID, always over new connections.
 
 const (
 	surveyEvery   = 3 * time.Second
 	surveyTimeout = 5 * time.Second
 )
 
-// survey records which clusters have answered at the configured addresses of a duplication.
+// A survey records which clusters responded at the configured addresses of a duplication.
 type survey struct {
 	addresses int           // number of configured addresses
-	answers   map[int64]int // number of addresses by cluster id
+	answers   map[int64]int // number of responding addresses per cluster ID
 	nodeless  map[int64]bool
 }
 
-// majority returns the cluster that has answered at more than half of the addresses, or 0.
+// majority returns the ID of the cluster that responded at more than half of the addresses, or 0 if there is
+// none.
 func (s survey) majority() int64 {
 	for id, count := range s.answers {
 		if 2*count > s.addresses {
@@ -41,8 +43,8 @@ func (s survey) majority() int64 {
 var errSeveralClusters = errors.New("duplication is suspended because the configured addresses belong to several " +
 	"clusters; use dup move to specify the meta servers of one cluster")
 
-// choose returns the cluster to connect to, given the one that the sender has used so far. The id is 0 if neither the
-// sender nor the survey knows a cluster.
+// choose returns the cluster to connect to. known is the cluster that the sender has used so far. The
+// returned ID is 0 if neither known nor the survey identifies a cluster.
 func (s survey) choose(known metaGroup) (metaGroup, error) {
 	switch id := s.majority(); {
 	case id != 0 && (known.cluster == 0 || id == known.left):
@@ -58,10 +60,12 @@ func (s survey) choose(known metaGroup) (metaGroup, error) {
 	return known, nil
 }
 
-// check fails if the addresses lead to another cluster than the one that the client uses. Either may be the right one:
-// an operator may have redirected the addresses, or an unrelated cluster may have taken them.
+// check returns an error if the addresses point to a cluster other than used, the cluster that the client is
+// connected to. Either could be the correct one: an operator may have redirected the addresses, or an
+// unrelated cluster may have taken them over.
 //
-// A cluster without nodes is ignored, because it may consist of the receiver's meta servers with empty directories.
+// A cluster without nodes is ignored, because it may just be the destination's meta servers restarted with
+// empty directories.
 func (s survey) check(used int64, addresses []string) error {
 	id := s.majority()
 	if id == 0 || id == used || s.nodeless[id] {
@@ -73,7 +77,8 @@ func (s survey) check(used int64, addresses []string) error {
 		strings.Join(addresses, ","), id, used)
 }
 
-// takeSurvey asks all addresses in parallel. It returns early once a cluster has the majority.
+// takeSurvey queries all addresses in parallel. It returns early once one cluster has responded at a majority
+// of them.
 func takeSurvey(ctx context.Context, addresses []string, options []client.Option) survey {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -96,7 +101,7 @@ func takeSurvey(ctx context.Context, addresses []string, options []client.Option
 	return s
 }
 
-// identify returns what the server at addr reports about its cluster, or nil if it does not answer the question.
+// identify asks the server at addr for its cluster's identity. It returns nil if the call fails.
 func identify(ctx context.Context, addr string, options []client.Option) *arion.MetasResponse {
 	c, err := client.Open(ctx, []string{addr}, options...)
 	if err != nil {
@@ -110,16 +115,16 @@ func identify(ctx context.Context, addr string, options []client.Option) *arion.
 	return reply
 }
 
-// surveyor repeats a survey in the background. It is safe for concurrent use.
+// A surveyor repeats a survey in the background. It is safe for concurrent use.
 type surveyor struct {
 	wake chan struct{}
 
 	mu     sync.Mutex
-	latest *round // nil until the first one has ended
-	next   *round // has not begun
+	latest *round // nil until the first round has finished
+	next   *round // the round that has not started yet
 }
 
-// round is one survey. Its result may be read once done is closed.
+// A round is one run of a survey. Its result is valid once done is closed.
 type round struct {
 	done   chan struct{}
 	result survey
@@ -129,7 +134,7 @@ func newSurveyor() *surveyor {
 	return &surveyor{wake: make(chan struct{}, 1), next: &round{done: make(chan struct{})}}
 }
 
-// run calls take every surveyEvery, and on demand, until ctx ends.
+// run calls take at intervals of surveyEvery, and on demand, until ctx is done.
 func (s *surveyor) run(ctx context.Context, take func(context.Context) survey) {
 	for ctx.Err() == nil {
 		s.mu.Lock()
@@ -149,7 +154,8 @@ func (s *surveyor) run(ctx context.Context, take func(context.Context) survey) {
 	}
 }
 
-// result returns the latest survey. If fresh is set or there is none yet, it waits for one that begins after the call.
+// result returns the latest survey. If fresh is set or no survey has finished yet, it waits for a survey that
+// starts after this call.
 func (s *surveyor) result(ctx context.Context, fresh bool) (survey, error) {
 	s.mu.Lock()
 	latest, next := s.latest, s.next

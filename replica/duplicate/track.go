@@ -12,18 +12,20 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// The shards of a table send independently, so the other cluster may hold part of a transaction. To let
-// it tell which, a sender passes on the marks of transactions with their changes, and
-// reports at intervals up to when all its locks have had their effect there; see kv.Track.
+// The shards of a table send their changes independently, so the destination cluster may hold only part of a
+// transaction. To let the destination identify such transactions, each sender forwards transaction marks
+// along with the changes. It also periodically reports the time up to which the writes of all its locks have
+// reached the destination; see kv.Track.
 
-// settleEvery is the interval of those reports.
+// settleEvery is the interval between a sender's reports of the time up to which its transactions are
+// complete at the destination.
 const settleEvery = 5 * time.Second
 
 // tracks reports whether requests carry a kv.Track.
 func (s *sending) tracks() bool { return s.cursor.MarkedMS > 0 }
 
-// beginTracking turns tracking on once both clusters are at its release level. It then stays on until
-// the next full copy.
+// beginTracking enables transaction tracking once both clusters have the required release level. Tracking
+// then stays on until the next full copy.
 func (s *sending) beginTracking(ctx context.Context) error {
 	s.askAgainForExact()
 	if s.tracks() || s.To.ToPegasus() || !s.trackFeature().In(s.runner.level.Load()) {
@@ -40,12 +42,12 @@ func (s *sending) beginTracking(ctx context.Context) error {
 			return nil
 		}
 	}
-	// Steps that were admitted before this node knew the level have no marks.
+	// Transaction steps that were admitted before this node learnt the release level have no marks.
 	s.cursor.MarkedMS, s.news = uint64(s.runner.now().Add(letIn).UnixMilli()), true
 	return nil
 }
 
-// trackFeature returns the feature by which the table's model is tracked.
+// trackFeature returns the release feature that transaction tracking requires for the table's model.
 func (s *sending) trackFeature() release.Feature {
 	if s.Model == setting.ModelRecords {
 		return release.Transactions
@@ -53,7 +55,8 @@ func (s *sending) trackFeature() release.Feature {
 	return release.TrackedDuplication
 }
 
-// askAgainForExact lets a busy sender learn that the other cluster has come to take exact expiries.
+// askAgainForExact periodically discards the cached description of the destination, so that a sender that is
+// never idle still detects when the destination starts to support millisecond expiries.
 func (s *sending) askAgainForExact() {
 	if s.Model != setting.ModelRecords || !release.Edits.In(s.runner.level.Load()) || len(s.places) == 0 || s.places[0].ExactExpiry {
 		return
@@ -63,19 +66,20 @@ func (s *sending) askAgainForExact() {
 	}
 }
 
-// tracking is what is sent with a page about its transactions.
+// tracking holds the transaction information that is sent with a page.
 type tracking struct {
-	marks      []byte       // a batch, or nil
-	unfinished []unfinished // after the page
-	// These go into the kv.Track.
+	marks      []byte       // a feed batch of transaction marks, or nil
+	unfinished []unfinished // deferred rules still unfinished after the page
+	// These fields are copied into the kv.Track.
 	settledMS        uint64
 	receipts, closed bool
 }
 
-// read returns the next page of the feed. nowMS was taken before the read barrier. The locks are read first, so the
-// page has the end of all the others.
+// read returns the next page of the change feed and its transaction information. nowMS must have been taken
+// before the read barrier. The locks are read before the page, so every transaction that no longer holds a
+// lock has its end in the page.
 func (s *sending) read(nowMS uint64) (out shard.Changes, t tracking, err error) {
-	if s.Model == setting.ModelRecords && !s.tracks() { // for the exact expiries
+	if s.Model == setting.ModelRecords && !s.tracks() { // marked pages also contain millisecond expiries
 		out, err = s.Source.MarkedChangesAfter(s.cursor.At, pageBytes)
 		return out, t, err
 	}
@@ -96,10 +100,11 @@ func (s *sending) read(nowMS uint64) (out shard.Changes, t tracking, err error) 
 	return out, t, err
 }
 
-// findMarks gives t the marks for a page, and keeps it from calling settled what is still to come.
+// findMarks sets the transaction marks for the page in t. It also lowers t.settledMS so that it does not
+// cover changes that have yet to be sent.
 func (s *sending) findMarks(out *shard.Changes, t *tracking) (err error) {
 	var ahead []byte
-	if len(out.Page) >= pageBytes { // there is more
+	if len(out.Page) >= pageBytes { // more pages follow
 		t.settledMS = 0
 		if ahead, err = s.batchAfter(out.At); err != nil {
 			return err
@@ -112,7 +117,7 @@ func (s *sending) findMarks(out *shard.Changes, t *tracking) (err error) {
 	return err
 }
 
-// batchAfter returns the first batch behind a position, or nil.
+// batchAfter returns the first feed batch after the position at, or nil if there is none.
 func (s *sending) batchAfter(at feed.Position) ([]byte, error) {
 	next, err := s.Source.MarkedChangesAfter(at, 1)
 	if err != nil || len(next.Page) == 0 {
@@ -122,7 +127,7 @@ func (s *sending) batchAfter(at feed.Position) ([]byte, error) {
 	return batch, err
 }
 
-// track completes the last requests for a page.
+// track adds the transaction information in t to the final requests for a page.
 func (s *sending) track(requests []request, own key.Slots, page []byte, t tracking) error {
 	for i := range requests {
 		r := &requests[i]
@@ -141,12 +146,14 @@ func (s *sending) track(requests []request, own key.Slots, page []byte, t tracki
 	return nil
 }
 
-// within returns the slots that the request shares with own. They are not valid if there are none.
+// within returns the intersection of the request's slots and own. The result is invalid if they do not
+// overlap.
 func (r *request) within(own key.Slots) key.Slots {
 	return key.Slots{From: max(own.From, r.Slots.From), To: min(own.To, r.Slots.To)}
 }
 
-// addTransactions appends a batch with the marks and receipts within the slots of the request's Track.
+// addTransactions appends a batch to the request, containing the marks and receipts that fall within the
+// slots of r.Track.
 func (r *request) addTransactions(page []byte, t tracking) (err error) {
 	var w feed.Writer
 	w.Reset(0)
@@ -167,7 +174,8 @@ func (r *request) addTransactions(page []byte, t tracking) (err error) {
 	return err
 }
 
-// unmarked says of requests that marks and changes up to a time do not arrive together.
+// unmarked records in each request that changes up to the time ms may arrive separately from their
+// transaction marks.
 func unmarked(requests []request, ms uint64) {
 	for i := range requests {
 		if t := &requests[i].Track; t.On {
