@@ -1,27 +1,29 @@
 package engine
 
-// InPlaceIter is an Iter that can show rows where they lie, without copying them into a page. A layer that wraps an
-// Iter does not inherit this ability, so it sees all rows unless it implements NextInPlace itself.
+// An InPlaceIter is an Iter that can pass rows to a Consumer directly from its own buffers, without copying
+// them into a page. A layer that wraps an Iter does not inherit this ability, so it still sees every row
+// unless it implements NextInPlace itself.
 type InPlaceIter interface {
 	Iter
-	// NextInPlace goes over the same rows as Next. It may offer the first of them to c, and puts the others into p,
-	// from the one that c declines at the latest. It sets p.Consumed even if it fails, and holds no lock while c runs.
+	// NextInPlace advances over the same rows as Next. It may first offer rows to c, and copies the remaining
+	// rows into p. Once c declines a row, that row and all later ones go into p. NextInPlace sets p.Consumed
+	// even if it fails, and holds no lock while c runs.
 	NextInPlace(maxRows, maxBytes int, p *Page, c Consumer) error
 }
 
-// Consumer is offered rows in the order of a walk.
+// A Consumer receives rows from NextInPlace in iteration order.
 type Consumer interface {
-	// Consume reports whether it has dealt with a row. It must neither keep nor change the bytes.
+	// Consume processes a row, or returns false to decline it. It must not retain or modify key and value.
 	Consume(key, value []byte) bool
 }
 
-// Consumed describes the rows in front of a page that a Consumer has dealt with.
+// Consumed summarises the rows that a Consumer processed before the first row of a page.
 type Consumed struct {
 	Rows, Bytes int
 	LastKey     []byte
 }
 
-// NextInPlace is it.NextInPlace if there is such a method and c is not nil, and otherwise it.Next.
+// NextInPlace calls it.NextInPlace if it is an InPlaceIter and c is not nil. Otherwise it calls it.Next.
 func NextInPlace(it Iter, maxRows, maxBytes int, p *Page, c Consumer) error {
 	if inPlace, ok := it.(InPlaceIter); ok && c != nil {
 		return inPlace.NextInPlace(maxRows, maxBytes, p, c)
@@ -29,13 +31,15 @@ func NextInPlace(it Iter, maxRows, maxBytes int, p *Page, c Consumer) error {
 	return it.Next(maxRows, maxBytes, p)
 }
 
-// WalkedRows is Len with the consumed rows. It is 0 only at the end of a walk.
+// WalkedRows returns the number of rows in the page plus the rows consumed in place. It is 0 only at the end
+// of an iteration.
 func (p *Page) WalkedRows() int { return p.Consumed.Rows + p.Len() }
 
-// WalkedBytes is Bytes with the consumed rows.
+// WalkedBytes returns the size of the rows in the page plus the rows consumed in place.
 func (p *Page) WalkedBytes() int { return p.Consumed.Bytes + p.Bytes() }
 
-// LastKey returns the key of the last row, consumed or not. There must be one.
+// LastKey returns the key of the last row, whether it is in the page or was consumed in place. There must be
+// at least one row.
 func (p *Page) LastKey() []byte {
 	if p.Len() == 0 {
 		return p.Consumed.LastKey

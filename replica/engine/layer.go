@@ -5,8 +5,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Layer passes all calls on to the Engine below it, also those of the optional interfaces. An engine
-// that adds to another embeds a Layer, and overrides the methods that concern it.
+// Layer forwards all calls, including those of the optional interfaces, to the underlying Engine. An engine
+// that wraps another one embeds a Layer and overrides only the methods it needs.
 type Layer struct{ Engine }
 
 // GetFromMemory implements MemoryReader.
@@ -25,7 +25,7 @@ func (l Layer) GetCached(key, dst []byte) ([]byte, bool) {
 	return value, ok
 }
 
-// Tune implements Tuner, if the engine does.
+// Tune implements Tuner. It does nothing if the underlying engine is not a Tuner.
 func (l Layer) Tune(t setting.Tuning) error {
 	if tuner, ok := l.Engine.(Tuner); ok {
 		return tuner.Tune(t)
@@ -33,7 +33,7 @@ func (l Layer) Tune(t setting.Tuning) error {
 	return nil
 }
 
-// SizeOf implements Sizer, if the engine does.
+// SizeOf implements Sizer. It returns 0 if the underlying engine is not a Sizer.
 func (l Layer) SizeOf(lower, upper []byte) uint64 {
 	if s, ok := l.Engine.(Sizer); ok {
 		return s.SizeOf(lower, upper)
@@ -41,7 +41,7 @@ func (l Layer) SizeOf(lower, upper []byte) uint64 {
 	return 0
 }
 
-// VerifyFile implements Verifier, if the engine does.
+// VerifyFile implements Verifier. It returns nil if the underlying engine is not a Verifier.
 func (l Layer) VerifyFile(path string) error {
 	if v, ok := l.Engine.(Verifier); ok {
 		return v.VerifyFile(path)
@@ -49,7 +49,7 @@ func (l Layer) VerifyFile(path string) error {
 	return nil
 }
 
-// Purge implements Purger, if the engine does.
+// Purge implements Purger. It does nothing if the underlying engine is not a Purger.
 func (l Layer) Purge(owned key.Slots) {
 	if p, ok := l.Engine.(Purger); ok {
 		p.Purge(owned)

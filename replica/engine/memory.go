@@ -5,35 +5,37 @@ import (
 	"fmt"
 )
 
-// ErrNotInMemory answers a read that may only use memory and would have to wait for the disk. The same
-// read without that restriction gives the answer.
+// ErrNotInMemory is returned by a memory-only read that would have to wait for the disk. The caller can
+// repeat the read without that restriction.
 var ErrNotInMemory = errors.New("engine must read the disk")
 
-// ErrNotCached is the ErrNotInMemory of GetCached. The disk has not been asked, and may not be needed.
+// ErrNotCached is the ErrNotInMemory that GetCached returns on a row cache miss. No disk read has been
+// started, and none may be needed.
 var ErrNotCached = fmt.Errorf("record is not in the row cache: %w", ErrNotInMemory)
 
-// Fetch is an ErrNotInMemory from a get that has asked the disk for the block that it lacks. So any number
-// of gets can wait for the disk without a thread each. A get may lack several blocks, one after the other.
-// The methods may be called after the engine is closed.
+// A Fetch is an ErrNotInMemory returned by a get that has started an asynchronous disk read of the block it
+// needs. This lets any number of gets wait for the disk without one thread each. A get may need several
+// blocks in succession. The methods may be called after the engine is closed.
 type Fetch interface {
 	error
-	// Arrived reports whether the block is in memory by now.
+	// Arrived reports whether the block is now in memory.
 	Arrived() bool
-	// Await returns when the block has arrived, or cannot.
+	// Await blocks until the block has been read or the read has failed.
 	Await()
 }
 
-// MemoryReader is an Engine whose reads can refuse to wait for the disk. A caller that serves others
-// too tries these first, and hands a read that fails with ErrNotInMemory to another goroutine.
-// Memory is the engine's own and, where the system can tell, the page cache.
+// A MemoryReader is an Engine that offers reads that fail instead of waiting for the disk. A goroutine that
+// also serves other requests tries these reads first, and passes any that fail with ErrNotInMemory to another
+// goroutine. Memory means the engine's own caches and, if the operating system supports the check, the page
+// cache.
 type MemoryReader interface {
-	// GetFromMemory is Get, or ErrNotInMemory, which may be a Fetch.
+	// GetFromMemory is like Get, but returns ErrNotInMemory, possibly as a Fetch, if it would need the disk.
 	GetFromMemory(key, dst []byte) (value []byte, found bool, err error)
-	// MultiGetFromMemory is MultiGet, or ErrNotInMemory if any of the keys needs the disk.
+	// MultiGetFromMemory is like MultiGet, but returns ErrNotInMemory if any key would need the disk.
 	MultiGetFromMemory(keys [][]byte, p *Page) error
 }
 
-// GetFromMemory calls that method of e, or Get if e is no MemoryReader.
+// GetFromMemory calls e.GetFromMemory if e is a MemoryReader, and e.Get otherwise.
 func GetFromMemory(e Engine, key, dst []byte) (value []byte, found bool, err error) {
 	if m, ok := e.(MemoryReader); ok {
 		return m.GetFromMemory(key, dst)
@@ -41,7 +43,7 @@ func GetFromMemory(e Engine, key, dst []byte) (value []byte, found bool, err err
 	return e.Get(key, dst)
 }
 
-// MultiGetFromMemory calls that method of e, or MultiGet if e is no MemoryReader.
+// MultiGetFromMemory calls e.MultiGetFromMemory if e is a MemoryReader, and e.MultiGet otherwise.
 func MultiGetFromMemory(e Engine, keys [][]byte, p *Page) error {
 	if m, ok := e.(MemoryReader); ok {
 		return m.MultiGetFromMemory(keys, p)
@@ -49,13 +51,14 @@ func MultiGetFromMemory(e Engine, keys [][]byte, p *Page) error {
 	return e.MultiGet(keys, p)
 }
 
-// RowCache is an Engine that has some records at hand, without a lookup in its tables.
+// A RowCache is an Engine that caches some records, and can return them without a lookup in its table files.
 type RowCache interface {
-	// GetCached appends the value of such a record to dst.
+	// GetCached appends the record's value to dst if the record is cached.
 	GetCached(key, dst []byte) (value []byte, ok bool)
 }
 
-// GetCached is Get if e is a RowCache that has the record. Otherwise it fails with ErrNotCached.
+// GetCached returns a record from e's row cache. It returns ErrNotCached if e is not a RowCache or the record
+// is not cached.
 func GetCached(e Engine, key, dst []byte) (value []byte, found bool, err error) {
 	if c, ok := e.(RowCache); ok {
 		if value, ok := c.GetCached(key, dst); ok {

@@ -1,22 +1,24 @@
 package engine
 
-// Snapshot is an engine at one moment. It is cheap, and meant for one request: while it is open, flushes and
-// compactions keep the versions that it sees. They may still drop expired records and those of other shards.
+// A Snapshot is a point-in-time view of an engine. It is cheap to create, and should last for only one
+// request, because flushes and compactions must keep the versions it sees while it is open. They may still
+// drop expired records and records that belong to other shards.
 //
-// It is safe for concurrent use. Its iterators must be closed first. Engine.Close treats it like an open iterator.
+// A Snapshot is safe for concurrent use. Close its iterators before closing it. Engine.Close treats an open
+// Snapshot like an open iterator.
 type Snapshot interface {
 	Reader
-	// Verbatim reports whether all records are shown as they are stored. An index entry then has the expiry of its
-	// record. That is not so under a rule of package deferred.
+	// Verbatim reports whether the snapshot returns all records exactly as stored, in which case each index
+	// entry has the same expiry as its record. It is false while a rule of package deferred is in effect.
 	Verbatim() bool
-	// Close frees the snapshot. Further calls do nothing, and reads fail with ErrClosed.
+	// Close releases the snapshot. It is idempotent, and later reads fail with ErrClosed.
 	Close()
 }
 
-// SnapshotOptions hold for all reads of a Snapshot.
+// SnapshotOptions apply to all reads from a Snapshot.
 type SnapshotOptions struct {
 	// MemoryOnly makes reads fail with ErrNotInMemory instead of waiting for the disk.
 	MemoryOnly bool
-	// Direct allows shortcuts; see IterOptions.Direct.
+	// Direct allows reads to take shortcuts that bypass RocksDB; see IterOptions.Direct.
 	Direct bool
 }
