@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// testSnapshot checks that all reads of a snapshot see its moment, and that they leave the engine's own reads current.
+// testSnapshot checks that all reads from a snapshot see the state at its creation, and that reads from the
+// engine itself still see the latest state.
 func testSnapshot(t *testing.T, o engine.Opener) {
 	shows := func(r engine.Reader, a, b, c string, walk ...string) {
 		t.Helper()
