@@ -1,16 +1,16 @@
-// Package gaps keeps iterators from stepping over records that are gone.
+// Package gaps lets iterators skip long runs of deleted and expired records.
 //
-// Deleted and expired records stay in the engine until a compaction drops them, and every walk over their
-// keys reads them. At the head of a queue that is nearly all that a walk does. So each replica keeps an
-// index of gaps: spans of keys in which no record is alive. Iterators seek across them. The entries of
-// indexes on fields count as records here, since an index may serve as a queue too.
+// Such records stay in the engine until a compaction drops them, and every iteration over their keys has to
+// read them. At the head of a queue, that is nearly all of an iterator's work. Each replica therefore keeps
+// an index of gaps, which are key spans that contain no live record, and iterators seek past them. Entries of
+// field indexes are treated like records, because an index can also be used as a queue.
 //
-// A background survey finds a gap (survey.go). It is asked for by an iterator that has met a long run of
-// dead entries (iter.go), and by writes that delete or expire many records of one hash key (tally.go), or delete
-// many index entries (sampler.go). The writes reach every replica, so a new leader knows the gaps already.
-// A put cuts its key out of a gap before it is stored.
+// Gaps are found by background scans called surveys (survey.go). A survey is requested by an iterator that
+// encounters a long run of dead entries (iter.go), by writes that delete or expire many records of one hash
+// key (tally.go), and by writes that delete many index entries (sampler.go). Writes reach every replica, so a
+// new leader already has the gaps. A put removes its key from any gap before the record is stored.
 //
-// The index is a bounded cache in memory, and changes no result. See docs/design/0047-large-keys.md.
+// The index is a bounded in-memory cache, and never affects results. See docs/design/0047-large-keys.md.
 package gaps
 
 import (
@@ -25,25 +25,26 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Engine is an engine with an index of its gaps. All writes must go through it.
+// Engine wraps a storage engine and maintains an index of its gaps, the key spans without live records. All
+// writes must go through it.
 type Engine struct {
 	engine.Layer
-	clockSec atomic.Uint32 // the last of SetClock
+	clockSec atomic.Uint32 // the last value passed to SetClock
 
-	// writeMu is held for the whole of a write, and is taken before mu.
+	// writeMu is held for the duration of each write. It is acquired before mu.
 	writeMu wait.Mutex
 	tally   tally
 	sampler sampler
-	fence   *fence // of the survey that is running, or nil
+	fence   *fence // the fence of the running survey, or nil
 
-	// mu guards index, which is changed only with both locks held.
+	// mu guards index. Changing index requires both mu and writeMu.
 	mu    sync.RWMutex
 	index index
 
 	surveyor surveyor
 }
 
-// Over adds an empty index to e, and takes e over.
+// Over wraps e with an empty gap index, and takes ownership of e.
 func Over(e engine.Engine) *Engine { return &Engine{Layer: engine.Layer{Engine: e}} }
 
 // Apply implements engine.Engine.
@@ -62,8 +63,8 @@ func (e *Engine) Apply(b *engine.Batch) error {
 	return nil
 }
 
-// before cuts the puts of a batch out of the gaps, and counts its deletes. It reports whether the batch
-// deletes a range of records.
+// before prepares for storing b: it removes the keys of b's puts from the gaps, and counts b's deletes. It
+// reports whether b contains a range deletion of records.
 func (e *Engine) before(b *engine.Batch) (ranges bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,10 +89,11 @@ func (e *Engine) before(b *engine.Batch) (ranges bool) {
 	return ranges
 }
 
-// rangeWeight is the weight of a deleted range, whose records nobody has counted.
+// rangeWeight is the number of dead entries assumed for a deleted range, whose actual number is unknown.
 const rangeWeight = 1 << 16
 
-// addRanges makes gaps of the ranges that a stored batch has deleted, except for what it put there afterwards.
+// addRanges adds a gap for each range that b deleted, excluding the keys that b wrote afterwards. b must
+// already be stored.
 func (e *Engine) addRanges(b *engine.Batch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -106,7 +108,7 @@ func (e *Engine) addRanges(b *engine.Batch) {
 	})
 }
 
-// Ingest implements engine.Engine. The files may have records anywhere, so all gaps are forgotten.
+// Ingest implements engine.Engine. It discards all gaps, because the files may contain any keys.
 func (e *Engine) Ingest(paths []string) error {
 	e.writeMu.Lock()
 	defer e.writeMu.Unlock()
@@ -123,7 +125,7 @@ func (e *Engine) SetClock(sec uint32) {
 	e.Engine.SetClock(sec)
 }
 
-// domainOf returns the part of a walk's range in which gaps are kept.
+// domainOf returns the part of an iterator's key range in which gaps are tracked.
 func domainOf(o *engine.IterOptions) kv.Span {
 	walk := kv.Span{Lower: o.Lower, Upper: o.Upper}
 	if bytes.HasPrefix(o.Lower, engine.FieldIndexPrefix) {
@@ -144,10 +146,11 @@ func (e *Engine) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return watch(e, it, &o, skipped), nil
 }
 
-// maxTries bounds the attempts to open an iterator or a snapshot between two cuts.
+// maxTries limits how often opening an iterator or snapshot is retried because a concurrent write invalidated
+// a gap.
 const maxTries = 8
 
-// open returns an iterator of the engine below, and the known gaps that it skips.
+// open returns an iterator over the underlying engine, and the known gaps that the iterator skips.
 func (e *Engine) open(o engine.IterOptions) (engine.Iter, []kv.Span, error) {
 	for try := 0; try < maxTries && !e.index.empty(); try++ {
 		e.mu.RLock()

@@ -12,55 +12,59 @@ import (
 )
 
 const (
-	// minWeight is the number of dead entries from which a seek is quicker than stepping over them.
+	// minWeight is the minimum number of consecutive dead entries for which a seek is faster than stepping over
+	// them.
 	minWeight = 32
-	// maxBytes bounds the memory of a replica's index. It holds about 3,000 gaps between short keys.
+	// maxBytes limits the memory of one replica's gap index. It is enough for about 3,000 gaps with short keys.
 	maxBytes = 512 << 10
-	// gapBytes is the memory of a gap beside its keys.
+	// gapBytes is the memory that a gap uses in addition to its keys.
 	gapBytes = 112
-	// maxSkipped bounds the gaps that one iterator is told of. Most walks end long before.
+	// maxSkipped is the maximum number of gaps passed to one iterator. Most iterations stop long before they
+	// reach that many.
 	maxSkipped = 128
-	// settledMS is how long records must have been expired until every reader agrees. Apply goes by the
-	// stamp of an entry, which is a little earlier than the time of a read.
+	// settledMS is how long after their expiry all readers treat records as expired. Apply uses the timestamp
+	// of its log entry, which is slightly earlier than the time that reads use.
 	settledMS = 2000
 	// slotGroups is the size of index.groups.
 	slotGroups = 1024
-	degree     = 16 // of the tree
+	degree     = 16 // degree of the B-tree
 )
 
-// gap is a span in which every stored record has expired after lastMS. With a lastMS of 0 it has none. The
-// bytes of its keys never change.
+// A gap is a key span in which every stored record is expired at any time later than lastMS. If lastMS is 0,
+// the span contains no records at all. The key slices are immutable.
 type gap struct {
 	kv.Span
 	lastMS uint64
-	weight int           // an estimate of its dead entries
-	used   atomic.Uint64 // index.age when it last served
+	weight int           // estimated number of dead entries
+	used   atomic.Uint64 // value of index.age when the gap was last used
 }
 
 func (g *gap) bytes() int { return gapBytes + len(g.Lower) + len(g.Upper) }
 
-// joins reports whether g and the gap that follows it can be one. A long gap must not take on a recent
-// expiry, or readers whose time is slightly behind could not use it.
+// joins reports whether g can be merged with the following gap, next. A gap is not merged with one that
+// expired recently, because readers whose time is slightly behind could then use neither.
 func (g *gap) joins(next *gap, nowMS uint64) bool {
 	return bytes.Equal(g.Upper, next.Lower) && (g.lastMS/1000 == next.lastMS/1000 || max(g.lastMS, next.lastMS)+settledMS < nowMS)
 }
 
-// index is a set of disjoint gaps. Calls of within may run side by side, and empty needs no lock.
+// An index is a set of disjoint gaps. Calls of within may run concurrently, and empty needs no lock.
 type index struct {
-	tree  *btree.BTreeG[*gap] // by Upper
+	tree  *btree.BTreeG[*gap] // ordered by Upper
 	count atomic.Int32
 	bytes int
-	age   uint64 // counts the calls of fill
-	// groups counts the gaps by their slots, so that most puts need no search. One across slots counts as wide.
+	age   uint64 // number of calls of fill
+	// groups counts the gaps in each group of slots, so that most puts can skip the tree search. Gaps that span
+	// several slots are counted in wide instead.
 	groups *[slotGroups]uint16
 	wide   int
-	pivot  gap // for searches under the exclusive lock
-	// lostMS is the latest lastMS of the gaps that were cut or evicted since a survey has reset it. The
-	// survey may have skipped those, and has then not seen their records.
+	pivot  gap // reusable search key, for use under the exclusive lock
+	// lostMS is the highest lastMS of all gaps that were cut or evicted since the current survey started. The
+	// survey may have skipped those gaps without seeing their records, so it must use lostMS as a lower bound
+	// for its own lastMS.
 	lostMS uint64
-	frozen atomic.Pointer[index] // see Engine.frozenIndex; nil after a change
-	// cuts counts the gaps that were cut or forgotten. An iterator that was opened meanwhile may have a record in
-	// its view that they would hide.
+	frozen atomic.Pointer[index] // see Engine.frozenIndex; reset to nil by any change
+	// cuts counts the gaps that were cut or discarded. If it changes while an iterator is being opened, the
+	// iterator's view may contain a live record that one of those gaps would hide.
 	cuts atomic.Uint64
 }
 
@@ -112,7 +116,7 @@ func (x *index) account(g *gap, sign int) {
 	}
 }
 
-// touching returns the gaps that overlap s or adjoin it, in order.
+// touching returns the gaps that overlap s or are adjacent to it, in key order.
 func (x *index) touching(s kv.Span) (gaps []*gap) {
 	if x.empty() {
 		return nil
@@ -127,14 +131,15 @@ func (x *index) touching(s kv.Span) (gaps []*gap) {
 	return gaps
 }
 
-// within returns the first gaps that a walk over s meets, of those whose records are gone at a time.
+// within returns the first gaps that an iteration over s would encounter. It includes only gaps whose records
+// have all expired by goneAtMS.
 func (x *index) within(s kv.Span, reverse bool, goneAtMS uint64) (spans []kv.Span) {
 	if x.empty() {
 		return nil
 	}
 	seen := 0
 	take := func(g *gap) bool {
-		if g.And(s).Empty() { // only the first may lie on the near side
+		if g.And(s).Empty() { // only the first gap can lie before the start of the iteration
 			seen++
 			return seen == 1
 		}
@@ -158,9 +163,9 @@ func (x *index) within(s kv.Span, reverse bool, goneAtMS uint64) (spans []kv.Spa
 	return spans
 }
 
-// cut takes a key out of the gap that has it. Nobody knows on which
-// side the dead entries are, so each gets half of the weight. That also bounds the pieces that a row of
-// puts leaves behind.
+// cut removes key from the gap that contains it, splitting the gap in two. The distribution of the dead
+// entries is unknown, so each piece gets half of the weight. Halving also limits the number of pieces that a
+// series of puts can create.
 func (x *index) cut(key []byte) {
 	if x.empty() || x.wide == 0 && x.groups[groupOf(key)] == 0 {
 		return
@@ -186,11 +191,11 @@ func (x *index) cut(key []byte) {
 	x.trim()
 }
 
-// after returns the least key above key, in memory of its own.
+// after returns the smallest key greater than key, in a newly allocated slice.
 func after(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
-// fill makes gaps of the parts of s that are in none yet, and joins all that it can. Together these parts
-// have weight dead entries, of which none lives beyond lastMS.
+// fill adds gaps for the parts of s that are not covered yet, and merges adjacent gaps where possible. weight
+// is the total number of dead entries in those parts, and lastMS is the latest expiry among them.
 func (x *index) fill(s kv.Span, lastMS uint64, weight int, nowMS uint64) {
 	known := x.touching(s)
 	if s.Empty() || len(known) == 0 && weight < minWeight {
@@ -225,7 +230,7 @@ func (x *index) fill(s kv.Span, lastMS uint64, weight int, nowMS uint64) {
 	x.trim()
 }
 
-// trim keeps the index within its memory, at the cost of the gaps that have not served for longest.
+// trim evicts the least recently used gaps if the index exceeds maxBytes.
 func (x *index) trim() {
 	if x.bytes <= maxBytes {
 		return

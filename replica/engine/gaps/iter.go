@@ -8,31 +8,32 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// watched is an iterator that asks for a survey wherever it meets a long run of dead entries.
+// watched is an iterator that requests a survey whenever it encounters a long run of dead entries.
 type watched struct {
 	engine.Iter
 	e        *Engine
 	bounds   kv.Span
 	reverse  bool
 	goneAtMS uint64
-	skipped  []kv.Span // until the first page
+	skipped  []kv.Span // the gaps being skipped; cleared after the first page
 
-	last    []byte // key of the last row of the pages so far; empty before the first
-	expired int    // rows since the last live one
+	last    []byte // key of the last row returned; empty before the first row
+	expired int    // number of expired rows since the last live row
 
-	consumer engine.Consumer // of the call at hand
+	consumer engine.Consumer // consumer of the current NextInPlace call
 }
 
-// manyGaps is the number of gaps in front of the first row at which a survey tries to join them. They are the pieces
-// that are left where records have come and gone within a gap, and each costs a seek.
+// manyGaps is the number of gaps before an iterator's first row that triggers a survey to merge them. Gaps
+// become fragmented when records are written into them and later deleted, and each fragment costs a seek.
 const manyGaps = 4
 
-// watch adds the requests for surveys to an iterator that skips some gaps, which are in the order of the walk.
+// watch wraps an iterator so that it requests surveys. skipped lists the gaps that the iterator skips, in
+// iteration order.
 func watch(e *Engine, it engine.Iter, o *engine.IterOptions, skipped []kv.Span) engine.Iter {
-	if o.Bulk { // such walks do not come again
+	if o.Bulk { // bulk iterations are not repeated
 		return it
 	}
-	const roomForLast = 16 // beyond the length of a bound
+	const roomForLast = 16 // extra capacity for last, beyond the length of the lower bound
 	s := domainOf(o)
 	keys := append(append(make([]byte, 0, 2*len(s.Lower)+len(s.Upper)+roomForLast), s.Lower...), s.Upper...)
 	n, end := len(s.Lower), len(keys)
@@ -42,7 +43,7 @@ func watch(e *Engine, it engine.Iter, o *engine.IterOptions, skipped []kv.Span) 
 	}
 }
 
-// passedManyGaps reports whether manyGaps lie in front of the first page.
+// passedManyGaps reports whether the iterator skipped at least manyGaps gaps before p, its first page.
 func (w *watched) passedManyGaps(p *engine.Page) bool {
 	if len(w.skipped) < manyGaps {
 		return false
@@ -55,7 +56,8 @@ func (w *watched) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return w.NextInPlace(maxRows, maxBytes, p, nil)
 }
 
-// Consume implements engine.Consumer. Expired rows go into the page, where their runs are measured.
+// Consume implements engine.Consumer. It declines expired rows, so that they go into the page, where runs of
+// them are counted.
 func (w *watched) Consume(key, value []byte) bool {
 	return !w.hasExpired(value) && w.consumer.Consume(key, value)
 }
@@ -100,7 +102,7 @@ func (w *watched) NextInPlace(maxRows, maxBytes int, p *engine.Page, c engine.Co
 	return nil
 }
 
-// report asks for a survey of what the walk has met just before a row of the page.
+// report requests a survey of the dead entries that the iterator encountered just before the given row of p.
 func (w *watched) report(p *engine.Page, row int) {
 	previous := w.last
 	if row > 0 {

@@ -9,24 +9,26 @@ import (
 )
 
 const (
-	// entriesPerSample is a prime, so that the samples do not fall in step with the states that a job passes.
+	// entriesPerSample is the number of deleted index entries per sample. It is prime so that sampling does not
+	// synchronise with a periodic pattern, such as the states that each job in a queue passes through.
 	entriesPerSample = 509
 	keptSamples      = 16
-	// maxSampledRun ends a survey that would cost more than the deletes before it. That happens where scattered puts
-	// destroy each gap at once.
+	// maxSampledRun stops a survey that would cost more than the deletes that triggered it. This happens where
+	// scattered puts immediately destroy each gap.
 	maxSampledRun = 16 * entriesPerSample
 )
 
-// sampler finds the parts of indexes that lose many entries. Any part may be a queue, so unlike a tally it has no
-// prefix to count by.
+// A sampler finds the key ranges of indexes in which many entries are being deleted. Any range of an index
+// can act as a queue, so it samples the deletes instead of counting them by prefix as tally does.
 type sampler struct {
 	deletes uint64
 	samples [keptSamples][]byte
 	due     []request
 }
 
-// deleted counts the delete of an entry. For a sample it plans a survey around the most similar earlier one, within the
-// prefix that both share. A wider gap would reach to the end of the neighbouring value, where each append would cut it.
+// deleted records the deletion of an index entry. If the entry is sampled, deleted schedules a survey around
+// the most similar earlier sample, limited to their common prefix. A wider gap would extend to the end of the
+// neighbouring indexed value, where every append would cut it.
 func (s *sampler) deleted(entry []byte) {
 	s.deletes++
 	if s.deletes%entriesPerSample != 0 {
@@ -46,7 +48,7 @@ func (s *sampler) deleted(entry []byte) {
 	s.samples[s.deletes/entriesPerSample%keptSamples] = bytes.Clone(entry)
 }
 
-// drain asks for the surveys that are due.
+// drain passes each pending survey request to ask.
 func (s *sampler) drain(ask func(request)) {
 	for _, r := range s.due {
 		ask(r)

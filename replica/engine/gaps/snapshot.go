@@ -6,14 +6,15 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// snapshot has the gaps of its own moment. A later gap may cover records that were alive then.
+// A snapshot holds the gaps as they were when it was created. It cannot use later gaps, which may cover
+// records that are still live in the snapshot.
 type snapshot struct {
 	engine.Snapshot
 	e    *Engine
 	gaps *index
 }
 
-// noGaps is never changed.
+// noGaps is a shared empty index. It must not be modified.
 var noGaps index
 
 // NewSnapshot implements engine.Engine.
@@ -34,7 +35,8 @@ func (e *Engine) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) 
 	}
 }
 
-// frozenIndex returns a copy of the index that serves only for within. Snapshots share it until the index changes.
+// frozenIndex returns a read-only copy of the index, which supports only within. Snapshots share the copy
+// until the index changes.
 func (e *Engine) frozenIndex() *index {
 	if frozen := e.index.frozen.Load(); frozen != nil {
 		return frozen
@@ -44,7 +46,7 @@ func (e *Engine) frozenIndex() *index {
 	if e.index.empty() {
 		return &noGaps
 	}
-	frozen := &index{tree: e.index.tree.Clone(), age: e.index.age} // the trees share their nodes
+	frozen := &index{tree: e.index.tree.Clone(), age: e.index.age} // the clone shares its nodes with the original
 	frozen.count.Store(e.index.count.Load())
 	e.index.frozen.Store(frozen)
 	return frozen

@@ -11,29 +11,31 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// request asks for the widest span around a key, within bounds, that has no live record at a time. Its
-// keys never change.
+// A request asks a survey to find the widest span around the key at, within bounds, that contains no record
+// that is live at nowMS. The key slices are immutable.
 type request struct {
 	bounds kv.Span
 	at     []byte
 	nowMS  uint64
-	// maxPassed is as in engine.IterOptions.
+	// maxPassed is passed to engine.IterOptions.MaxPassed.
 	maxPassed int
 }
 
-// maxRequests bounds the surveys that wait. Others are dropped, and are asked for again if they matter.
+// maxRequests is the maximum number of queued surveys. Further requests are dropped; they will recur if the
+// dead entries keep slowing down reads.
 const maxRequests = 64
 
-// surveyor runs the surveys of an engine one after the other. It has a goroutine only while there are any.
+// A surveyor runs an engine's surveys one at a time. Its goroutine exists only while there are surveys to
+// run.
 type surveyor struct {
 	stopped atomic.Bool
 
 	mu      sync.Mutex
 	waiting []request
-	idle    chan struct{} // closed when the goroutine ends; nil if there is none
+	idle    chan struct{} // closed when the goroutine exits; nil if no goroutine is running
 }
 
-// ask queues a survey, and does not wait.
+// ask queues a survey without waiting for it.
 func (e *Engine) ask(r request) {
 	s := &e.surveyor
 	s.mu.Lock()
@@ -52,7 +54,7 @@ func (e *Engine) ask(r request) {
 	}
 }
 
-// next takes the oldest request. If there is none, the goroutine must end.
+// next dequeues the oldest request. If it returns false, the calling goroutine must exit.
 func (s *surveyor) next() (r request, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,11 +81,11 @@ func (s *surveyor) wait() {
 	}
 }
 
-// Wait returns once no survey is running or waiting.
+// Wait blocks until no survey is running or queued.
 func (e *Engine) Wait() { e.surveyor.wait() }
 
-// fence is the span around a key into which nothing has been put since a survey began. Engine.writeMu
-// guards it. A nil fence ignores all calls.
+// A fence is the span around a survey's starting key that has received no puts since the survey started. It
+// is guarded by Engine.writeMu. All methods do nothing on a nil fence.
 type fence struct {
 	kv.Span
 	at []byte
@@ -105,8 +107,8 @@ func (f *fence) void() {
 	}
 }
 
-// survey walks from r.at to the next live record in each direction, and enters what lies between as a gap.
-// A failed read only ends it; the requests that need those rows report the error.
+// survey scans from r.at to the nearest live record in each direction, and records the span between them as a
+// gap. A read error just aborts the survey; the requests that need those rows will report it.
 func (e *Engine) survey(r request) {
 	f := &fence{r.bounds, r.at}
 	e.writeMu.Lock()
@@ -129,20 +131,20 @@ func (e *Engine) survey(r request) {
 	}
 }
 
-// findings are the dead entries that a survey has met.
+// findings summarises the dead entries that a survey has encountered.
 type findings struct {
 	weight int
 	lastMS uint64 // the latest expiry among them
 }
 
-// The most rows and bytes that a survey fetches at once.
+// The maximum number of rows and bytes that a survey fetches in one page.
 const (
 	pageRows  = 1024
 	pageBytes = 256 << 10
 )
 
-// reach walks over one side of a survey, and returns the bound of the gap there. A side without dead
-// entries is left out: appends go there, and each would cut the gap.
+// reach scans one side of a survey's starting key, and returns the gap's bound on that side. A side without
+// dead entries is excluded from the gap, because appends are likely to go there and each would cut the gap.
 func (e *Engine) reach(r *request, side kv.Span, reverse bool, found *findings) (bound []byte, err error) {
 	if side.Empty() {
 		return r.at, nil
@@ -174,7 +176,8 @@ func (e *Engine) reach(r *request, side kv.Span, reverse bool, found *findings) 
 	return side.Upper, nil
 }
 
-// firstLive returns the key of the first row that is alive at a time, or nil.
+// firstLive returns the key of the first row that is live at nowMS, or nil if there is none. It adds the dead
+// entries it passes to found.
 func (e *Engine) firstLive(it engine.Iter, nowMS uint64, found *findings) ([]byte, error) {
 	var page engine.Page
 	for rows := 1; !e.surveyor.stopped.Load(); rows = min(4*rows, pageRows) {

@@ -10,16 +10,17 @@ import (
 )
 
 const (
-	// deletesPerSurvey and expiringPerSurvey are the writes to one hash key that pay for a survey, which
-	// takes about as long as ten of them.
+	// deletesPerSurvey and expiringPerSurvey are the numbers of deletes and of expiring puts on one hash key
+	// that trigger a survey. A survey takes about as long as ten such writes.
 	deletesPerSurvey  = 64
 	expiringPerSurvey = 256
-	// counters is the number of hash keys that are counted at once.
+	// counters is the number of hash keys that a tally can track at one time.
 	counters = 256
 )
 
-// tally counts deletes, and puts with an expiry, by their hash keys. A hash key keeps its counter while it is
-// written more often than the others that share it, so scattered writes never ask for a survey.
+// A tally counts deletes, and puts with an expiry, per hash key. Several hash keys map to each counter, and a
+// key keeps the counter only while it is written more often than the others. Scattered writes therefore never
+// trigger a survey.
 type tally struct {
 	counters *[counters]counter
 	due      []*counter
@@ -28,14 +29,15 @@ type tally struct {
 type counter struct {
 	hash              uint32
 	deletes, expiring uint32
-	// These are set while it is due. The keys alias the batch.
+	// These fields are set while the counter is in tally.due. The keys alias the batch.
 	prefix, firstDeleted, lastDeleted []byte
 	nowMS                             uint64
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// counterOf returns the counter of a stored key's hash key, or nil, and the prefix of that hash key.
+// counterOf returns the counter for a stored key's hash key, and the hash key's prefix. It returns nil if the
+// record has no sort key, or if another hash key occupies the counter.
 func (t *tally) counterOf(stored []byte) (*counter, []byte) {
 	_, _, sortKey, err := key.DecodeStored(stored)
 	if err != nil || len(sortKey) == 0 {
@@ -63,7 +65,8 @@ func (t *tally) counterOf(stored []byte) (*counter, []byte) {
 	return c, prefix
 }
 
-// deleted counts a delete. nowMS is a time at which the record is gone, or 0 if it has left the engine.
+// deleted counts a delete. nowMS is a time at which the record is known to be expired, or 0 if its row was
+// removed from the engine.
 func (t *tally) deleted(stored []byte, nowMS uint64) {
 	if c, prefix := t.counterOf(stored); c != nil {
 		if c.deletes++; c.deletes >= deletesPerSurvey {
@@ -75,13 +78,14 @@ func (t *tally) deleted(stored []byte, nowMS uint64) {
 	}
 }
 
-// put counts a record if it expires. One that has expired already is the delete of a duplicated table.
+// put counts a put if the record has an expiry. A record that is already expired when written is a tombstone
+// of a duplicated table, and counts as a delete.
 func (t *tally) put(stored, value []byte) {
 	lastMS := record.LastMSOf(value)
 	if lastMS == 0 {
 		return
 	}
-	h, _, _ := record.Decode(value) // a damaged one gives the time 0
+	h, _, _ := record.Decode(value) // a corrupt header yields a write time of 0
 	if lastMS < h.WriteTimeMS {
 		t.deleted(stored, h.WriteTimeMS)
 	} else if c, prefix := t.counterOf(stored); c != nil {
@@ -98,12 +102,13 @@ func (t *tally) makeDue(c *counter, prefix []byte, nowMS uint64) {
 	c.prefix, c.nowMS = prefix, max(c.nowMS, nowMS)
 }
 
-// drain asks for the surveys that are due: around the last delete, and at both ends of a hash key whose
-// records expire, since either may be the old one.
+// drain requests the pending surveys: one around the last delete, and one at each end of a hash key with
+// expiring records, because the oldest records could be at either end.
 func (t *tally) drain(clockMS uint64, ask func(request)) {
 	for _, c := range t.due {
 		bounds, nowMS := kv.Span{Lower: bytes.Clone(c.prefix), Upper: key.Successor(c.prefix)}, max(clockMS, c.nowMS)
-		if bytes.Compare(c.firstDeleted, c.lastDeleted) < 0 { // a walk forwards costs far less than the next survey's backwards
+		// scanning forwards here is much cheaper than leaving it to the next survey's backward scan
+		if bytes.Compare(c.firstDeleted, c.lastDeleted) < 0 {
 			upToLast := kv.Span{Lower: bounds.Lower, Upper: after(c.lastDeleted)}
 			ask(request{bounds: upToLast, at: after(c.firstDeleted), nowMS: nowMS})
 		}
