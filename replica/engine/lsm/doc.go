@@ -1,20 +1,20 @@
-// Package lsm decides which files of a database are merged, and when. It does no I/O: package rocks
-// describes the tables to it, and has RocksDB carry out the jobs that it returns.
+// Package lsm decides which table files of a database to merge, and when. It does no I/O: package rocks
+// passes it a description of the tables, and runs the resulting jobs in RocksDB.
 //
-// Keys are spread by their hash, so new records overlap all old ones, and levelled compaction rewrites
-// each many times. Here the levels are used as a stack of sorted runs instead:
+// Keys are distributed by hash, so new records overlap all existing ones, and levelled compaction would
+// rewrite each record many times. This package uses the levels as a stack of sorted runs instead:
 //
 //	level 0   one table for each flush, all overlapping
 //	level 1…2 one run each, until it is merged into those below
 //	level 3…6 one run each; a new run goes to the deepest level that has only empty ones above it
 //
-// Tables are merged for these reasons, and never for their age:
+// Tables are never merged because of their age, only for these reasons:
 //   - Level 0 has many tables, or the stack is full.
-//   - Reads have spent more on looking into several runs than a merge costs, or writing has stopped.
-//   - A fifth of some tables is expired, deleted, overwritten or of another shard. Each table has a
-//     Summary, from which that is estimated.
-//   - Many deletes lie close together, so that range reads must step over them.
+//   - Searching several runs has cost reads more than a merge would, or writes have stopped.
+//   - A fifth of the data in some tables is expired, deleted, overwritten or owned by another shard. This is
+//     estimated from each table's Summary.
+//   - Many tombstones are close together, so range reads have to skip them.
 //
-// All runs are cut into tables at the same keys. A merge can thus go piece by piece, and gives the
-// space of each piece back before it begins the next. See docs/design/0040-compaction.md.
+// All runs are split into tables at the same keys. A merge can therefore proceed one key range (piece) at a
+// time, and frees the space of each piece before starting the next. See docs/design/0040-compaction.md.
 package lsm

@@ -10,29 +10,33 @@ import (
 )
 
 const (
-	// garbageShare is the part of some tables that must be dead before they are merged for it. Reclaiming a
-	// byte then costs the writing of four at most, and the database is a quarter larger than its records.
+	// garbageShare is the fraction of a set of tables that must be garbage before they are merged to reclaim
+	// space. Reclaiming one byte then rewrites at most four, and the database is at most a quarter larger than
+	// its live records.
 	garbageShare = 0.2
-	// localShare is the part of its whole piece that this garbage must be as well. A run whose records
-	// expire one after the other is then rewritten once or twice, and not for every fifth.
+	// localShare is the minimum size of the garbage to reclaim, as a fraction of the whole piece (all runs in
+	// that key range). With this second condition, a run whose records expire gradually is rewritten once or
+	// twice, rather than each time another fifth has expired.
 	localShare = 0.1
-	// leastGarbagePerTable sets the least garbage that is worth a merge: 64 KB with tables of 64 MB.
+	// leastGarbagePerTable is the divisor of the table size that gives the minimum garbage worth a merge: 64 KB
+	// for tables of 64 MB.
 	leastGarbagePerTable = 1024
 )
 
-// run is the tables of one piece in one level, or a single table of level 0.
+// A run is the set of tables in one level of one piece, or a single level 0 table.
 type run struct {
 	tables tables
 	level  int
 	bytes  float64
-	// hidden[n] is the share of its bytes that is overwritten or deleted by the n runs above it in
-	// its piece. hiddenByAll includes level 0.
+	// hidden[n] is the fraction of the run's bytes that are overwritten or deleted by the n runs directly above
+	// it in its piece. hiddenByAll also includes level 0.
 	hidden      []float64
 	hiddenByAll float64
 }
 
-// dead estimates the bytes that a merge would free, if it hides that share. With last, the merge
-// reaches the oldest version of each key, so that deletes go too.
+// dead estimates the bytes that a merge would free from r, given that newer runs in the merge overwrite or
+// delete the fraction hidden. If last is set, the merge includes the oldest version of each key, so
+// tombstones are dropped too.
 func (r *run) dead(v *View, hidden float64, last bool) float64 {
 	var kept float64
 	for _, t := range r.tables {
@@ -41,7 +45,7 @@ func (r *run) dead(v *View, hidden float64, last bool) float64 {
 	return r.bytes - kept*(1-hidden)
 }
 
-// keptShare is the part of a table that the compaction filter lets pass.
+// keptShare estimates the fraction of a table that the compaction filter would keep.
 func keptShare(s *Summary, v *View, last bool) float64 {
 	if s == nil {
 		return 1
@@ -66,7 +70,7 @@ func foreignShare(s *Summary, owned key.Slots) float64 {
 	return share(foreign, len(s.Landmarks))
 }
 
-// hiddenShare estimates the part of the older tables that the newer ones overwrite or delete.
+// hiddenShare estimates the fraction of the older tables that the newer tables overwrite or delete.
 func hiddenShare(older, newer tables) float64 {
 	var sampled, rewritten, covered float64
 	for _, t := range older {
@@ -82,8 +86,9 @@ func hiddenShare(older, newer tables) float64 {
 	return 1 - (1-share(rewritten, sampled))*(1-share(covered, float64(older.bytes())))
 }
 
-// compareSamples returns the stored bytes that t's samples stand for, and those of them whose keys
-// the tables above have too. Only hashes that all of the tables would have sampled can tell.
+// compareSamples compares t's key samples with the samples of the tables in above. all is the number of
+// stored bytes that t's samples represent, and again is the part whose keys also occur in above. Only hashes
+// that every table would have sampled are compared.
 func compareSamples(t *Table, above tables) (all, again float64) {
 	below := t.Summary.sampledBelow()
 	for _, u := range above {
@@ -107,7 +112,7 @@ func hasSample(s *Summary, hash uint32) bool {
 	return found
 }
 
-// coveredShare is the part of a table that lies under range deletions of the tables above.
+// coveredShare estimates the fraction of a table that is covered by range deletions in the tables in above.
 func coveredShare(s *Summary, above tables) float64 {
 	covered := 0
 	for _, l := range s.Landmarks {
@@ -123,12 +128,12 @@ func (t *Table) deletesRange(key string) bool {
 		slices.ContainsFunc(t.Summary.Ranges, func(r Range) bool { return r.From <= key && key < r.To })
 }
 
-// survey is what follows from the tables alone, and holds until they change.
+// A survey holds the estimates that depend only on the set of tables. It remains valid until the set changes.
 type survey struct {
 	level0 []run   // newest first
-	pieces [][]run // of the other levels, each from the top
+	pieces [][]run // the runs of levels 1 and below, by piece, top level first
 	bytes  float64
-	least  float64 // garbage that is worth a merge
+	least  float64 // minimum garbage, in bytes, that is worth a merge
 }
 
 func newSurvey(all tables, tableBytes uint64) *survey {
@@ -155,8 +160,8 @@ func newSurvey(all tables, tableBytes uint64) *survey {
 	return s
 }
 
-// dead estimates the garbage of the whole database, and how much of it no merge can free before level
-// 0 is merged.
+// dead estimates the total garbage in the database, and how much of it can be freed only after level 0 has
+// been merged.
 func (s *survey) dead(v *View) (all, byLevel0 float64) {
 	for i := range s.level0 {
 		byLevel0 += s.level0[i].dead(v, s.level0[i].hiddenByAll, true)
@@ -172,14 +177,14 @@ func (s *survey) dead(v *View) (all, byLevel0 float64) {
 	return all, byLevel0
 }
 
-// level0HoldsGarbage reports whether level 0 is to be merged for the sake of space.
+// level0HoldsGarbage reports whether level 0 should be merged to reclaim space.
 func (s *survey) level0HoldsGarbage(v *View) bool {
 	all, byLevel0 := s.dead(v)
 	return all >= garbageShare*s.bytes && byLevel0 >= max(localShare*s.bytes, s.least, 1)
 }
 
-// bestGarbage returns the adjacent runs of a piece whose merge gains most, or nil if none is worth it.
-// It leaves the levels above top alone.
+// bestGarbage returns the adjacent runs of one piece whose merge would reclaim the most space for its cost,
+// or nil if no merge is worthwhile. It ignores the levels above top.
 func (s *survey) bestGarbage(v *View, top int) (best []run) {
 	var bestGain float64
 	for _, runs := range s.pieces {
@@ -208,12 +213,13 @@ func (s *survey) bestGarbage(v *View, top int) (best []run) {
 	return best
 }
 
-// holdsGarbage reports whether any merge is due for the sake of space.
+// holdsGarbage reports whether any merge is needed to reclaim space.
 func (s *survey) holdsGarbage(v *View) bool {
 	return s.level0HoldsGarbage(v) || s.bestGarbage(v, 1) != nil
 }
 
-// expiresAt returns the earliest clock at which expired records make a merge due, or 0 if they never will.
+// expiresAt returns the earliest clock value at which enough records will have expired to justify a merge, or
+// 0 if that will never happen.
 func (s *survey) expiresAt(v View) uint32 {
 	var times []uint32
 	for _, t := range v.Tables {
@@ -237,7 +243,7 @@ func (s *survey) expiresAt(v View) uint32 {
 	return times[first]
 }
 
-// records estimates the records that a read would find.
+// records estimates the number of live records.
 func (s *survey) records(v *View) (n float64) {
 	for _, runs := range append(s.pieces[:len(s.pieces):len(s.pieces)], s.level0) {
 		for _, r := range runs {
