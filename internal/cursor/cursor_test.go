@@ -85,7 +85,7 @@ func ExampleCursor() {
 	}
 	// Output:
 	// hi 7 <nil>
-	// hi 0 bad greeting: number cut short or too large
+	// hi 0 bad greeting: number is truncated or too large
 	// hi 7 bad greeting: trailing bytes
 }
 
