@@ -318,7 +318,7 @@ func (l *link) redial() bool {
 	if err != nil {
 		if h, address := l.host, l.host.book.Lookup(l.target); l.life.Err() == nil {
 			h.quiet.Log(h.log.WithError(err).WithField("peer", address), logrus.WarnLevel, address,
-				"another server's raft port cannot be reached, so its replicas fall behind until it is back")
+				"cannot reach another server's raft port; its replicas will fall behind until it is reachable again")
 		}
 		wait.Sleep(l.life, redialPause)
 		return false

@@ -21,7 +21,8 @@ func stuckLog(waiting time.Duration) error {
 	if waiting < logPatience {
 		return nil
 	}
-	return fmt.Errorf("the raft log has waited for its disk for %v: it is full or does not answer", waiting.Round(time.Second))
+	return fmt.Errorf("the raft log has been waiting for its disk for %v: the disk is full or not responding",
+		waiting.Round(time.Second))
 }
 
 // watchLog is the goroutine that tells the server's log when the raft log gets stuck and
@@ -40,7 +41,8 @@ func (h *Host) watchLog() {
 		l := h.log.WithField("dir", h.o.Dir)
 		switch {
 		case err != nil && !stuck:
-			l.WithError(err).Error("raft log is stuck, nothing is written on this node until it goes on: free disk space, or look at the disk")
+			l.WithError(err).Error(
+				"raft log is stuck, and this node cannot write until it recovers: free disk space, or check the disk")
 		case err == nil && stuck:
 			l.Warn("raft log accepts writes again")
 		}

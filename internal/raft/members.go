@@ -30,7 +30,7 @@ func (h *Host) CommittedMembers(shardID, replicaID uint64) (m Members, err error
 func committedMembers(s *wal.Store, shardID, replicaID uint64) (Members, error) {
 	stored, known := s.Describe(shardID, replicaID)
 	if !known {
-		return Members{}, fmt.Errorf("the raft log holds nothing of replica %d of group %x", replicaID, shardID)
+		return Members{}, fmt.Errorf("the raft log contains no data for replica %d of group %x", replicaID, shardID)
 	}
 	members, read := stored.Snapshot.Members, stored.Snapshot.Index
 	err := s.Scan(shardID, replicaID, read+1, func(e *proto.Entry) error {

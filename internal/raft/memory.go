@@ -148,7 +148,7 @@ func (m *memoryMachine) Receive(index uint64, r io.Reader) error {
 		return err
 	}
 	if len(data) > maxMemoryBytes {
-		return fmt.Errorf("a snapshot of a state in memory has more than %d bytes", maxMemoryBytes)
+		return fmt.Errorf("the snapshot of an in-memory state exceeds %d bytes", maxMemoryBytes)
 	}
 	m.fileMu.Lock()
 	defer m.fileMu.Unlock()

@@ -24,16 +24,17 @@ func (m *metrics) synced(d time.Duration) { m.sync.Observe(d.Seconds()) }
 func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		withheld: obs.Counter(r, "arion_raft_messages_withheld_total",
-			"Requests for votes that were ignored because a promise to a leader forbids the vote."),
-		refused:  obs.Counter(r, "arion_raft_messages_refused_total", "Raft messages received that no correct peer sends."),
-		badConns: obs.Counter(r, "arion_raft_bad_connections_total", "Raft connections closed because of what arrived on them."),
+			"Vote requests that were ignored because this replica had promised a leader not to vote during its lease."),
+		refused: obs.Counter(r, "arion_raft_messages_refused_total", "Raft messages that were rejected as invalid."),
+		badConns: obs.Counter(r, "arion_raft_bad_connections_total",
+			"Incoming raft connections that were closed because of invalid data or exceeded limits."),
 		silentConns: obs.Counter(r, "arion_raft_silent_connections_total",
-			"Raft connections given up because the other server did not confirm what was sent to it."),
+			"Raft connections that were closed because the other server did not acknowledge the data sent to it."),
 		madeWay: obs.Counter(r, "arion_raft_stalled_leaders_total",
-			"Leaders that stepped down or handed over because they did not commit or apply entries."),
+			"Leaders that stepped down or transferred leadership because they could not commit or apply entries."),
 		sync: obs.Registered(r, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "arion_raft_log_sync_seconds",
-			Help:    "How long a sync of the raft log took. Every write waits for one.",
+			Help:    "Duration of raft log syncs. Every write waits for a sync.",
 			Buckets: prometheus.ExponentialBuckets(25e-6, 2, 18), // to 3.3 s
 		})),
 	}
@@ -45,13 +46,14 @@ func registerLog(r prometheus.Registerer, log *wal.Store, d *delays) {
 	obs.Registered(r, prometheus.NewCounterFunc(
 		prometheus.CounterOpts{Name: "arion_raft_log_written_bytes_total", Help: "Bytes written to the raft log."},
 		func() float64 { return float64(log.Stats().WrittenBytes) }))
-	obs.GaugeFunc(r, "arion_raft_log_segments", "Files of the raft log.",
+	obs.GaugeFunc(r, "arion_raft_log_segments", "Number of segment files in the raft log.",
 		func() float64 { return float64(log.Stats().Segments) })
-	obs.GaugeFunc(r, "arion_raft_log_bytes", "Disk space of the files of the raft log, without up to two that are kept for reuse.",
+	obs.GaugeFunc(r, "arion_raft_log_bytes",
+		"Disk space used by the raft log's files, excluding up to two files that are kept for reuse.",
 		func() float64 { return float64(log.Stats().Bytes) })
 	obs.GaugeFunc(r, "arion_raft_log_live_bytes", "Bytes of entries in the raft log that are still needed.",
 		func() float64 { return float64(log.Stats().LiveBytes) })
 	obs.GaugeFunc(r, "arion_raft_log_waiting_seconds",
-		"For how long the raft log has held up what is to be saved, because its disk is full or does not answer.",
+		"How long the pending raft log write has been blocked because the disk is full or not responding.",
 		func() float64 { return d.pending().Seconds() })
 }

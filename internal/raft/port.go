@@ -69,7 +69,7 @@ func (t *port) accept() {
 			return
 		}
 		if err != nil {
-			t.host.log.WithError(err).Warn("raft listener cannot accept")
+			t.host.log.WithError(err).Warn("raft listener cannot accept connections")
 			time.Sleep(100 * time.Millisecond) // out of file descriptors, most likely
 			continue
 		}
@@ -132,7 +132,7 @@ func (t *port) receive(c net.Conn) error {
 	}
 	from := Target(body)
 	if !from.Valid() {
-		return fmt.Errorf("%w: the peer does not say who it is", errWire)
+		return fmt.Errorf("%w: the peer did not identify itself", errWire)
 	}
 	if receipts {
 		defer t.host.connections.add(r)()
@@ -183,7 +183,8 @@ func (h *Host) deliver(b *batch, from Target, peer net.Addr, body []byte) (err e
 func (g *Group) noteRefusal(m *proto.Message, peer net.Addr, err error) {
 	g.host.metrics.refused.Inc()
 	log := g.log.WithError(err).WithFields(logrus.Fields{"type": m.Kind.String(), "from": m.From, "peer": peer.String()})
-	g.host.quiet.Log(log, logrus.WarnLevel, "refused", "raft message refused: its sender is damaged, of a newer release, or no server of this cluster")
+	g.host.quiet.Log(log, logrus.WarnLevel, "refused",
+		"raft message rejected: the sender is corrupt, runs a newer release, or does not belong to this cluster")
 }
 
 // dial connects to a peer and says who this host is and what it will send. That is not acknowledged, so

@@ -29,7 +29,7 @@ func (h *Host) inheritPromises() error {
 	case own > former:
 		if err := writeSettings(h.o.Dir, s); err != nil {
 			// A server must start on a full disk too.
-			h.log.WithError(err).Warn("the longer election timeout is not recorded, so leases stay short until the next start")
+			h.log.WithError(err).Warn("cannot record the longer election timeout; leases stay short until the next restart")
 			h.maxLease = former / 2
 		}
 	case own < former:
@@ -44,7 +44,8 @@ func (h *Host) recordShorterPromise() {
 	case <-h.closing:
 	case <-time.After(h.o.Env.Span(h.promised.Sub(h.o.Env.Now()))):
 		if err := writeSettings(h.o.Dir, *h.shorterPromise); err != nil {
-			h.log.WithError(err).Warn("the shorter election timeout is not recorded, so the next start waits for the longer one again")
+			h.log.WithError(err).Warn(
+				"cannot record the shorter election timeout; the next startup will wait for the previous, longer timeout again")
 		}
 	}
 }

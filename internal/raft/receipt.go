@@ -31,7 +31,7 @@ const (
 	snapshotPatience = 10
 )
 
-var errSilent = errors.New("the peer has not confirmed what was sent to it")
+var errSilent = errors.New("the peer has not acknowledged the data sent to it")
 
 // watched is a connection that has something to do in each round. That must not block.
 type watched interface{ round() }
@@ -189,7 +189,8 @@ func (c *outbound) round() {
 	c.peer.suspect()
 	h.metrics.silentConns.Inc()
 	h.quiet.Log(h.log.WithField("peer", c.address), logrus.WarnLevel, "silent "+c.address,
-		"a raft connection delivers nothing and is dialled anew: the other server hangs, or the network drops packets")
+		"a raft connection is not delivering data and will be re-established: the other server is hung, or the network "+
+			"is dropping packets")
 }
 
 // receiver reads a connection that a peer has dialled, and sends the receipts for it.

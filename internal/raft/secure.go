@@ -21,9 +21,9 @@ func (t *port) greet(c net.Conn) (net.Conn, []byte, error) {
 	case !secure && t.plain:
 		return c, hello, nil
 	case !secure:
-		return c, nil, fmt.Errorf("%w: a plain connection, and this server requires TLS", errWire)
+		return c, nil, fmt.Errorf("%w: the peer connected without TLS, but this server requires TLS", errWire)
 	case t.tlsIn == nil:
-		return c, nil, fmt.Errorf("%w: the peer speaks TLS, and this server has no certificate: set tls.certs", errWire)
+		return c, nil, fmt.Errorf("%w: the peer uses TLS, but this server has no certificate: set tls.certs", errWire)
 	}
 	secure := tls.Server(&listen.Peeked{Conn: c, First: hello}, t.tlsIn)
 	if err := secure.Handshake(); err != nil { // within the deadline of the hello

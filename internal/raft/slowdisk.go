@@ -59,7 +59,8 @@ func (d *delays) slowDisk() error {
 	if run.saves < slowSaves || run.ended.Sub(run.began) < slowRunTime || d.now().Sub(run.ended) > delayMemory {
 		return nil
 	}
-	return fmt.Errorf("each of the last %d writes of the raft log took %v or more", run.saves, run.fastest.Round(time.Millisecond))
+	return fmt.Errorf("each of the last %d writes to the raft log took %v or more", run.saves,
+		run.fastest.Round(time.Millisecond))
 }
 
 // SlowDisk returns an error while every write of the log is slow, and has been for some seconds.

@@ -128,11 +128,14 @@ func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ er
 	case known: // an earlier release crashed before it had written the founding entries
 		members = stored.Bootstrap.Members
 	case h.wasRemoved(id):
-		return stored, false, fmt.Errorf("replica %d of group %x has been removed from this server, and has forgotten its votes", id.ReplicaID, id.ShardID)
+		return stored, false, fmt.Errorf(
+			"replica %d of group %x has been removed from this server and cannot restart, because its votes were deleted",
+			id.ReplicaID, id.ShardID)
 	case spec.Join:
 		return stored, true, h.wal.SaveBootstrapInfo(id.ShardID, id.ReplicaID, proto.Bootstrap{Join: true})
 	case members[id.ReplicaID] != h.self:
-		return stored, false, fmt.Errorf("replica %d of shard %x belongs to %q, this is %s", id.ReplicaID, id.ShardID, spec.Members[id.ReplicaID], h.self)
+		return stored, false, fmt.Errorf("replica %d of shard %x belongs to %q, but this server is %s", id.ReplicaID,
+			id.ShardID, spec.Members[id.ReplicaID], h.self)
 	}
 	entries := proto.FoundingEntries(members)
 	stored.Last = uint64(len(entries))
@@ -153,7 +156,8 @@ func (g *Group) finishInstall(s proto.Snapshot) error {
 		}
 	}
 	if applied := g.machine.Applied(); applied < s.DataIndex {
-		return fmt.Errorf("%w: the log begins after entry %d, the data ends with entry %d", ErrDataLost, s.DataIndex, applied)
+		return fmt.Errorf("%w: the log starts after entry %d, but the data ends at entry %d", ErrDataLost, s.DataIndex,
+			applied)
 	}
 	g.machine.Discard()
 	return nil
@@ -213,7 +217,7 @@ func (h *Host) RemoveData(ctx context.Context, shardID, replicaID uint64) error 
 	return h.wal.RemoveNodeData(shardID, replicaID)
 }
 
-var errPanic = errors.New("raft cannot go on")
+var errPanic = errors.New("panic in raft")
 
 // recoverAs turns a panic into an error in *err. It must be deferred directly.
 func recoverAs(err *error) {

@@ -36,7 +36,7 @@ func (h *Host) End(shardID, replicaID uint64) (End, error) {
 	from := max(stored.Compacted, stored.Last-min(stored.Last, tailEntries)) + 1
 	entries, err := h.wal.Entries(shardID, replicaID, from, stored.Last+1, math.MaxUint64)
 	if err != nil {
-		return End{}, fmt.Errorf("end of a raft log: %w", err)
+		return End{}, fmt.Errorf("read the end of the raft log: %w", err)
 	}
 	for _, e := range entries {
 		end.Term = e.Term

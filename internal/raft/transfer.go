@@ -42,7 +42,7 @@ const (
 	noRoomRetry = 10 * time.Second
 )
 
-var errNoRoom = errors.New("the receiver's disk has no room for the snapshot beside its reserve")
+var errNoRoom = errors.New("the receiver's disk has no room for the snapshot in addition to its reserved space")
 
 // sendSnapshot brings a follower up to date, unless over is closed first.
 func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
@@ -51,7 +51,7 @@ func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
 	err := guarded(func() error { return g.transferSnapshot(ctx, e) })
 	if err != nil && ctx.Err() == nil {
 		log := g.log.WithError(err).WithField("to", e.To)
-		g.host.quiet.Log(log, logrus.WarnLevel, "snapshot", "a snapshot did not reach the replica that needs it, and will be sent again")
+		g.host.quiet.Log(log, logrus.WarnLevel, "snapshot", "failed to send a snapshot to a replica; will retry")
 		pause := snapshotRetry
 		if errors.Is(err, errNoRoom) {
 			pause = noRoomRetry
@@ -91,7 +91,7 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 	defer end()
 	peer := h.links.to(e.Target)
 	if peer == nil {
-		return errors.New("the address of its server is not known")
+		return errors.New("the address of the receiving server is not known")
 	}
 	conn, err := peer.connect(ctx, kindSnapshots, snapshotPatience)
 	if err != nil {
@@ -100,13 +100,13 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 	defer conn.close(nil)
 	e.Hint = progress.totalBytes
 	if err := exchange(conn, state.snapshot.AppendTo(e.AppendTo(nil)), pieceTimeout); err != nil {
-		return fmt.Errorf("the replica has not accepted it: %w", err)
+		return fmt.Errorf("the replica did not accept the snapshot: %w", err)
 	}
 	if err := state.Send(&pieceWriter{conn: conn, sent: &progress.sentBytes}, ctx.Done()); err != nil {
 		return err
 	}
 	if err := exchange(conn, []byte{pieceEnd}, installTimeout); err != nil {
-		return fmt.Errorf("the replica has not installed it: %w", err)
+		return fmt.Errorf("the replica did not install the snapshot: %w", err)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (r *pieceReader) Read(b []byte) (int, error) {
 		case body[0] == pieceEnd:
 			r.err = io.EOF
 		default:
-			r.err = fmt.Errorf("%w: a piece of kind %d in a snapshot", errWire, body[0])
+			r.err = fmt.Errorf("%w: unknown piece kind %d in a snapshot", errWire, body[0])
 		}
 	}
 	n := copy(b, r.piece)
@@ -227,7 +227,8 @@ func (h *Host) receiveSnapshot(r *receiver, in *admission.Intake, from Target) e
 	}
 	if err := guarded(func() error { return g.restore(from, &m, s, data) }); err != nil {
 		if ctx.Err() == nil && !errors.Is(err, core.ErrNotNeeded) {
-			h.quiet.Log(g.log.WithError(err), logrus.WarnLevel, "received", "a snapshot was not received, and its sender will try again")
+			h.quiet.Log(g.log.WithError(err), logrus.WarnLevel, "received",
+				"failed to receive a snapshot; the sender will retry")
 		}
 		return err
 	}

@@ -62,7 +62,7 @@ const (
 var (
 	errWire = errors.New("malformed raft connection")
 	// errRelease means that the peer runs a release whose raft messages are not those of this one.
-	errRelease = errors.New("the peer runs another release, and the two cannot replicate together")
+	errRelease = errors.New("the peer runs a different release with an incompatible raft protocol")
 )
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
@@ -79,18 +79,23 @@ func appendHello(dst []byte, kind byte, deployment, cluster uint64) []byte {
 func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	switch {
 	case len(b) != helloLen || string(b[:4]) != wireMagic:
-		return 0, fmt.Errorf("%w: no hello", errWire)
+		return 0, fmt.Errorf("%w: invalid hello", errWire)
 	case b[4] < wireVersion:
-		return 0, fmt.Errorf("%w: stop it, and start it with this release and --convert, as docs/reference/retired-builds.md describes", errRelease)
+		return 0, fmt.Errorf(
+			"%w: stop the peer, and start it with this release and --convert, as described in "+
+				"docs/reference/retired-builds.md", errRelease)
 	case b[4] > wireVersion:
-		return 0, fmt.Errorf("%w: it speaks version %d and this build version %d, so upgrade this server", errRelease, b[4], wireVersion)
+		return 0, fmt.Errorf("%w: the peer uses version %d and this build uses version %d; upgrade this server", errRelease,
+			b[4], wireVersion)
 	case b[5] < kindMessages || b[5] > kindSnapshots:
-		return 0, fmt.Errorf("%w: kind %d", errWire, b[5])
+		return 0, fmt.Errorf("%w: unknown connection kind %d", errWire, b[5])
 	case binary.BigEndian.Uint64(b[8:]) != deployment:
 		return 0, fmt.Errorf("%w: peer belongs to another cluster", errWire)
 	}
 	if theirs := binary.BigEndian.Uint64(b[16:]); theirs != cluster && theirs != 0 && cluster != 0 {
-		return 0, fmt.Errorf("%w: peer belongs to another cluster of the same name, %016x, this is %016x", errWire, theirs, cluster)
+		return 0, fmt.Errorf(
+			"%w: peer belongs to another cluster of the same name (its id is %016x, this cluster's is %016x)", errWire, theirs,
+			cluster)
 	}
 	return b[5], nil
 }
@@ -157,11 +162,11 @@ func readFrame(in *admission.Intake) ([]byte, error) {
 	}
 	n := int(binary.BigEndian.Uint32(head[:]))
 	if n == 0 || n > maxFrame {
-		return nil, fmt.Errorf("%w: frame of %d bytes", errWire, n)
+		return nil, fmt.Errorf("%w: invalid frame size of %d bytes", errWire, n)
 	}
 	body, err := in.Next(n)
 	if err == nil && crc32.Checksum(body, crcTable) != binary.BigEndian.Uint32(head[4:]) {
-		err = fmt.Errorf("%w: checksum", errWire)
+		err = fmt.Errorf("%w: checksum mismatch", errWire)
 	}
 	return body, err
 }
