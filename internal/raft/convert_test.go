@@ -245,7 +245,7 @@ func TestConversionGoesOnAfterADiskError(t *testing.T) {
 
 	blocker := deploymentsIn(dir)[0].path(removedDir)
 	require.NoError(t, fsys.WriteFile(blocker, nil, 0o600))
-	require.ErrorContains(t, Convert(dir), "goes on at the next start")
+	require.ErrorContains(t, Convert(dir), "will resume at the next start")
 	require.NoError(t, fsys.Remove(blocker))
 	requireConverted(t, dir, owner, content)
 }
@@ -276,15 +276,17 @@ func TestDamagedDirectoryIsNotConverted(t *testing.T) {
 		damage           func(path string) error
 		want             string
 	}{
-		"owner":              {formerReplica, formerOwnerFile, flip(20), "NODEHOST.ID is damaged"},
-		"no owner":           {formerReplica, formerOwnerFile, os.Remove, "NODEHOST.ID"},
-		"log":                {formerReplica, "host/*/log/*.log", flip(4096 + 200), "raft log is damaged"},
-		"no log":             {formerReplica, "host/*/log", os.RemoveAll, "there is no log"},
-		"snapshot of shard":  {formerReplica, snapshots, flip(2000), ".gbsnap is damaged"},
-		"catalog":            {formerMetaReceived, snapshots, flip(2000), ".gbsnap is damaged"},
-		"no catalog":         {formerMetaReceived, snapshots, os.Remove, "catalog at index"},
-		"catalog cut":        {formerMetaReceived, snapshots, func(path string) error { return os.Truncate(path, 2000) }, "cut short"},
-		"catalog cut to nil": {formerMetaReceived, snapshots, func(path string) error { return os.Truncate(path, snapfile.EmptyFormerSize) }, "cut short"},
+		"owner":             {formerReplica, formerOwnerFile, flip(20), "NODEHOST.ID is damaged"},
+		"no owner":          {formerReplica, formerOwnerFile, os.Remove, "NODEHOST.ID"},
+		"log":               {formerReplica, "host/*/log/*.log", flip(4096 + 200), "raft log is damaged"},
+		"no log":            {formerReplica, "host/*/log", os.RemoveAll, "the log is missing"},
+		"snapshot of shard": {formerReplica, snapshots, flip(2000), ".gbsnap is damaged"},
+		"catalog":           {formerMetaReceived, snapshots, flip(2000), ".gbsnap is damaged"},
+		"no catalog":        {formerMetaReceived, snapshots, os.Remove, "catalog at index"},
+		"catalog cut": {formerMetaReceived, snapshots, func(path string) error { return os.Truncate(path, 2000) },
+			"truncated"},
+		"catalog cut to nil": {formerMetaReceived, snapshots,
+			func(path string) error { return os.Truncate(path, snapfile.EmptyFormerSize) }, "truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()

@@ -82,7 +82,7 @@ func TestAddressMayChange(t *testing.T) {
 	o := testOptions(t, dir, ports.Address(t))
 	o.NodeID = 6
 	_, err := Open(o)
-	require.ErrorContains(t, err, "is that of another server", "another node's directory")
+	require.ErrorContains(t, err, "belongs to another server", "another node's directory")
 	o = testOptions(t, dir, ports.Address(t))
 	o.Cluster = "other"
 	_, err = Open(o)
