@@ -17,11 +17,11 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// Fault interferes with outgoing messages in tests: it may sleep, and messages for which it returns
-// false are lost. to is the raft address of the peer.
+// Fault injects faults into outgoing messages in tests. It may sleep to delay them, and returns false to drop
+// them. to is the peer's raft address.
 type Fault func(to string) bool
 
-// A peer is reached over two connections, so that large entries hold up no other message.
+// Each peer has two connections (lanes), so that large log entries do not delay control messages.
 const (
 	laneControl = iota
 	laneEntries
@@ -29,51 +29,54 @@ const (
 )
 
 const (
-	// maxQueuedBytes bounds what waits for one connection. Beyond it, messages are dropped, and raft
-	// sends them again. The core limits what one group can take up of it.
+	// maxQueuedBytes limits the bytes queued for one connection. Further messages are dropped, and raft resends
+	// them. The core limits how much of the queue one group can use.
 	maxQueuedBytes = 64 << 20
-	// writeBytes is the size from which a write takes no further entries, and the most that the system holds
-	// unsent. Tables take turns for all that comes after, so this is what a light one waits for.
+	// writeBytes is the size at which a socket write stops taking further entries, and also the limit on unsent
+	// data in the kernel. Anything beyond it is queued fairly by table, so a lightly loaded table waits for
+	// about this many bytes.
 	writeBytes = 256 << 10
-	// maxDirectBytes is the most that a goroutine with other work writes to a socket itself.
+	// maxDirectBytes is the maximum size that a caller writes to the socket inline, rather than handing it to a
+	// worker.
 	maxDirectBytes = 64 << 10
-	// maxIdleBuffer is the largest buffer that a link keeps.
+	// maxIdleBuffer is the size of the largest buffer that a link keeps for reuse.
 	maxIdleBuffer = 2 << 20
-	// redialPause is the pause after a failed dial. It is short, because a peer that has just restarted
-	// may be needed for an election.
+	// redialPause is the delay after a failed dial. It is short, because a peer that has just restarted may be
+	// needed for an election.
 	redialPause = 50 * time.Millisecond
-	// unacknowledgedTimeout ends a connection to an earlier release, which sends no receipts, when TCP gets nowhere.
+	// unacknowledgedTimeout is the TCP user timeout. It detects dead connections to servers of earlier
+	// releases, which send no receipts.
 	unacknowledgedTimeout = 3 * time.Second
-	// suspicion is how long a peer's links do not count as delivering after one has been given up.
+	// suspicion is how long delivering returns false for a peer after a connection to it timed out.
 	suspicion = 5 * time.Second
 )
 
-// links are the host's outgoing connections.
+// links holds the host's outgoing connections.
 type links struct {
 	host *Host
 
 	mu     sync.RWMutex
 	peers  map[Target]*peerLinks
 	closed bool
-	// life ends when the host closes.
+	// life is cancelled when the host closes.
 	life context.Context
 	end  context.CancelFunc
 }
 
-// peerLinks are the links to one peer.
+// peerLinks holds the links to one peer.
 type peerLinks struct {
 	host   *Host
 	target Target
 	life   context.Context
 	lane   [lanes]link
-	// former is set if the peer's latest hello was that of a release without receipts.
+	// former is set if the peer's latest hello came from a release that does not send receipts.
 	former atomic.Bool
-	// silentAt is when a connection to it was last given up, or nil.
+	// silentAt is the last time that a connection to the peer timed out, or nil.
 	silentAt atomic.Pointer[time.Time]
 }
 
-// add queues a message of a table, and notes in b that its link has to be flushed. A message for a host whose
-// address is not known yet is dropped.
+// add queues a message on behalf of a table, and records in b that the link must be flushed. The message is
+// dropped if the destination's address is not known yet.
 func (ls *links) add(b *batch, table uint64, e *core.Envelope) {
 	peer := ls.to(e.Target)
 	if peer == nil {
@@ -112,7 +115,8 @@ func (ls *links) to(target Target) *peerLinks {
 	return peer
 }
 
-// greeted notes whether a peer that has dialled this host sends receipts. It reports whether the peer is known.
+// greeted records whether a peer that has connected to this host sends receipts. It reports whether the
+// peer's address is known.
 func (ls *links) greeted(from Target, receipts bool) bool {
 	peer := ls.to(from)
 	if peer != nil {
@@ -121,8 +125,9 @@ func (ls *links) greeted(from Target, receipts bool) bool {
 	return peer != nil
 }
 
-// delivering reports whether entries are on their way to a peer, and the peer keeps confirming them. A connection
-// that stalls at its first large message confirms a little after each dial, which does not count.
+// delivering reports whether entries are in flight to a peer and the peer is still acknowledging bytes. It
+// returns false shortly after a timeout, because a connection that always stalls at its first large message
+// still acknowledges a few bytes after each redial.
 func (ls *links) delivering(target Target) bool {
 	peer := ls.to(target)
 	if peer == nil {
@@ -135,8 +140,8 @@ func (ls *links) delivering(target Target) bool {
 	return c != nil && c.life.Err() == nil && c.confirms() && c.owed() && c.silence.Load() < linkPatience/2
 }
 
-// suspect is called when a connection has been given up. The peer may be gone from its address, so idle
-// connections are closed too, rather than found dead one after the other when they are needed.
+// suspect is called when a connection to the peer has timed out. The peer may no longer be at its address, so
+// suspect also closes the idle connections, which would otherwise each have to time out when next used.
 func (p *peerLinks) suspect() {
 	p.silentAt.Store(new(time.Now()))
 	for i := range p.lane {
@@ -155,29 +160,30 @@ func (ls *links) close() {
 	ls.peers = nil
 }
 
-// link carries messages to one peer, over one connection that it dials as needed. It has no goroutine
-// of its own: a worker writes whatever the caller of flush cannot write at once.
+// link sends messages to one peer over a single connection, which it dials on demand. It has no dedicated
+// goroutine: a worker writes whatever the caller of flush cannot write immediately.
 type link struct {
 	*peerLinks
-	conn atomic.Pointer[outbound] // nil until it is dialled
+	conn atomic.Pointer[outbound] // nil until the first dial
 
 	mu sync.Mutex
-	// buf has the frames that wait. The last one, from start, takes further messages while open is set.
+	// buf holds the queued frames. The last frame begins at start, and accepts more messages while open is set.
 	buf   []byte
 	start int
 	open  bool
-	// waiting has the appends that came when buf was full.
+	// waiting holds the append messages that arrived while buf was full.
 	waiting overload.Turns[proto.Message]
-	// listed is the last batch that has added to buf.
+	// listed is the last batch that added a message to buf.
 	listed *batch
 	// writing is set while a worker owns conn and spare.
 	writing bool
-	// torn is set if the start of buf continues a frame that conn has taken in part.
+	// torn is set if buf starts with the remainder of a frame that was partially written to conn.
 	torn  bool
 	spare []byte
 }
 
-// add reports whether b may not know yet that it has to flush the link.
+// add queues m, unless the queue is full. It returns true if the caller may still have to add the link to b's
+// flush list.
 func (l *link) add(table uint64, m *proto.Message, b *batch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -194,7 +200,7 @@ func (l *link) add(table uint64, m *proto.Message, b *batch) bool {
 	return !listed
 }
 
-// weightOf is about what a message or a save with these entries takes.
+// weightOf estimates the size in bytes of a message or log write that contains the entries.
 func weightOf(entries []proto.Entry) int {
 	const header = 64
 	bytes := header
@@ -221,7 +227,7 @@ func (l *link) sealLocked() {
 	}
 }
 
-// flush gets the waiting messages on their way without blocking.
+// flush starts sending the queued messages. It does not block.
 func (l *link) flush(direct bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -241,13 +247,13 @@ func (l *link) flush(direct bool) {
 	l.writing = true
 	l.host.workers.Go(func() {
 		if !direct {
-			runtime.Gosched() // other groups are about to add their messages
+			runtime.Gosched() // let other groups add their messages first
 		}
 		l.writeQueued()
 	})
 }
 
-// usable reports whether there is a connection, and it leads to the peer's present address.
+// usable reports whether the link has an open connection to the peer's current address.
 func (l *link) usable() bool {
 	c := l.conn.Load()
 	if c == nil || c.life.Err() != nil {
@@ -262,7 +268,7 @@ func (l *link) usable() bool {
 	return true
 }
 
-// writeQueued writes until nothing waits. What cannot be written is lost.
+// writeQueued writes until the queue is empty. Messages that cannot be written are dropped.
 func (l *link) writeQueued() {
 	for {
 		buf, torn := l.take()
@@ -280,7 +286,7 @@ func (l *link) writeQueued() {
 	}
 }
 
-// take returns the waiting frames. If there are none, it returns nil and the worker ends.
+// take removes and returns the queued frames. If there are none, it returns nil and the worker must exit.
 func (l *link) take() (buf []byte, torn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -296,7 +302,8 @@ func (l *link) take() (buf []byte, torn bool) {
 	return buf, torn
 }
 
-// write has a time limit only if there are no receipts that tell a slow peer from a dead one.
+// write sends buf. It uses a timeout only if the peer sends no receipts, which otherwise distinguish a slow
+// peer from a dead one.
 func (l *link) write(buf []byte) error {
 	c := l.conn.Load()
 	if c.sendsReceipts() {
@@ -305,14 +312,15 @@ func (l *link) write(buf []byte) error {
 	return c.send(buf, ioTimeout)
 }
 
-// dropWaiting drops the appends behind those that were lost, which the peer would reject.
+// dropWaiting discards the queued appends after a failed write. The peer would reject them, because earlier
+// appends were lost.
 func (l *link) dropWaiting() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiting = overload.Turns[proto.Message]{}
 }
 
-// redial replaces the connection, or pauses if the peer cannot be reached.
+// redial replaces the connection. If the peer is unreachable, it sleeps for redialPause and returns false.
 func (l *link) redial() bool {
 	c, err := l.connect(l.life, kindMessages, linkPatience)
 	if err != nil {

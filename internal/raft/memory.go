@@ -15,40 +15,40 @@ import (
 	"github.com/arionkv/arion/internal/raft/snapfile"
 )
 
-// maxMemoryBytes bounds a received state: a thousand times what the catalog's limits add up to in
-// practice, and far below what would hurt.
+// maxMemoryBytes limits the size of a received snapshot. It is about a thousand times the largest catalog in
+// practice, and still small enough to do no harm.
 const maxMemoryBytes = 1 << 30
 
-// Memory is a replicated state that lives in memory. Its methods are called one at a time.
+// Memory is a replicated state that is kept in memory. Its methods are never called concurrently.
 type Memory interface {
 	// Apply applies one command. An error stops the replica.
 	Apply(c *Command) error
 	// Snapshot encodes the whole state.
 	Snapshot() []byte
-	// Restore replaces the state by what Snapshot returned, or leaves it alone and fails.
+	// Restore replaces the state with data returned by Snapshot. On error, the state must be left unchanged.
 	Restore(data []byte) error
 }
 
-// memoryMachine makes a Memory durable, by writing all of it to a file before the log is truncated.
+// memoryMachine makes a Memory durable by writing the whole state to a file before each log truncation.
 type memoryMachine struct {
 	id      proto.ID
 	files   deployment
 	syncLog func()
 
-	// fileMu is held while files are written, renamed or removed. It is taken before mu.
+	// fileMu is held while files are written, renamed or removed. It must be acquired before mu.
 	fileMu sync.Mutex
-	saved  uint64 // index of the state file
+	saved  uint64 // log index of the state file
 
 	mu      sync.Mutex
 	state   Memory
 	applied uint64
 }
 
-// InMemory returns the Machine of a replica whose state is m. It restores m to what was last made
-// durable; the log then supplies the rest.
+// InMemory returns a Machine backed by the in-memory state m. It restores m from the last saved state; later
+// commands are then replayed from the log.
 func (h *Host) InMemory(shardID, replicaID uint64, m Memory) (Machine, error) {
 	mm := &memoryMachine{id: proto.ID{ShardID: shardID, ReplicaID: replicaID}, files: h.deployment(), syncLog: h.SyncLog, state: m}
-	// After a crash of the process, the name of the file may not be durable yet.
+	// After a process crash, the file's directory entry may not be durable yet.
 	if err := durable.SyncDir(filepath.Dir(mm.statePath())); err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (m *memoryMachine) stagedPath(index uint64) string {
 	return m.files.indexedFile(m.id, index, snapfile.StagedExt)
 }
 
-// restore replaces the state by that in a file.
+// restore replaces the state with the contents of a state file.
 func (m *memoryMachine) restore(path string) error {
 	index, data, err := snapfile.ReadState(path)
 	if err != nil {
@@ -100,7 +100,7 @@ func (m *memoryMachine) Apply(commands []Command) error {
 	return nil
 }
 
-// capture returns the encoded state with the index that it belongs to.
+// capture returns the applied index and the encoded state at that index.
 func (m *memoryMachine) capture() (uint64, []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,7 +117,7 @@ func (m *memoryMachine) Sync() error {
 	m.syncLog()
 	err := durable.ReplaceFile(m.statePath(), snapfile.EncodeState(index, data))
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: %w", errTryLater, err) // the log still has all that the old file lacks
+		return fmt.Errorf("%w: %w", errTryLater, err) // the log still has all entries since the previous state file
 	}
 	if err == nil {
 		m.saved = index
@@ -130,7 +130,7 @@ func (m *memoryMachine) Checkpoint() (Checkpoint, error) {
 	return memoryCheckpoint(data), nil
 }
 
-// memoryCheckpoint is an encoded state. It is sent as it is.
+// memoryCheckpoint is an encoded state, which is sent unchanged.
 type memoryCheckpoint []byte
 
 func (c memoryCheckpoint) Size() uint64 { return uint64(len(c)) }
@@ -155,13 +155,13 @@ func (m *memoryMachine) Receive(index uint64, r io.Reader) error {
 	return durable.ReplaceFile(m.stagedPath(index), snapfile.EncodeState(index, data))
 }
 
-// Install renames the staged file only after the state has accepted it, so an unusable snapshot
-// leaves the old file in place.
+// Install implements Machine. It renames the staged file only after Restore has accepted it, so an unusable
+// snapshot leaves the old state file intact.
 func (m *memoryMachine) Install(index uint64) error {
 	m.fileMu.Lock()
 	defer m.fileMu.Unlock()
 	staged := m.stagedPath(index)
-	if index <= m.saved { // installed before, and received once more
+	if index <= m.saved { // a duplicate of a snapshot that is already installed
 		return removeIfPresent(staged)
 	}
 	if size, err := sizeOf(staged); size == 0 {
@@ -183,7 +183,7 @@ func (m *memoryMachine) Install(index uint64) error {
 func (m *memoryMachine) Discard() {
 	m.fileMu.Lock()
 	defer m.fileMu.Unlock()
-	_ = m.files.removeSnapshots(m.id, ".*"+snapfile.StagedExt+"*") // what stays is tried again at the next start
+	_ = m.files.removeSnapshots(m.id, ".*"+snapfile.StagedExt+"*") // leftover files are removed at the next start
 }
 
 func (m *memoryMachine) Close() error { return nil }

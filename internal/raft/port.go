@@ -18,16 +18,17 @@ import (
 	"github.com/arionkv/arion/internal/socket"
 )
 
-// port takes the connections of other hosts. Each has one goroutine, which steps the groups that its
-// messages are for. Replies travel on a connection that this host dials; see link. wire.go has the format.
+// port accepts raft connections from other hosts. Each connection has one goroutine, which delivers its
+// messages to their groups. Replies are sent on a separate connection that this host dials; see link. The
+// format is defined in wire.go.
 type port struct {
 	host       *Host
 	deployment uint64
 	cluster    atomic.Uint64
 	limits     portLimits
 
-	tlsIn *tls.Config // nil: plain
-	plain bool        // connections without TLS are taken
+	tlsIn *tls.Config // nil if TLS is disabled
+	plain bool        // accept connections without TLS
 
 	listener net.Listener
 	mu       sync.Mutex
@@ -70,7 +71,7 @@ func (t *port) accept() {
 		}
 		if err != nil {
 			t.host.log.WithError(err).Warn("raft listener cannot accept connections")
-			time.Sleep(100 * time.Millisecond) // out of file descriptors, most likely
+			time.Sleep(100 * time.Millisecond) // most likely out of file descriptors
 			continue
 		}
 		if err := t.limits.conns.Enter(c); err != nil {
@@ -96,7 +97,7 @@ func (t *port) refuse(c net.Conn, err error) {
 	t.limits.refuse(t.host.log, c, err)
 }
 
-// serve runs one connection. An ordinary I/O error ends it silently.
+// serve handles one connection until it fails. Ordinary I/O errors are not logged.
 func (t *port) serve(c net.Conn) {
 	err := t.receive(c)
 	if errors.Is(err, errWire) || errors.Is(err, errRelease) || errors.Is(err, admission.ErrMemory) {
@@ -147,7 +148,7 @@ func (t *port) receive(c net.Conn) error {
 		if body, err = readFrame(in); err != nil {
 			return err
 		}
-		// Its address may not have been known at first.
+		// The peer's address may have been unknown when it connected.
 		buffered.patient = buffered.patient || t.host.links.greeted(from, receipts)
 		if err := t.host.deliver(&b, from, c.RemoteAddr(), body); err != nil {
 			return err
@@ -159,8 +160,8 @@ func (t *port) receive(c net.Conn) error {
 	}
 }
 
-// deliver passes the messages of a frame to their groups. One that no correct peer sends is dropped
-// alone; only a frame that cannot be decoded is an error.
+// deliver passes the messages in a frame to their groups. An invalid message is dropped without affecting the
+// others; only a frame that cannot be decoded is an error.
 func (h *Host) deliver(b *batch, from Target, peer net.Addr, body []byte) (err error) {
 	now := h.o.Env.Now()
 	for m := new(proto.Message); len(body) > 0; {
@@ -187,8 +188,8 @@ func (g *Group) noteRefusal(m *proto.Message, peer net.Addr, err error) {
 		"raft message rejected: the sender is corrupt, runs a newer release, or does not belong to this cluster")
 }
 
-// dial connects to a peer and says who this host is and what it will send. That is not acknowledged, so
-// success does not mean that the peer has accepted it.
+// dial connects to a peer and sends a hello, which identifies this host and the kind of connection. The hello
+// is not acknowledged, so success does not mean that the peer has accepted the connection.
 func (t *port) dial(ctx context.Context, address string, kind byte) (net.Conn, error) {
 	o := &t.host.o
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -198,7 +199,7 @@ func (t *port) dial(ctx context.Context, address string, kind byte) (net.Conn, e
 		return nil, err
 	}
 	if tcp, ok := raw.(*net.TCPConn); ok {
-		_ = tcp.SetKeepAlivePeriod(10 * time.Second) // the default of 15 s stays otherwise
+		_ = tcp.SetKeepAlivePeriod(10 * time.Second) // on error, the default of 15 s applies
 	}
 	if kind == kindMessages {
 		socket.SetUserTimeout(raw, unacknowledgedTimeout)

@@ -8,25 +8,25 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 )
 
-// The types of package core that describe a replica's progress.
+// Aliases of the types from package core that describe a replica's progress.
 type (
-	// Progress tells how a replica gets on with its log, and how its followers do.
+	// Progress describes the log positions of a replica and of its followers.
 	Progress = core.Progress
-	// Follower is what a leader knows of another member.
+	// Follower is a leader's view of another member.
 	Follower = core.Follower
 	// SnapshotProgress describes the transfer of a snapshot.
 	SnapshotProgress = core.SnapshotProgress
 )
 
-// sending is a snapshot on its way to a follower.
+// sending tracks a snapshot that is being sent to a follower.
 type sending struct {
 	began      time.Time
 	totalBytes uint64
 	sentBytes  atomic.Uint64
 }
 
-// Progress describes the replica and, if it leads, its followers. It does no I/O. A replica that has
-// stopped has the zero Progress.
+// Progress returns the replication progress of the replica and, if it is the leader, of its followers. It
+// does no I/O. It returns the zero value if the replica has stopped.
 func (g *Group) Progress() Progress {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -43,7 +43,7 @@ func (g *Group) Progress() Progress {
 	return p
 }
 
-// beginSending publishes the transfer of a snapshot until end is called.
+// beginSending makes a snapshot transfer visible in Progress until end is called.
 func (g *Group) beginSending(e *core.Envelope, state checkpoint) (_ *sending, end func()) {
 	s := &sending{began: g.host.o.Env.Now(), totalBytes: state.Size()}
 	g.do(func(c *core.Core) {
@@ -62,18 +62,21 @@ func (g *Group) beginSending(e *core.Envelope, state checkpoint) (_ *sending, en
 	}
 }
 
-// roomInterval is the time between two looks at the free space, while there are backlogs.
+// roomInterval is the interval between checks of free disk space while logs are retained for lagging
+// followers.
 const roomInterval = 500 * time.Millisecond
 
-// backlogRoom bounds what all logs of a host keep for followers that are catching up: no more than remains
-// free on the disk beyond its reserve. They thus take at most half of the space that was left.
+// backlogRoom limits the log entries that a host retains for followers that are catching up. Their total size
+// may not exceed the free disk space beyond the reserve, so they use at most half of the space that would
+// otherwise be free.
 type backlogRoom struct {
 	cramped  atomic.Bool
 	looking  atomic.Bool
 	lookedAt time.Time
 }
 
-// noteBacklogs is called at each tick. It asks the disk on another goroutine, since the disk may hang.
+// noteBacklogs is called at each tick with the total size of the retained entries, and updates room.cramped.
+// It checks the free space on another goroutine, because the disk may hang.
 func (h *Host) noteBacklogs(bytes uint64, now time.Time) {
 	r := &h.room
 	if bytes == 0 {

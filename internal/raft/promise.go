@@ -7,16 +7,18 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 )
 
-// A replica that answers a heartbeat promises not to vote for a while, and must keep that promise across a
-// restart. The settings may have changed by then, so the directory records how long a promise may last.
+// A replica that answers a heartbeat promises not to vote for another candidate for some time, and must keep
+// that promise across a restart. Because the configuration may change between runs, the raft directory
+// records the maximum duration of a promise.
 
-// longestPromise is the most that a replica of this host promises.
+// longestPromise returns the maximum time for which a replica on this host promises a leader not to vote.
 func (o Options) longestPromise() time.Duration {
 	return max(core.PromiseOf(o.Tick, o.ElectionTicks), core.DefaultPromise)
 }
 
-// inheritPromises notes until when the former process may have promised. It records this process's longer
-// promises before any is made, and shorter ones only once the former process's have run out.
+// inheritPromises determines until when the previous process's promises not to vote may be in force. If this
+// process makes longer promises, it records their duration before making any. A shorter duration is recorded
+// only after the previous promises have expired.
 func (h *Host) inheritPromises() error {
 	s, _, err := readSettings(h.o.Dir)
 	if err != nil {
@@ -28,7 +30,7 @@ func (h *Host) inheritPromises() error {
 	switch {
 	case own > former:
 		if err := writeSettings(h.o.Dir, s); err != nil {
-			// A server must start on a full disk too.
+			// The server must be able to start even if the disk is full.
 			h.log.WithError(err).Warn("cannot record the longer election timeout; leases stay short until the next restart")
 			h.maxLease = former / 2
 		}
@@ -38,7 +40,8 @@ func (h *Host) inheritPromises() error {
 	return nil
 }
 
-// recordShorterPromise spares the next start the wait for promises that this process does not make.
+// recordShorterPromise records this process's shorter promise duration once the inherited promises have
+// expired, so that the next startup does not wait longer than necessary.
 func (h *Host) recordShorterPromise() {
 	select {
 	case <-h.closing:

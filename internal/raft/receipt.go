@@ -17,26 +17,29 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// A connection can stay open and deliver nothing: TCP retransmits for many minutes at doubling intervals, and a
-// proxy may acknowledge bytes that it never passes on. So the listening side sends receipts, and the dialling
-// side gives up a connection on which it is owed one and hears none. A receiver sends receipts while bytes
-// arrive, however slowly, and while it is too busy to read them, so neither is mistaken for a dead connection.
+// A connection can stay open without delivering anything: TCP retransmits for many minutes with exponential
+// backoff, and a proxy may acknowledge bytes that it never forwards. The accepting side therefore sends
+// receipts, and the dialling side closes a connection on which an expected receipt does not arrive. The
+// receiver sends receipts as long as bytes arrive, however slowly, and also while it is too busy to read, so
+// neither case is mistaken for a dead connection.
 
 const (
-	// receiptInterval is the time between two rounds in which a host sends receipts and looks for them.
+	// receiptInterval is the interval between rounds. In each round, a host sends receipts and checks for
+	// missing ones.
 	receiptInterval = 500 * time.Millisecond
-	// A connection is given up after so many rounds without a receipt. Counting rounds keeps a pause of
-	// this process from looking like the peer's silence. A snapshot is expensive to begin again.
+	// A connection is closed after this many rounds without a receipt. Counting rounds instead of time ensures
+	// that a pause of this process is not mistaken for an unresponsive peer. Snapshots have a higher limit,
+	// because they are expensive to restart.
 	linkPatience     = 4
 	snapshotPatience = 10
 )
 
 var errSilent = errors.New("the peer has not acknowledged the data sent to it")
 
-// watched is a connection that has something to do in each round. That must not block.
+// watched is a connection whose round method is called every receiptInterval. round must not block.
 type watched interface{ round() }
 
-// connections are the open connections of a host that send or expect receipts.
+// connections is the set of a host's open connections that send or expect receipts.
 type connections struct{ all sync.Map }
 
 func (cs *connections) add(c watched) (remove func()) {
@@ -44,7 +47,7 @@ func (cs *connections) add(c watched) (remove func()) {
 	return func() { cs.all.Delete(c) }
 }
 
-// watchConnections runs the rounds.
+// watchConnections calls round on every connection each receiptInterval, until the host closes.
 func (h *Host) watchConnections() {
 	ticker := time.NewTicker(receiptInterval)
 	defer ticker.Stop()
@@ -66,26 +69,28 @@ type outbound struct {
 	direct  *socket.Direct
 	peer    *peerLinks
 	address string
-	// generation is that of the address book when address was last looked up.
+	// generation is the address book's generation when address was last looked up.
 	generation uint64
-	// life ends when either side closes. A write would succeed once more, and its messages be lost.
+	// life is cancelled when either side closes the connection. Without this check, one more write would
+	// succeed and its messages would be lost.
 	life  context.Context
 	close context.CancelCauseFunc
 
-	// sent and confirmed count the bytes after the hello.
+	// sent and confirmed count the bytes sent and acknowledged since the hello.
 	sent, confirmed atomic.Uint64
-	// awaiting is set while a signal is due, and heard if a receipt has arrived since the last round.
+	// awaiting is set while a snapshot signal is expected. heard is set if a receipt has arrived since the last
+	// round.
 	awaiting, heard atomic.Bool
-	// silence counts the rounds in which a receipt was due and none has come.
+	// silence counts the consecutive rounds in which an expected receipt did not arrive.
 	silence  atomic.Int32
 	patience int32
 	signals  chan struct{}
 }
 
-// connect dials a peer at its present address. The connection is closed when ctx ends.
+// connect dials a peer at its current address. The connection is closed when ctx is done.
 func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*outbound, error) {
 	h := p.host
-	generation := h.book.generation.Load() // before the lookup, so that a change in between is seen later
+	generation := h.book.generation.Load() // load before the lookup, so that a concurrent change is detected later
 	address := h.book.Lookup(p.target)
 	conn, err := h.port.dial(ctx, address, kind)
 	if err != nil {
@@ -108,7 +113,7 @@ func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*ou
 	return c, nil
 }
 
-// readReplies reads until the connection ends.
+// readReplies processes receipts and signals from the peer until the connection fails.
 func (c *outbound) readReplies() error {
 	in := bufio.NewReaderSize(c.Conn, 64)
 	var count [8]byte
@@ -132,12 +137,12 @@ func (c *outbound) readReplies() error {
 		}
 		c.heard.Store(true)
 		if c.confirmed.Swap(binary.BigEndian.Uint64(count[:])) == 0 {
-			socket.SetUserTimeout(c.Conn, 0) // it cannot tell a busy receiver from a dead one
+			socket.SetUserTimeout(c.Conn, 0) // TCP's timeout cannot distinguish a busy receiver from a dead one
 		}
 	}
 }
 
-// send writes b, each ioStep of it within timeout unless that is 0.
+// send writes b. Unless timeout is 0, each chunk of ioStep bytes must be written within timeout.
 func (c *outbound) send(b []byte, timeout time.Duration) (err error) {
 	if c.sent.Add(uint64(len(b))); timeout == 0 {
 		_, err = c.Write(b)
@@ -168,10 +173,11 @@ func (c *outbound) awaitSignal(timeout time.Duration) error {
 	return context.Cause(c.life)
 }
 
-// confirms reports whether the peer has sent a receipt on this connection.
+// confirms reports whether the peer has sent at least one receipt on this connection.
 func (c *outbound) confirms() bool { return c.confirmed.Load() > 0 }
 
-// sendsReceipts assumes that the peer does, unless its own hello has said otherwise.
+// sendsReceipts reports whether receipts can be expected from the peer. This is assumed unless the peer's own
+// hello indicated otherwise.
 func (c *outbound) sendsReceipts() bool { return c.confirms() || !c.peer.former.Load() }
 
 func (c *outbound) owed() bool { return c.sent.Load() > c.confirmed.Load() || c.awaiting.Load() }
@@ -193,16 +199,17 @@ func (c *outbound) round() {
 			"is dropping packets")
 }
 
-// receiver reads a connection that a peer has dialled, and sends the receipts for it.
+// receiver reads from an incoming connection and sends receipts on it.
 type receiver struct {
 	host *Host
 	conn net.Conn
 	from io.Reader
 
 	received atomic.Uint64
-	// reading is set while the connection's goroutine waits for bytes, and replying while a receipt is being written.
+	// reading is set while the connection's goroutine is blocked in Read. replying is set while a receipt is
+	// being written.
 	reading, replying atomic.Bool
-	told              uint64 // belongs to round
+	told              uint64 // byte count in the last receipt; used only by round
 
 	writing wait.Mutex
 }
@@ -224,12 +231,12 @@ func (r *receiver) round() {
 	r.host.workers.Go(func() {
 		defer r.replying.Store(false)
 		if r.reply(binary.BigEndian.AppendUint64([]byte{replyReceipt}, received)) != nil {
-			_ = socket.Raw(r.conn).Close() // a part of the receipt may have been sent
+			_ = socket.Raw(r.conn).Close() // the receipt may have been partially written
 		}
 	})
 }
 
-// signal tells the sender of a snapshot to go on.
+// signal notifies the sender of a snapshot that it may proceed.
 func (r *receiver) signal() error { return r.reply([]byte{replySignal}) }
 
 func (r *receiver) reply(b []byte) error {

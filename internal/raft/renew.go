@@ -7,29 +7,31 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 )
 
-// A leader that is awake renews its lease at every tick, so that reads need not wait for a majority. Groups that
-// nobody reads are spared those heartbeats.
+// A leader that is awake renews its lease at every tick, so that reads do not have to wait for a quorum.
+// Groups without recent reads skip these heartbeats.
 
 const (
-	// renewFor is how long after its last read a group renews its lease.
+	// renewFor is how long a group keeps renewing its lease after its last read.
 	renewFor = time.Minute
-	// farRenewals is the number of renewals in a tick if the round trip takes up much of the lease.
+	// farRenewals is the number of renewals per tick if the round-trip time is a large part of the lease
+	// duration.
 	farRenewals = 3
 )
 
 type renewal struct {
-	read  atomic.Bool // since the last tick
-	until time.Time   // used by the host's ticks only
+	read  atomic.Bool // a read has occurred since the last tick
+	until time.Time   // accessed only by the host's tick loop
 }
 
-// NoteRead keeps the group awake, and has its lease renewed.
+// NoteRead records a read, which keeps the group awake and its lease renewed.
 func (g *Group) NoteRead() {
-	if !g.renewal.read.Load() { // so most reads write no shared memory
+	if !g.renewal.read.Load() { // avoid writing to shared memory on most reads
 		g.renewal.read.Store(true)
 	}
 }
 
-// renewLease follows a tick. It reports whether the lease would lapse if it were renewed only at the next.
+// renewLease is called after each tick. It reports whether the lease needs another renewal before the next
+// tick to avoid expiring.
 func (g *Group) renewLease(c *core.Core, now time.Time) (again bool) {
 	read := g.renewal.read.Swap(false)
 	if read {
@@ -38,7 +40,8 @@ func (g *Group) renewLease(c *core.Core, now time.Time) (again bool) {
 	return now.Before(g.renewal.until) && c.RenewLease(g.conditionsAt(now), read)
 }
 
-// renewBetweenTicks makes the further renewals of groups whose followers are far.
+// renewBetweenTicks schedules additional lease renewals before the next tick, for groups with distant
+// followers.
 func (h *Host) renewBetweenTicks(groups []*Group, tick time.Duration) {
 	for i := time.Duration(1); i < farRenewals && len(groups) > 0; i++ {
 		time.AfterFunc(tick*i/farRenewals, func() {
@@ -51,5 +54,5 @@ func (h *Host) renewBetweenTicks(groups []*Group, tick time.Duration) {
 	}
 }
 
-// Now returns the running time by which the host measures leases.
+// Now reads the monotonic clock that the host uses to measure leases.
 func (h *Host) Now() time.Time { return h.o.Env.Now() }

@@ -6,40 +6,48 @@ import (
 	"time"
 )
 
-// While many groups write small entries, their leaders propose in rounds. A round is one pass of the log's worker:
+// When many groups write small entries, their leaders propose in rounds. A round is one iteration of the log
+// writer:
 //
-//	each leader that has joined proposes ─► one frame for each peer ─► one write and one sync
+//	each leader that has joined proposes ─► one frame per peer ─► one write and one sync
 //
-// The entries would have waited for that write anyway. Now each takes the commands that have come in the meantime, and
-// a follower saves and acknowledges them all at once. The log sets the pace, so no round waits for a timer.
+// The entries would have had to wait for that write anyway. With rounds, each entry includes the commands
+// that arrived in the meantime, and a follower saves and acknowledges all entries together. Rounds are paced
+// by the log, so they never wait for a timer.
 //
-// A leader joins with a function, and keeps its commands until that is called. So they stay within the bounds of its
-// own queue, and a refusal reaches it as it does outside a round.
+// A leader joins a round with a callback, and keeps its commands queued until the callback runs. The commands
+// therefore stay subject to the limits of the leader's own queue, and rejections are reported in the same way
+// as outside a round.
 
 const (
-	// maxRoundGroups bounds a round, whose leaders share one processor. Further ones propose by themselves.
+	// maxRoundGroups limits the number of leaders in a round, because they all propose on one CPU. Additional
+	// leaders propose on their own.
 	maxRoundGroups = 64
-	// minRoundSaves is the mean number of saves in a write from which rounds pay.
+	// minRoundSaves is the mean number of saves per log write at which rounds become worthwhile.
 	minRoundSaves = 3
-	// maxRoundSync is the slowest sync that allows rounds, since the followers get an entry up to one sync later.
+	// maxRoundSync is the maximum sync latency at which rounds are used, because rounds delay an entry's
+	// replication by up to one sync.
 	maxRoundSync = time.Millisecond
 )
 
-// Proposer takes the commands of one group, as Group.Propose describes.
+// Proposer proposes commands for one group. See Group.Propose.
 type Proposer interface {
 	Propose(cmd []byte, done func(result any, err error)) error
 }
 
-// rounds is the part of the saver that decides on rounds, and has the leaders of the next one.
+// rounds is the part of the saver that decides whether to use rounds, and holds the leaders that have joined
+// the next round.
 type rounds struct {
 	active atomic.Bool
 	joined chan joiner
-	// simulated is set if the host has no real network, so that no other thread has work for a round.
+	// simulated is set if the host uses a simulated network, in which case yielding to other threads gains
+	// nothing.
 	simulated bool
 
-	// The rest is the worker's.
+	// The remaining fields are accessed only by the worker.
 	meanSaves float64
-	// syncTime is how long a write takes when it waits for no processor. It falls at once, and rises by degrees.
+	// syncTime estimates the duration of a log write, excluding waits for a CPU. It decreases immediately and
+	// increases gradually.
 	syncTime time.Duration
 	proposer roundProposer
 }
@@ -49,11 +57,12 @@ type joiner struct {
 	propose func(Proposer)
 }
 
-// InRounds reports whether small commands should be proposed through JoinRound at present.
+// InRounds reports whether small commands should currently be proposed through JoinRound.
 func (g *Group) InRounds() bool { return g.host.saver.rounds.active.Load() }
 
-// JoinRound has propose called once, before the next write of the log, or within two ticks if the log hangs. It returns
-// false if the round is full. Like any callback, propose must not block. Its Proposer is valid until it returns.
+// JoinRound arranges for propose to be called once: before the next log write, or within two ticks if the log
+// is stalled. It returns false if the round is full. propose must not block, and its Proposer is valid only
+// until it returns.
 func (g *Group) JoinRound(propose func(Proposer)) bool {
 	select {
 	case g.host.saver.rounds.joined <- joiner{g, propose}:
@@ -64,7 +73,8 @@ func (g *Group) JoinRound(propose func(Proposer)) bool {
 	}
 }
 
-// note takes the saves of a write, their weight and its duration.
+// note updates the statistics with the saves, size and duration of a log write, and decides whether rounds
+// are active.
 func (r *rounds) note(saves []queuedSave, bytes int, took time.Duration) {
 	small := bytes <= smallWriteBytes
 	count := 1
@@ -85,7 +95,7 @@ func ofOneGroup(saves []queuedSave) bool {
 	return true
 }
 
-// gather lets the leaders that have joined propose, and leaves their messages in b.
+// gather calls back the leaders that have joined the round, and collects their messages in b.
 func (r *rounds) gather(b *batch) {
 	if r.active.Load() {
 		r.yield()
@@ -97,8 +107,8 @@ func (r *rounds) gather(b *batch) {
 	r.proposer = roundProposer{}
 }
 
-// yield lets the threads and goroutines go first that have received commands or entries. So rounds grow while
-// processors are scarce, and are not delayed otherwise.
+// yield gives the CPU to threads and goroutines that have received commands or entries. Rounds therefore grow
+// when CPUs are busy, and are not delayed otherwise.
 func (r *rounds) yield() {
 	if !r.simulated {
 		yieldThread()
@@ -106,24 +116,25 @@ func (r *rounds) yield() {
 	runtime.Gosched()
 }
 
-// dissolve ends rounds while the log hangs. The leaders then propose by themselves, which starts their timeouts.
+// dissolve disables rounds while the log is stalled. The waiting leaders then propose directly, which starts
+// their timeouts.
 func (r *rounds) dissolve() {
 	r.active.Store(false)
 	r.each(func(j joiner) { j.propose(j.group) })
 }
 
-// each removes the leaders that have joined so far.
+// each removes the leaders that have joined so far, and calls f for each of them.
 func (r *rounds) each(f func(joiner)) {
 	for range len(r.joined) {
 		select {
 		case j := <-r.joined:
 			f(j)
-		default: // gather and dissolve may run at the same time
+		default: // gather and dissolve may run concurrently
 		}
 	}
 }
 
-// roundProposer is the Proposer of a leader in a round.
+// roundProposer is the Proposer that is passed to a leader in a round.
 type roundProposer struct {
 	group *Group
 	batch *batch

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Large steps serve a lone table best. While several tables write, the steps are kept short instead, since a
-// light table waits for the step that is under way.
+// Large batches give a single table the best throughput. While several tables are writing, batches are kept
+// small instead, because a lightly loaded table has to wait for the batch in progress.
 
-// sharingMemory is how long a host counts as shared after two tables have written.
+// sharingMemory is how long a host is considered shared after two different tables have written.
 const sharingMemory = time.Second
 
-// sharing tells whether more than one table has written lately.
+// sharing tracks whether more than one table has written recently.
 type sharing struct {
-	// last is the table of the latest entries. switched is set if it has changed since the last tick, and
-	// lately if it has within sharingMemory.
+	// last is the table that wrote most recently. switched is set if last has changed since the previous tick,
+	// and lately is set if it has changed within sharingMemory.
 	last             atomic.Uint64
 	switched, lately atomic.Bool
-	switchedAt       time.Time // belongs to age
+	switchedAt       time.Time // accessed only by age
 }
 
 func (s *sharing) note(table uint64) {
@@ -28,7 +28,7 @@ func (s *sharing) note(table uint64) {
 	}
 }
 
-// age is called at each tick.
+// age updates lately and resets switched. It is called at each tick.
 func (s *sharing) age(now time.Time) {
 	if s.switched.Load() {
 		s.switchedAt = now
@@ -40,26 +40,26 @@ func (s *sharing) age(now time.Time) {
 func (s *sharing) shared() bool { return s.switched.Load() || s.lately.Load() }
 
 const (
-	// A write of a shared log may take writeStretch times as long as a small one. The disk then spends two
-	// thirds of its time on bytes rather than on syncs, whatever its speed.
+	// writeStretch is how many times longer than a small write a log write may take while tables share the log.
+	// The disk then spends two thirds of its time writing data rather than syncing, regardless of its speed.
 	writeStretch = 3
-	// smallWriteBytes take no longer than the sync that follows them.
+	// smallWriteBytes is the size up to which writing takes no longer than the sync that follows.
 	smallWriteBytes = 64 << 10
-	// minWriteBytes is the least limit of a write.
+	// minWriteBytes is the lower bound of the write size limit.
 	minWriteBytes = 256 << 10
-	// assumedSmallWrite stands in until a small write has been timed.
+	// assumedSmallWrite is the assumed duration of a small write until one has been measured.
 	assumedSmallWrite = time.Millisecond
 )
 
-// writeSize finds how many bytes the disk writes in writeStretch times the time of a small write.
+// writeSize estimates how many bytes the disk can write in writeStretch times the duration of a small write.
 type writeSize struct {
-	small time.Duration // a moving average
+	small time.Duration // moving average of the duration of small writes
 	limit int
 }
 
 func (w *writeSize) bytes() int { return max(w.limit, minWriteBytes) }
 
-// note takes the size and the duration of a write.
+// note updates the estimate with the size and duration of a write.
 func (w *writeSize) note(bytes int, took time.Duration) {
 	switch {
 	case bytes <= smallWriteBytes:

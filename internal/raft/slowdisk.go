@@ -7,26 +7,31 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// A disk that takes long for every sync holds each write of its leaders back, though no single wait
-// is alarming. A busy disk is slow now and then, or under large values; a slow one is never fast.
+// A disk on which every sync is slow delays every write of its leaders, even though no single delay is long
+// enough to count as a stall. A busy disk is slow occasionally, or when values are large, whereas a degraded
+// disk is never fast.
 const (
-	// slowSave is far above the sync of a spinning disk under load.
+	// slowSave is the duration from which a log write counts as slow. It is far above the sync time of a
+	// spinning disk under load.
 	slowSave = 200 * time.Millisecond
-	// A run of slow saves counts from this number and this duration on.
+	// The disk is reported as slow after at least slowSaves consecutive slow writes that span at least
+	// slowRunTime.
 	slowSaves   = 5
 	slowRunTime = 5 * time.Second
-	// ordinarySaveBytes are written by any disk in a small part of slowSave.
+	// ordinarySaveBytes is a size that any disk can write in a small fraction of slowSave.
 	ordinarySaveBytes = 1 << 20
 )
 
-// slowRun describes the ordinary saves since the last one that was fast.
+// slowRun describes the current run of consecutive slow log writes. Only writes that satisfy isOrdinary are
+// counted.
 type slowRun struct {
 	saves        int
 	began, ended time.Time
 	fastest      time.Duration
 }
 
-// isOrdinary reports whether a save has entries, and so needs a sync, but not so many that writing them counts.
+// isOrdinary reports whether a log write contains entries, and so needs a sync, but is small enough that its
+// size does not affect its duration.
 func isOrdinary(updates []proto.Update) bool {
 	entries, bytes := 0, 0
 	for i := range updates {
@@ -37,7 +42,7 @@ func isOrdinary(updates []proto.Update) bool {
 	return entries > 0 && bytes <= ordinarySaveBytes
 }
 
-// noteOrdinary records an ordinary save that has just ended.
+// noteOrdinary records the duration of an ordinary log write that has just completed.
 func (d *delays) noteOrdinary(began time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -63,5 +68,5 @@ func (d *delays) slowDisk() error {
 		run.fastest.Round(time.Millisecond))
 }
 
-// SlowDisk returns an error while every write of the log is slow, and has been for some seconds.
+// SlowDisk returns an error if every log write has been slow for several seconds.
 func (h *Host) SlowDisk() error { return h.delays.slowDisk() }

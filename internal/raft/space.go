@@ -5,10 +5,10 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Space says how short of disk space a replica is.
+// Space indicates how low a replica is on disk space.
 type Space = proto.Space
 
-// The degrees of Space, from the best to the worst.
+// The levels of Space, from best to worst.
 const (
 	SpaceAmple = proto.SpaceAmple
 	SpaceLow   = proto.SpaceLow
@@ -16,13 +16,14 @@ const (
 	SpaceSpent = proto.SpaceSpent
 )
 
-// SetSpace sets what the replica tells its leader with each reply.
+// SetSpace sets the disk space level that the replica reports to its leader in each reply.
 func (g *Group) SetSpace(s Space) { g.space.Store(uint32(s)) }
 
-// WorstSpace returns the worst Space of this replica and of the followers that answer it.
+// WorstSpace returns the worst disk space level among this replica and its responsive followers.
 func (g *Group) WorstSpace() Space { return g.spaceWith((*core.Core).FollowersSpace) }
 
-// MajoritySpace is WorstSpace without the fullest followers, as long as a majority remains.
+// MajoritySpace is like WorstSpace, but ignores the followers with the least space as long as a majority
+// remains.
 func (g *Group) MajoritySpace() Space { return g.spaceWith((*core.Core).MajoritySpace) }
 
 func (g *Group) spaceWith(followers func(*core.Core) Space) Space {

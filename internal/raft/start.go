@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
-// Start starts a replica. It waits, bounded by ctx, for a former replica of the same group to be
-// unloaded. Events may fire before it returns. After an error, the caller has to close the machine.
+// Start starts a replica. If a previous replica of the same group is still loaded, Start waits until it is
+// unloaded or ctx is done. Events may fire before Start returns. If Start fails, the caller must close the
+// machine.
 func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, error) {
 	g := &Group{
 		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, table: spec.Table, events: spec.Events, machine: machine,
@@ -44,7 +45,7 @@ func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, e
 	return g, nil
 }
 
-// load makes g the host's replica of its group, once there is no other.
+// load registers g as the host's replica of its group, after waiting for any previous replica to be unloaded.
 func (h *Host) load(ctx context.Context, g *Group) error {
 	for {
 		h.mu.Lock()
@@ -91,7 +92,7 @@ func (h *Host) group(shardID, replicaID uint64) *Group {
 	return nil
 }
 
-// recover brings the log and the machine into agreement, and returns a core on top of them.
+// recover reconciles the state machine with the log, and creates a core from the result.
 func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 	defer recoverAs(&err)
 	h := g.host
@@ -114,8 +115,8 @@ func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 	}, g.conditions())
 }
 
-// bootstrap returns what the log has of a replica, and makes the replica known to it at its first start.
-// That takes one sync, for which the calls in a split wait.
+// bootstrap returns the log's stored state for a replica. At the replica's first start, it initialises that
+// state. Initialisation takes a single sync, because requests wait for it during a shard split.
 func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ error) {
 	members, err := h.Targets(spec.Members)
 	if err != nil {
@@ -125,7 +126,7 @@ func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ er
 	switch {
 	case known && (stored.State != proto.State{} || stored.Bootstrap == nil || stored.Bootstrap.Join):
 		return stored, false, nil
-	case known: // an earlier release crashed before it had written the founding entries
+	case known: // an earlier release crashed before writing the initial entries
 		members = stored.Bootstrap.Members
 	case h.wasRemoved(id):
 		return stored, false, fmt.Errorf(
@@ -143,7 +144,7 @@ func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ er
 	return stored, true, h.wal.SaveRaftState([]proto.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: stored.State, EntriesToSave: entries}})
 }
 
-// finishInstall completes the switch to a received snapshot, in case a crash has interrupted it.
+// finishInstall completes the installation of a received snapshot, in case a crash interrupted it.
 func (g *Group) finishInstall(s proto.Snapshot) error {
 	if s.Received {
 		if err := g.machine.Install(s.Index); err != nil {
@@ -163,7 +164,8 @@ func (g *Group) finishInstall(s proto.Snapshot) error {
 	return nil
 }
 
-// begin lets events through to the core. replayed is closed once its commit index is applied.
+// begin starts delivering events to the core. replayed is closed once all entries up to the core's current
+// commit index have been applied.
 func (g *Group) begin(c *core.Core, replayed chan struct{}) error {
 	g.mu.Lock()
 	stopped := g.stopped
@@ -178,7 +180,7 @@ func (g *Group) begin(c *core.Core, replayed chan struct{}) error {
 	return nil
 }
 
-// replicaLog is one replica's part of the log.
+// replicaLog is one replica's view of the shared log.
 type replicaLog struct {
 	wal *wal.Store
 	id  proto.ID
@@ -192,16 +194,16 @@ func (l replicaLog) Scan(from uint64, visit func(*proto.Entry) error) error {
 	return l.wal.Scan(l.id.ShardID, l.id.ReplicaID, from, visit)
 }
 
-// Fail is Group.Fail for a replica that may not be running.
+// Fail calls Group.Fail on a replica if it is running, and does nothing otherwise.
 func (h *Host) Fail(shardID, replicaID uint64, reason error) {
 	if g := h.group(shardID, replicaID); g != nil {
 		g.Fail(reason)
 	}
 }
 
-// RemoveData deletes the log of a stopped replica that has left its group. It waits, bounded by ctx,
-// for the replica to be unloaded. The replica's votes are forgotten with the log, so its id can never be
-// started here again.
+// RemoveData deletes the log of a stopped replica that has left its group. It first waits until the replica
+// is unloaded or ctx is done. The replica's votes are deleted with the log, so its id can never be started on
+// this host again.
 func (h *Host) RemoveData(ctx context.Context, shardID, replicaID uint64) error {
 	if !h.HasReplica(shardID, replicaID) {
 		return nil

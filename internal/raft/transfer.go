@@ -18,33 +18,34 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// A snapshot has a connection of its own. The receiver closes it to refuse.
+// Each snapshot uses a separate connection. The receiver rejects a snapshot by closing the connection.
 //
 //	sender                                          receiver
 //	frame: a MsgSnapshot and a proto.Snapshot  ─►
-//	                                           ◄─   signal: go ahead, or replyNoRoom
-//	frames: pieceData and what the machine wrote ─► Machine.Receive stages it
-//	frame: pieceEnd                            ─►   the log records it, and Machine.Install switches to it
+//	                                           ◄─   signal: proceed, or replyNoRoom
+//	frames: pieceData and the checkpoint's data ─►  Machine.Receive stages the data
+//	frame: pieceEnd                            ─►   the log records the snapshot, and Machine.Install installs it
 //	                                           ◄─   signal: installed
 const (
 	pieceData = 0
 	pieceEnd  = 1
-	// maxPiece bounds the data in one frame.
+	// maxPiece is the maximum amount of snapshot data in one frame.
 	maxPiece = 256 << 10
 
-	// pieceTimeout is how long a receiver may take for a piece, and installTimeout for the rest. One whose
-	// disk is full or hangs still sends receipts, and must not keep a sender's turn for ever.
+	// pieceTimeout is how long a receiver may take to accept one piece, and installTimeout is how long it may
+	// take to install the snapshot. A receiver whose disk is full or hung still sends receipts, and must not
+	// occupy one of the sender's transfer slots indefinitely.
 	pieceTimeout   = time.Minute
 	installTimeout = 10 * time.Minute
-	// snapshotRetry is the pause after a failed transfer, each of which costs a checkpoint.
+	// snapshotRetry is the delay before a failed transfer is retried. Each attempt costs a checkpoint.
 	snapshotRetry = time.Second
-	// noRoomRetry takes its place while the receiver's disk is full, which may last for hours.
+	// noRoomRetry replaces snapshotRetry while the receiver's disk is full, which may last for hours.
 	noRoomRetry = 10 * time.Second
 )
 
 var errNoRoom = errors.New("the receiver's disk has no room for the snapshot in addition to its reserved space")
 
-// sendSnapshot brings a follower up to date, unless over is closed first.
+// sendSnapshot sends a snapshot to a follower. It aborts if over is closed.
 func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
 	ctx, cancel := contextUntil(over)
 	defer cancel()
@@ -111,7 +112,8 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 	return nil
 }
 
-// awaitCheckpoint has the machine make a checkpoint between two runs of commands.
+// awaitCheckpoint queues a checkpoint request, which runs between two batches of commands, and waits for the
+// result.
 func (g *Group) awaitCheckpoint(ctx context.Context) checkpoint {
 	result := make(chan checkpoint)
 	g.do(func(*core.Core) { g.enqueueLocked(task{checkpoint: result, abandoned: ctx.Done()}) })
@@ -131,7 +133,7 @@ func exchange(conn *outbound, body []byte, timeout time.Duration) error {
 	return conn.awaitSignal(timeout)
 }
 
-// pieceWriter sends what is written to it as frames.
+// pieceWriter is an io.Writer that splits snapshot data into frames and sends them.
 type pieceWriter struct {
 	conn  *outbound
 	sent  *atomic.Uint64
@@ -151,17 +153,19 @@ func (w *pieceWriter) Write(b []byte) (n int, _ error) {
 	return n, nil
 }
 
-// pieceReader reads what a pieceWriter was given. It returns io.EOF only after pieceEnd.
+// pieceReader reads the data that was written to the sender's pieceWriter. It returns io.EOF only after
+// pieceEnd.
 type pieceReader struct {
 	in    *admission.Intake
 	piece []byte
 	err   error
 
-	hasRoom func(bytes int64) bool // see Spec
-	left    int64                  // of the size that the sender has stated
+	hasRoom func(bytes int64) bool // see Spec.HasRoom
+	left    int64                  // bytes remaining of the size that the sender announced
 }
 
-// fits reports whether the disk can take the rest. Other writes may use up the room that it had at the start.
+// fits reports whether the disk has space for the rest of the snapshot. It is checked repeatedly, because
+// other writes may use up the space during the transfer.
 func (r *pieceReader) fits() bool { return r.hasRoom == nil || r.hasRoom(max(r.left, maxPiece)) }
 
 func (r *pieceReader) Read(b []byte) (int, error) {
@@ -219,7 +223,7 @@ func (h *Host) receiveSnapshot(r *receiver, in *admission.Intake, from Target) e
 	defer context.AfterFunc(ctx, func() { socket.Raw(r.conn).Close() })()
 	in.Proven = true
 	data := &pieceReader{in: in, hasRoom: g.hasRoom, left: int64(m.Hint)}
-	if m.Hint > 0 && !data.fits() { // a sender that states no size would take this reply for a signal
+	if m.Hint > 0 && !data.fits() { // a sender that announces no size would mistake replyNoRoom for a signal
 		return errors.Join(errNoRoom, r.reply([]byte{replyNoRoom}))
 	}
 	if err := r.signal(); err != nil {
@@ -235,15 +239,15 @@ func (h *Host) receiveSnapshot(r *receiver, in *admission.Intake, from Target) e
 	return r.signal()
 }
 
-// reception is a snapshot that is arriving from the leader of a term.
+// reception tracks a snapshot that is being received from the leader of the given term.
 type reception struct {
 	term   uint64
 	cancel func()
 }
 
-// beginReceiving admits one snapshot at a time, if the replica needs it. A leader that offers one has given
-// up any that it began before, and so has an earlier leader, perhaps by losing its power. That one is
-// therefore cut off, and the next offer gets through.
+// beginReceiving accepts a snapshot if the replica needs it and no other snapshot is being received. A new
+// offer implies that any transfer in progress from the same or an earlier leader has been abandoned, for
+// example after a power failure. That transfer is therefore cancelled, so that the next offer succeeds.
 func (g *Group) beginReceiving(from Target, m *proto.Message, s proto.Snapshot, cancel func()) error {
 	err := ErrStopped
 	g.do(func(c *core.Core) {
@@ -267,12 +271,13 @@ func (g *Group) endReceiving() {
 	g.users.Done()
 }
 
-// restore stages the data of a snapshot, offers it to the core, and waits until it is installed. If the
-// replica stops in between, the log may have recorded it, so the data stays for the next start.
+// restore stages a snapshot's data, passes the snapshot to the core, and waits until it is installed. If the
+// replica stops in the meantime, the log may already have recorded the snapshot, so the staged data is kept
+// for the next start.
 func (g *Group) restore(from Target, m *proto.Message, s proto.Snapshot, data io.Reader) error {
 	err := g.machine.Receive(s.Index, data)
 	if err == nil {
-		_, err = io.Copy(io.Discard, data) // up to pieceEnd
+		_, err = io.Copy(io.Discard, data) // read up to pieceEnd
 	}
 	if err == nil {
 		done := make(chan error, 1)
