@@ -68,7 +68,8 @@ func (c *Core) replay(stored Stored) error {
 	case err != nil:
 		return fmt.Errorf("read the raft log: %w", err)
 	case c.log.last != stored.Last || stored.Compacted > stored.Snapshot.Index:
-		return fmt.Errorf("the raft log has entries %d to %d, and should have %d to %d", stored.Compacted+1, c.log.last, stored.Snapshot.Index+1, stored.Last)
+		return fmt.Errorf("the raft log has entries %d to %d, but should have %d to %d", stored.Compacted+1, c.log.last,
+			stored.Snapshot.Index+1, stored.Last)
 	case c.log.base.index > 0 && c.log.base.term == 0:
 		c.log.compact(stored.Compacted + 1) // the term of the entry before the first is not stored
 	}
