@@ -13,23 +13,24 @@ import (
 type applying struct {
 	// applied describes the state machine as of the last call of Applied.
 	applied proto.Snapshot
-	// steps have been committed and not applied. The first released of them have been given out.
+	// steps are committed but not yet applied. The first released of them have been passed to the caller in
+	// Effects.Applies.
 	steps    []step
 	released int
 }
 
-// step is an Apply with what follows from it.
+// step is an Apply, together with the state changes to make when it completes.
 type step struct {
 	Apply
 	last    position
 	members proto.Members
-	// dataIndex is that of a snapshot to install.
+	// dataIndex is the DataIndex of the snapshot to install, if any.
 	dataIndex uint64
-	// rejected are the indexes of changes that had no effect.
+	// rejected lists the indexes of membership changes that had no effect.
 	rejected []uint64
-	// saves is how many Saves must be done before it is given out.
+	// saves is the total number of Saves that must have completed before the step is released.
 	saves uint64
-	// replies tell the library that it is applied.
+	// replies are delivered to the raft library once the step has been applied.
 	replies []*raftpb.Message
 }
 
@@ -39,8 +40,8 @@ func (c *Core) Position() proto.Snapshot { return c.applied }
 // Committed returns the commit index.
 func (c *Core) Committed() uint64 { return c.state.Commit }
 
-// replay reads the log at the start. It notes where terms begin, and finds the members as of the state
-// machine, which may be anywhere between the snapshot and the commit index.
+// replay scans the log at startup. It records where each term starts, and computes the membership at the
+// state machine's position, which may be anywhere between the snapshot and the commit index.
 func (c *Core) replay(stored Stored) error {
 	c.applied, c.snapshotIndex = stored.Snapshot, stored.Snapshot.Index
 	c.applied.DataIndex, c.applied.Received = stored.DataIndex, false
@@ -77,16 +78,16 @@ func (c *Core) replay(stored Stored) error {
 	return nil
 }
 
-// root hides the first entry of a rooted group. A member with an empty log then cannot be sent the log
-// from its start, which lacks the data that the group began with, and gets a snapshot.
+// root hides the first log entry of a rooted group (see Config.Rooted). A member with an empty log then
+// receives a snapshot instead of the log, which does not contain the group's initial data.
 func (c *Core) root() {
 	if c.cfg.Rooted && c.log.base.index == 0 && c.applied.Index > 0 {
 		c.log.compact(1)
 	}
 }
 
-// commit takes committed entries from the library. A change of members counts for raft from here on,
-// however far behind the state machine is.
+// commit accepts committed entries from the raft library. A membership change takes effect in raft
+// immediately, regardless of how far the state machine lags behind.
 func (c *Core) commit(m *raftpb.Message) {
 	s := step{replies: m.Responses}
 	s.Commands = make([]proto.Entry, 0, len(m.Entries))
@@ -101,15 +102,15 @@ func (c *Core) commit(m *raftpb.Message) {
 		}
 	}
 	if s.members = c.members; s.members.Index >= m.Entries[0].GetIndex() {
-		// Whoever hears of a change may destroy the member that it has removed. A replica that then
-		// forgot the commit in a crash would wait for that member's vote for ever.
+		// Once a membership change is visible, the removed member may be destroyed. If this replica then lost the
+		// commit index in a crash, it would wait for that member's vote forever, so sync first.
 		s.saves = c.saveSynced()
 	}
 	c.steps = append(c.steps, s)
 	c.releaseApplies()
 }
 
-// changeMembers reports whether a committed change takes effect.
+// changeMembers applies a committed membership change, and reports whether it took effect.
 func (c *Core) changeMembers(e proto.Entry) bool {
 	change, err := proto.DecodeChange(e.Cmd)
 	if err != nil {
@@ -127,7 +128,8 @@ func (c *Core) changeMembers(e proto.Entry) bool {
 	return true
 }
 
-// setMembers also ends the lease, which rests on the promises of a majority of the former members.
+// setMembers installs a new membership. It also revokes the lease, which was based on promises from a
+// majority of the old members.
 func (c *Core) setMembers(m proto.Members) {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(m.Voting)), maps.Keys(m.NonVoting))
 	slices.Sort(ids)
@@ -141,18 +143,18 @@ func (c *Core) setMembers(m proto.Members) {
 		}
 	}
 	c.members, c.peers = m, peers
-	c.sent = c.confirmed // the others are asked for again, since their round may wait for a former member
+	c.sent = c.confirmed // re-request unconfirmed rounds, which may be waiting for a removed member
 	c.revokeLease()
 }
 
-// releaseApplies gives out the steps that wait for no Save.
+// releaseApplies moves the steps that are not waiting for a Save to Effects.Applies.
 func (c *Core) releaseApplies() {
 	for ; c.released < len(c.steps) && c.steps[c.released].saves <= c.saveCount; c.released++ {
 		c.out.Applies = append(c.out.Applies, c.steps[c.released].Apply)
 	}
 }
 
-// Applied tells that the state machine has carried out the oldest outstanding Apply.
+// Applied notifies the core that the state machine has completed the oldest outstanding Apply.
 func (c *Core) Applied() {
 	s := c.steps[0]
 	c.steps, c.released = popped(c.steps), c.released-1
