@@ -62,8 +62,8 @@ func TestNonsenseIsNotDecoded(t *testing.T) {
 	for text, want := range map[string]string{
 		"0200":                     "unknown kind or flag 2",
 		"0002020161020162":         "ascending order",
-		"00ffffffffffffffffff01":   "cut short",
-		"000101ffffffffffffffff7f": "cut short",
+		"00ffffffffffffffffff01":   "truncated",
+		"000101ffffffffffffffff7f": "truncated",
 		"00ffffffffffffffffff7f":   "too large",
 	} {
 		_, err := DecodeBootstrap(fromHex(t, text))

@@ -44,7 +44,7 @@ func TestFormat1EntriesThatArionNeverWrote(t *testing.T) {
 		"0801" + "7f":          "unknown field 0x8",
 		"8201" + "7f":          "unknown field 0x82",
 		"020107021003" + "7f":  "unknown kind 3",
-		"07ffffffffffffffff7f": "cut short",
+		"07ffffffffffffffff7f": "truncated",
 	} {
 		_, err := DecodeFormat1Entry(fromHex(t, text))
 		require.ErrorContains(t, err, want, text)
