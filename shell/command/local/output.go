@@ -90,7 +90,7 @@ func runOutputFile(_ context.Context, c *cli.Run) error {
 		}
 	}
 	out.File = file
-	return announce(c, "results go to "+path+", until you type output_file alone")
+	return announce(c, "results go to "+path+"; run output_file without an argument to stop")
 }
 
 func runPager(_ context.Context, c *cli.Run) error {
