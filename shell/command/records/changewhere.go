@@ -189,7 +189,7 @@ func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, err
 
 // report prints the counts as a result row, so that programs receive them even after an error.
 func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
-	text := fmt.Sprintf("%s %s, %d skipped because they no longer matched", plural.Count(r.Changed, "record"), ch.done,
+	text := fmt.Sprintf("%s %s, %d skipped as no longer matching", plural.Count(r.Changed, "record"), ch.done,
 		r.Skipped)
 	if err != nil {
 		text += fmt.Sprintf(", %d failed, %d unknown", r.Failed, r.Unknown)

@@ -238,7 +238,7 @@ func askMutations(c *cli.Run) ([]client.Mutation, error) {
 func checked(c *cli.Run, result client.CheckResult, check client.Check, what string) error {
 	s := cli.SummaryWith(c.Wording("OK", what+" succeed."), "passed", result.Passed)
 	if !result.Passed {
-		s.Text = c.Wording("The check did not pass, so nothing was written.", what+" failed, because check not passed.")
+		s.Text = c.Wording("The check did not hold, so nothing was written.", what+" failed, because check not passed.")
 	}
 	if check.ReturnValue {
 		value, text := any(nil), c.Wording("The checked record does not exist.", "Check value not exist.")

@@ -19,11 +19,13 @@ import (
 func LockVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "lock <key> [value]", Short: "wait for a lock, or to be elected, and hold it until q or an interrupt",
+			Use:     "lock <key> [value]",
+			Short:   "acquire a lock or leadership, waiting if necessary, and hold it until you press q or Ctrl-C",
 			Example: "lock /locks/report --hold 1s\nlock /leader host-1 --hold 1s --session_timeout 5s", Min: 1, Max: 2, Run: runLock,
 			Flags: func(f *pflag.FlagSet) {
-				f.Duration("hold", 0, "release it after this time; 0 = hold it until interrupted")
-				f.Duration("session_timeout", 10*time.Second, "time after which the lock is released if this shell dies, 2s to 5m")
+				f.Duration("hold", 0, "release the lock after this time; 0 = hold it until interrupted")
+				f.Duration("session_timeout", 10*time.Second,
+					"time after which the lock is released if this shell dies, from 2s to 5m")
 				identityFlag(f)
 			},
 		}, {
@@ -36,7 +38,7 @@ func LockVerbs() []cli.Verb {
 }
 
 func identityFlag(f *pflag.FlagSet) {
-	f.String("identity", "", "of the session, as session list shows it; default: host and process")
+	f.String("identity", "", "identity of the session, as shown by session list; default: host name and process id")
 }
 
 // OrderedTable returns the current table, and refuses one that is known to have another model. If
@@ -47,7 +49,8 @@ func OrderedTable(ctx context.Context, c *cli.Run) (*client.Ordered, error) {
 		return nil, err
 	}
 	if model := c.Session.ModelOf(ctx, t.Name()); model != "" && model != cli.ModelOrdered {
-		return nil, &cli.Refusal{Code: "NOT_ORDERED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " has another model", Try: "create <table> --model ordered"}
+		return nil, &cli.Refusal{Code: "NOT_ORDERED", Exit: cli.ExitFailed, What: c.Verb + ": table " +
+			cli.Quoted(t.Name()) + " does not use the ordered model", Try: "create <table> --model ordered"}
 	}
 	return t.Ordered(), nil
 }
@@ -106,7 +109,7 @@ func holdLock(ctx context.Context, c *cli.Run, lock *client.Lock) error {
 	}
 	select {
 	case <-lock.Lost():
-		return fmt.Errorf("the lock is lost: %w", client.ErrSessionEnded)
+		return fmt.Errorf("the lock was lost: %w", client.ErrSessionEnded)
 	case <-over:
 	case <-ctx.Done():
 	}
@@ -132,7 +135,8 @@ func runSessionList(ctx context.Context, c *cli.Run) error {
 // owns records. A session that expires between being listed and being ended counts as ended.
 func runSessionEnd(ctx context.Context, c *cli.Run) error {
 	identity := c.Text(0)
-	p := cli.Plan{Act: "end the sessions of " + cli.Quoted(identity), Radius: "its ephemeral records and locks", Object: identity, Lost: true}
+	p := cli.Plan{Act: "end the sessions of " + cli.Quoted(identity),
+		Radius: "this deletes their ephemeral records and locks", Object: identity, Lost: true}
 	if ok, err := c.Proceed(p); !ok {
 		return err
 	}

@@ -33,7 +33,7 @@ func MultiVerbs() []cli.Verb {
 			Min:     1, Max: cli.Unlimited, Flags: limitFlag, AnyReplica: true, Run: runMultiGet,
 		}, {
 			Use:     "multi_get_range <hash_key> [start_sort_key stop_sort_key]",
-			Short:   "read a range of the records of one hash key",
+			Short:   "read a range of records of one hash key",
 			Example: "multi_get_range log 2024 2025 --limit 10 --reverse\nmulti_get_range log --prefix 2024-",
 			Min:     1, Max: 3, Flags: multiGetRangeFlags, AnyReplica: true, Run: runMultiGetRange,
 		}, {
@@ -121,8 +121,8 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 // pflag does not allow for a boolean flag.
 func rangeFlags(f *pflag.FlagSet) {
 	walk.BoundFlags(f)
-	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
-	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
+	f.StringP("start_inclusive", "a", "true", "whether the range includes the start key")
+	f.StringP("stop_inclusive", "b", "false", "whether the range includes the stop key")
 	walk.SortKeyFlags(f)
 }
 
@@ -178,7 +178,7 @@ func runMultiDel(ctx context.Context, c *cli.Run) error {
 		}
 		starred := slices.ContainsFunc(sortKeys, func(key []byte) bool { return bytes.HasSuffix(key, []byte("*")) })
 		if starred && c.Session.Printer.People() {
-			c.Say("* was taken as part of a sort key, not as a pattern; multi_del_range deletes a range or a --prefix")
+			c.Say("* was treated as part of a sort key, not as a pattern; use multi_del_range to delete a range or a --prefix")
 		}
 		n := len(sortKeys)
 		text := c.Wording(deletedIfPresent(n), fmt.Sprintf("%d key-value pairs deleted.", n))
@@ -228,7 +228,7 @@ func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.
 	n = c.Shown(n)
 	plain, ending := plural.Count(n, noun), "fetch completed."
 	if !complete {
-		plain, ending = plain+"; a limit was reached, and scan reads the rest", "fetch not completed."
+		plain, ending = plain+"; a limit was reached, so use scan to read the rest", "fetch not completed."
 	}
 	return cli.SummaryWith(c.Wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
 }

@@ -26,35 +26,38 @@ func OrderedVerbs() []cli.Verb {
 			Example: "set /jobs/7 waits --new --index state=waits\nset /jobs/7 runs --if_version 12\nset /events done --next",
 			Min:     2, Max: 2, Writes: true, Run: runOrderedSet, Flags: func(f *pflag.FlagSet) {
 				writeFlags(f)
-				f.Duration("ephemeral", 0, "store it in a session without heartbeats, so that it disappears after this time, 2s to 5m")
+				f.Duration("ephemeral", 0,
+					"make the record ephemeral, in a session without heartbeats, so that it disappears after this time, from 2s to 5m")
 				identityFlag(f)
-				f.Bool("new", false, "only if there is no such record")
-				f.Bool("next", false, "store it under the next key of the sequence that has this prefix")
-				f.StringArray("index", nil, "INDEX=KEY under which the record is also indexed; may be repeated")
+				f.Bool("new", false, "write only if the record does not exist")
+				f.Bool("next", false,
+					"treat the key as the prefix of a sequence, and store the record under the sequence's next key")
+				f.StringArray("index", nil, "also index the record, given as INDEX=KEY; may be repeated")
 			},
 		}, {
 			Use: "get <key>", Short: "read a record", Example: "get /jobs/7\nget /jobs/8 --nearest floor", Min: 1, Max: 1, Run: runOrderedGet,
 			Flags: func(f *pflag.FlagSet) {
 				partitionKeyFlag(f)
-				f.String("nearest", "", "the record next to the key: floor, ceiling, lower or higher")
+				f.String("nearest", "", "read the record nearest to the key: floor, ceiling, lower or higher")
 			},
 		}, {
-			Use: "count_data [from] [to]", Short: "count the records in a range of keys, which excludes its end",
+			Use: "count_data [from] [to]", Short: "count the records in a range of keys; the end key is excluded",
 			Example: "count_data\ncount_data /jobs/ /jobs//", Max: 2, Flags: orderedBoundFlags, Run: runOrderedCount,
 		}, {
-			Use: "exist <key>", Short: "tell whether a record exists", Example: "exist /jobs/7\nexist /jobs/7 -o json", Min: 1, Max: 1, Flags: partitionKeyFlag, Run: runOrderedExist,
+			Use: "exist <key>", Short: "check whether a record exists", Example: "exist /jobs/7\nexist /jobs/7 -o json",
+			Min: 1, Max: 1, Flags: partitionKeyFlag, Run: runOrderedExist,
 		}, {
-			Use: "del <key> [end]", Short: "delete a record, or a range of keys, which excludes its end",
+			Use: "del <key> [end]", Short: "delete a record, or a range of keys; the end key is excluded",
 			Example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", Min: 1, Max: 2, Run: runOrderedDel, Deletes: true, Flags: func(f *pflag.FlagSet) {
 				writeFlags(f)
 				cli.DryRunFlag(f)
 			},
 		}, {
-			Use: "scan [from] [to]", Short: "list the records in a range of keys, which excludes its end",
+			Use: "scan [from] [to]", Short: "list the records in a range of keys; the end key is excluded",
 			Example: "scan /jobs/ /jobs//\nscan --index state waits waitt", Max: 2, Run: runOrderedScan, Flags: func(f *pflag.FlagSet) {
 				orderedBoundFlags(f)
-				f.String("index", "", "by the keys of this index")
-				f.Int("limit", 0, "stop after so many records; 0 = all")
+				f.String("index", "", "scan the keys of this index instead of the record keys")
+				f.Int("limit", 0, "stop after this many records; 0 = no limit")
 				f.BoolP("no_value", "i", false, "show keys only")
 			},
 		},
@@ -63,8 +66,8 @@ func OrderedVerbs() []cli.Verb {
 
 func orderedBoundFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first key of the range")
-	f.String("to", "", "last key of the range")
-	f.String("below", "", "key before which the range ends")
+	f.String("to", "", "last key of the range (inclusive)")
+	f.String("below", "", "end of the range (exclusive)")
 }
 
 // orderedBounds reads a range from the arguments or from the flags.
@@ -84,7 +87,7 @@ func orderedBounds(c *cli.Run) (from, below string, err error) {
 }
 
 func partitionKeyFlag(f *pflag.FlagSet) {
-	f.String("partition_key", "", "the record lies in the partition of this key; that of a sequence is its prefix")
+	f.String("partition_key", "", "key that determines the record's partition; for a sequence, this is its prefix")
 }
 
 func writeFlags(f *pflag.FlagSet) {
@@ -93,7 +96,7 @@ func writeFlags(f *pflag.FlagSet) {
 }
 
 func versionFlag(f *pflag.FlagSet) {
-	f.Int64("if_version", -1, "only if the record has this version")
+	f.Int64("if_version", -1, "apply only if the record has this version")
 }
 
 // onOrdered is onTable for an ordered one.
@@ -124,7 +127,7 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 	options := writeOptions(c)
 	if c.FlagOn("new") {
 		if c.Flags.Changed("if_version") {
-			return cli.Usagef("--new and --if_version exclude each other")
+			return cli.Usagef("--new and --if_version cannot be combined")
 		}
 		options = append(options, client.IfNew)
 	}
@@ -132,7 +135,7 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 	for _, x := range indexes {
 		name, k, ok := strings.Cut(x, "=")
 		if !ok {
-			return cli.Usagef("--index is " + cli.Quoted(x) + "; it takes INDEX=KEY")
+			return cli.Usagef("--index is " + cli.Quoted(x) + "; use INDEX=KEY")
 		}
 		options = append(options, client.Under(name, k))
 	}
@@ -189,7 +192,8 @@ func getOrdered(ctx context.Context, c *cli.Run, o *client.Ordered) (client.Orde
 	case c.Flags.Changed("nearest"):
 		by, ok := comparisons[c.FlagText("nearest")]
 		if !ok || c.Flags.Changed("partition_key") {
-			return client.OrderedRecord{}, cli.Usagef("--nearest takes floor, ceiling, lower or higher, and no --partition_key")
+			return client.OrderedRecord{},
+				cli.Usagef("--nearest must be floor, ceiling, lower or higher, and cannot be combined with --partition_key")
 		}
 		return o.Nearest(ctx, c.Text(0), by)
 	case c.Flags.Changed("partition_key"):
@@ -256,14 +260,15 @@ func runOrderedExist(ctx context.Context, c *cli.Run) error {
 func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	options := writeOptions(c)
 	if len(c.Args) == 2 && c.Text(1) == "" {
-		return cli.Usagef("the end of the range is empty, so nothing would be deleted; name the first key that is to stay")
+		return cli.Usagef("the end of the range is empty, so nothing would be deleted; give the first key to keep")
 	}
 	if len(c.Args) == 2 && len(options) > 0 {
-		return cli.Usagef("--if_version is about one record; a range is deleted whatever its versions are, and whatever its --partition_key")
+		return cli.Usagef(
+			"--if_version and --partition_key apply only to one record, and cannot be used when deleting a range")
 	}
 	if c.FlagOn("dry_run") {
 		if len(c.Args) == 1 {
-			return cli.Usagef("--dry-run counts the records of a range; exist tells whether one record is there")
+			return cli.Usagef("--dry-run only counts the records of a range; use exist to check for a single record")
 		}
 		n, err := countOrdered(ctx, c)
 		if err != nil {

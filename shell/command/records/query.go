@@ -21,7 +21,7 @@ import (
 func QueryVerbs() []cli.Verb {
 	return append([]cli.Verb{{
 		Use:     "query [table]",
-		Short:   "find records by the fields of their JSON values, and order, group or add them up",
+		Short:   "find records by the fields of their JSON values, and sort, group or aggregate them",
 		Details: cli.FilterHelp,
 		Example: "query orders --index by_status --where 'status = \"open\" and total > 100' --reverse --limit 20\n" +
 			"query orders --hash_key customer:17 --where 'status = ?' --arg paid --fields total,placed_at\n" +
@@ -33,20 +33,20 @@ func QueryVerbs() []cli.Verb {
 
 func queryFlags(f *pflag.FlagSet) {
 	cli.WhereFlags(f)
-	f.String("index", "", "index to read, in its order; default: the one that fits the filter best")
-	f.Bool("scan", false, "read the whole table if no index fits")
-	f.String("hash_key", "", "only this hash key, which needs no index and asks one shard")
-	f.String("prefix", "", "sort key begins with it")
+	f.String("index", "", "index to use; results follow its order; default: the best index for the filter")
+	f.Bool("scan", false, "scan the whole table if no index is suitable")
+	f.String("hash_key", "", "only this hash key; needs no index, and reads only one shard")
+	f.String("prefix", "", "only sort keys that start with this prefix")
 	walk.BoundFlags(f)
-	f.Bool("reverse", false, "highest first")
+	f.Bool("reverse", false, "return results in descending order")
 	f.StringArray("fields", nil, "show only these paths of each value, separated by commas")
 	f.StringArray("order_by", nil, "paths to order by, as in 'opened desc, id'")
-	f.StringArray("group_by", nil, "show a row for each combination of the values of these paths")
+	f.StringArray("group_by", nil, "group by these paths, and show one row per group")
 	f.StringArray("aggregate", nil, "count(*), or count, sum, min, max or avg of a path, separated by commas")
-	f.Int("limit", 0, "stop after so many records; 0 = all")
+	f.Int("limit", 0, "stop after this many records; 0 = no limit")
 	f.BoolP("no_value", "i", false, "show keys only")
-	f.String("cursor", "", "continue from a cursor that the same query has printed; file:PATH reads it from a file")
-	f.BoolP("detailed", "d", false, "show partition and expiry of each record")
+	f.String("cursor", "", "resume from a cursor printed by the same query; file:PATH reads it from a file")
+	f.BoolP("detailed", "d", false, "show the partition and expiry of each record")
 	f.Bool("count", false, "only count the records, up to --limit")
 }
 
@@ -86,9 +86,9 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 
 // tooLarge replaces the usual advice, which is about the values of writes.
 func (r *request) tooLarge(c *cli.Run, cause error) error {
-	try := "narrow the filter; for an order, give a limit or create an index"
+	try := "narrow the filter; to sort the results, add a limit or create an index"
 	if r.grouped() {
-		try = "ask for one range of the grouped field at a time; a limit applies only after all groups are formed"
+		try = "query one range of the grouped field at a time; a limit applies only after all groups have been computed"
 	}
 	return &cli.Refusal{
 		Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: cause.Error(), Try: try, Exit: cli.ExitFailed,

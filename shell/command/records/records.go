@@ -33,17 +33,17 @@ func RecordVerbs() []cli.Verb {
 			Min:     2, Max: 2, Flags: versionFlag, Writes: true, Run: runDel,
 		}, {
 			Use:     "exist <hash_key> <sort_key>",
-			Short:   "tell whether a record exists",
+			Short:   "check whether a record exists",
 			Example: "exist user1 name\nexist user1 name -o json",
 			Min:     2, Max: 2, AnyReplica: true, Run: runExist,
 		}, {
 			Use:     "ttl <hash_key> <sort_key>",
-			Short:   "show the seconds a record has left",
+			Short:   "show a record's remaining time to live, in seconds",
 			Example: "ttl user1 token\nttl user1 name -o json",
 			Min:     2, Max: 2, AnyReplica: true, Run: runTTL,
 		}, {
 			Use:     "incr <hash_key> <sort_key> [increment]",
-			Short:   "add to a record that holds a decimal number",
+			Short:   "increment a record that holds a decimal integer",
 			Example: "incr user1 visits\nincr user1 visits -5",
 			Min:     2, Max: 3, Flags: ttlFlag, Writes: true, Run: runIncr,
 		},
@@ -140,7 +140,7 @@ func runTTL(ctx context.Context, c *cli.Run) error {
 func runIncr(ctx context.Context, c *cli.Run) error {
 	by, err := strconv.ParseInt(c.Optional(2, "1"), 10, 64)
 	if err != nil {
-		return cli.Usagef(fmt.Sprintf("increment is %q, not a whole number of 64 bits", c.Text(2)))
+		return cli.Usagef(fmt.Sprintf("increment is %q, which is not a 64-bit integer", c.Text(2)))
 	}
 	ttl, err := ttlOf(c, len(c.Args))
 	if err != nil {

@@ -16,10 +16,10 @@ import (
 // scanFlags name the filters by what they do, as pegic has them.
 func scanFlags(f *pflag.FlagSet) {
 	walk.BoundFlags(f)
-	f.Bool("reverse", false, "highest sort key first, which is newest first for times; with a hash key only")
+	f.Bool("reverse", false, "descending order of sort keys, which is newest first for timestamps; needs a hash key")
 	walk.NamedFilterFlags(f)
 	outputFlags(f)
-	f.BoolP("detailed", "d", false, "show partition and expiry of each record")
+	f.BoolP("detailed", "d", false, "show the partition and expiry of each record")
 	f.Bool("count", false, "only count the records")
 	f.IntP("partition", "p", -1, "only this partition")
 }
@@ -32,12 +32,14 @@ func runScan(ctx context.Context, c *cli.Run) error {
 	switch err = cmp.Or(err, boundsErr); {
 	case err != nil:
 	case len(c.Args) == 0 && c.FlagOn("reverse"):
-		err = cli.Usagef("--reverse needs a hash key, since a table is not ordered as a whole; scan <hash_key> --reverse")
+		err = cli.Usagef(
+			"--reverse needs a hash key, because records are ordered only within a hash key; use scan <hash_key> --reverse")
 	case len(c.Args) == 0 && walk.HasBounds(c):
-		err = cli.Usagef("--from, --to and --below need a hash key, since a table is not ordered as a whole; scan <hash_key> --from <sort_key>")
+		err = cli.Usagef("--from, --to and --below need a hash key, because records are ordered only within a hash key; " +
+			"use scan <hash_key> --from <sort_key>")
 	case len(c.Args) == 0:
 	case s.HashKeys.Type != client.NoFilter || c.FlagInt("partition") >= 0:
-		err = cli.Usagef("a hash key and a filter on hash keys or partitions exclude each other")
+		err = cli.Usagef("a hash key cannot be combined with a filter on hash keys or partitions")
 	default:
 		s.Within = within
 		s.Reverse = c.FlagOn("reverse")

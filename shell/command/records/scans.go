@@ -34,17 +34,17 @@ func ScanVerbs() []cli.Verb {
 			Min:     1, Max: 3, Flags: hashScanFlags, Run: runHashScan,
 		}, {
 			Use:     "full_scan",
-			Short:   "list the records of the table",
+			Short:   "list all records of the table",
 			Example: "full_scan -n 10\nfull_scan --hash_prefix user -i",
 			Flags:   fullScanFlags, Run: runFullScan,
 		}, {
 			Use:     "count_data",
-			Short:   "count the records of the table exactly, by reading them",
+			Short:   "count the table's records exactly, by scanning them",
 			Example: "count_data\ncount_data -d --hash_prefix user\ncount_data -a --rate 20000",
 			Flags:   countFlags, Run: runCountData,
 		}, {
 			Use:     "multi_del_range <hash_key> [start_sort_key stop_sort_key]",
-			Short:   "delete a range of the records of one hash key",
+			Short:   "delete a range of records of one hash key",
 			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' --prefix tmp-\nmulti_del_range log --below 2024 --dry-run",
 			Min:     1, Max: 3, Flags: multiDelRangeFlags, Run: runMultiDelRange, Deletes: true,
 		},
@@ -53,7 +53,7 @@ func ScanVerbs() []cli.Verb {
 
 func hashScanFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
-	f.Bool("reverse", false, "highest sort key first")
+	f.Bool("reverse", false, "descending order of sort keys")
 	walk.ValueFlags(f)
 	outputFlags(f)
 	oldScanFlags(f)
@@ -62,7 +62,7 @@ func hashScanFlags(f *pflag.FlagSet) {
 func multiDelRangeFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
 	cli.DryRunFlag(f)
-	f.Bool("no_count", false, "do not count the records, so that a range of any size goes at once")
+	f.Bool("no_count", false, "do not count the records, so that a range of any size is deleted in one step")
 }
 
 func fullScanFlags(f *pflag.FlagSet) {
@@ -74,22 +74,22 @@ func fullScanFlags(f *pflag.FlagSet) {
 // oldScanFlags are of the Pegasus shell.
 func oldScanFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show the partition of each record")
-	f.StringP("timeout_ms", "t", "", "longest time of one page, in milliseconds")
+	f.StringP("timeout_ms", "t", "", "timeout for each page, in milliseconds")
 }
 
 func outputFlags(f *pflag.FlagSet) {
-	f.IntP("max_count", "n", 0, "stop after so many records; 0 = all")
+	f.IntP("max_count", "n", 0, "stop after this many records; 0 = no limit")
 	f.BoolP("no_value", "i", false, "show keys only")
-	f.String("cursor", "", "continue from a cursor that an earlier scan printed; file:PATH reads it from a file")
+	f.String("cursor", "", "resume from a cursor printed by an earlier scan; file:PATH reads it from a file")
 }
 
 func countFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
-	f.BoolP("precise", "c", false, "accepted for old scripts: the count is always precise")
-	f.BoolP("diff_hash_key", "d", false, "count different hash keys as well")
-	f.BoolP("stat_size", "a", false, "add up the sizes of keys and values as well")
-	f.IntP("max_batch_count", "b", 0, "accepted for old scripts")
-	f.StringP("timeout_ms", "t", "", "longest time of one page, in milliseconds")
+	f.BoolP("precise", "c", false, "ignored; the count is always exact")
+	f.BoolP("diff_hash_key", "d", false, "also count the distinct hash keys")
+	f.BoolP("stat_size", "a", false, "also show the total size of keys and values")
+	f.IntP("max_batch_count", "b", 0, "ignored; accepted for compatibility with old scripts")
+	f.StringP("timeout_ms", "t", "", "timeout for each page, in milliseconds")
 	walk.Flags(f)
 }
 
@@ -161,7 +161,7 @@ func offerPosition(c *cli.Run, position, token string) {
 		return
 	}
 	if len(token) > cli.LongestCursor { // it holds a whole key
-		token = "too long for a screen; -o json shows it"
+		token = "too long to display; use -o json to see it"
 	}
 	c.Say("cursor: %s", token)
 }

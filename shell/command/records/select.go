@@ -24,19 +24,20 @@ const selectHelp = selectForm + `
 
 func selectVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "select <statement>...", Short: "query one table in the spelling of SQL", Details: selectHelp,
+		Use: "select <statement>...", Short: "query one table with SQL syntax", Details: selectHelp,
 		Example: `select $sort_key, total from orders where status = "open" order by total desc limit 20` + "\n" +
 			"select status, count(*), sum(total) from orders group by status -o csv",
 		Min: 1, Max: cli.Unlimited, Flags: selectFlags, Run: onRequest(readSelect, showRequest),
 		Related: []string{"query", "explain select"},
 	}, {
-		Use: "explain select <statement>...", Short: "show which index a select would use, why, and how many shards it asks",
+		Use:   "explain select <statement>...",
+		Short: "show which index a select would use and why, and how many shards it would read",
 		Example: `explain select * from orders where status = "open" order by total` + "\n" +
 			"explain select count(*) from orders -o json",
 		Min: 1, Max: cli.Unlimited, Flags: selectFlags, Run: onRequest(readSelect, explainRequest),
 		Related: []string{"select", "index create"},
 	}, {
-		Use: "explain query [table]", Short: "show which index a query would use, why, and how many shards it asks",
+		Use: "explain query [table]", Short: "show which index a query would use and why, and how many shards it would read",
 		Example: `explain query orders --where 'status = "open"'` + "\nexplain query orders --hash_key customer:17",
 		Max:     1, Flags: queryFlags, Run: onRequest(readRequest, explainRequest),
 		Related: []string{"query", "index create"},
@@ -45,9 +46,9 @@ func selectVerbs() []cli.Verb {
 
 func selectFlags(f *pflag.FlagSet) {
 	cli.ParameterFlags(f)
-	f.String("index", "", "index to read; default: the one that fits best")
-	f.Int("limit", 0, "stop after so many rows; 0 = all")
-	f.String("cursor", "", "continue from a cursor that the same statement has printed")
+	f.String("index", "", "index to use; default: the best index for the statement")
+	f.Int("limit", 0, "stop after this many rows; 0 = no limit")
+	f.String("cursor", "", "resume from a cursor printed by the same statement")
 }
 
 func readSelect(c *cli.Run) (*request, error) {
@@ -149,8 +150,9 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	warnings := r.doubtsOnElements()
 	for _, aggregate := range r.Aggregates {
 		if n := skipped[aggregate]; n > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s has skipped %s of another type; import --types stores cells as numbers",
-				aggregate, plural.Count(n, "value")))
+			warnings = append(warnings,
+				fmt.Sprintf("%s skipped %s of an unsuitable type; use import --types to store cells as numbers",
+					aggregate, plural.Count(n, "value")))
 		}
 	}
 	s := foundBy(plural.Count(c.Shown(len(result.Rows)), "group"), result.Index, result.Examined)
@@ -169,8 +171,8 @@ func (r *request) doubtsOnElements() (warnings []string) {
 		for _, term := range where.Terms() {
 			tested, _ := expr.ParsePaths(term.Path) // it comes from a filter
 			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
-				warnings = append(warnings, fmt.Sprintf("the filter chooses whole records, so %s includes their elements "+
-					"that fail it; group by %s to tell them apart", aggregate, term.Path))
+				warnings = append(warnings, fmt.Sprintf("the filter selects whole records, so %s also includes array elements "+
+					"that do not match it; group by %s to separate them", aggregate, term.Path))
 				break
 			}
 		}

@@ -29,22 +29,25 @@ var (
 type sqlFeature struct{ pattern, what, try string }
 
 var (
-	sqlComments = sqlFeature{`--\s|/\*`, "comments within quotes or between /* and */", "leave the comment out"}
-	subqueries  = sqlFeature{`\(\s*select\b`, "subqueries", "run the inner select first, and pass its values to in"}
+	sqlComments = sqlFeature{`--\s|/\*`, "comments within quotes or between /* and */", "remove the comment"}
+	subqueries  = sqlFeature{`\(\s*select\b`, "subqueries",
+		"run the inner select first, and pass its values to the in operator"}
 )
 
 // lacking lists the parts of SQL that select does not have.
 var lacking = []sqlFeature{
 	sqlComments, subqueries,
-	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with or, and, or not"},
-	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins", "it reads one table; keep related records under one hash key"},
-	{`\bhaving\b`, "having", "order by the aggregate, with a limit"},
-	{`\boffset\b|\blimit\s+\d+\s*,`, "offset", "--cursor continues after a limit"},
-	{`\bover\s*\(`, "window functions", "group by gives a row for each group"},
-	{`\(\s*distinct\b`, "distinct within an aggregate", "select distinct lists the values"},
-	{`\b(case|cast)\b|\|\||[\w)]\s*[-+*/]\s*[\w(]`, "computed values", "it takes fields, count, sum, min, max and avg"},
+	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators or, and, not"},
+	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins",
+		"a select reads only one table; store related records under one hash key"},
+	{`\bhaving\b`, "having", "order by the aggregate and add a limit"},
+	{`\boffset\b|\blimit\s+\d+\s*,`, "offset", "use --cursor to continue after a limit"},
+	{`\bover\s*\(`, "window functions", "use group by, which returns one row per group"},
+	{`\(\s*distinct\b`, "distinct within an aggregate", "use select distinct to list the values"},
+	{`\b(case|cast)\b|\|\||[\w)]\s*[-+*/]\s*[\w(]`, "computed values",
+		"select supports only fields, count, sum, min, max and avg"},
 	{`\binto\b`, "into", "add -o csv, or use export or copy_data"},
-	{`^\s*\d+\s*$`, "numbered databases", "use <table> goes to another table"},
+	{`^\s*\d+\s*$`, "numbered databases", "switch tables with use <table>"},
 }
 
 // blameSQL names the feature for which a statement has failed, if there is one. These words may also be fields, so a
@@ -62,7 +65,7 @@ func blameSQL(features []sqlFeature, text string, err error) error {
 func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
 	at := clauses.FindStringSubmatchIndex(cli.MaskQuoted(text))
 	if at == nil {
-		return nil, cli.Usagef("the statement is empty; " + form)
+		return nil, cli.Usagef("the statement is empty; the syntax is: " + form)
 	}
 	found := map[string]string{}
 	for i, name := range clauses.SubexpNames() {
@@ -71,7 +74,7 @@ func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string,
 		}
 		found[name] = strings.TrimSpace(text[at[2*i]:at[2*i+1]])
 		if found[name] == "" {
-			return nil, cli.Usagef("a clause is empty; " + form)
+			return nil, cli.Usagef("a clause is empty; the syntax is: " + form)
 		}
 	}
 	return found, nil
@@ -129,7 +132,7 @@ func (r *request) readColumns(list string) error {
 		}
 		name = strings.Trim(name, `"`)
 		if slices.ContainsFunc(r.columns, func(other column) bool { return other.name == name }) {
-			return cli.Usagef("two columns are called " + cli.Quoted(name) + "; rename one with as")
+			return cli.Usagef("two columns are named " + cli.Quoted(name) + "; rename one with the as keyword")
 		}
 		r.columns = append(r.columns, column{name: name, source: canonical(item)})
 	}
@@ -182,9 +185,9 @@ func (r *request) readGroups(distinct bool) error {
 	}
 	switch {
 	case distinct && r.grouped():
-		return cli.Usagef("distinct cannot be combined with groups or aggregates; leave it out")
+		return cli.Usagef("distinct cannot be combined with group by or aggregates; remove it")
 	case len(r.columns) == 0 && (distinct || r.grouped()):
-		return cli.Usagef("* cannot be grouped; name the fields")
+		return cli.Usagef("* cannot be used with grouping; list the fields")
 	case distinct:
 		r.GroupBy = plain
 	}
@@ -210,7 +213,7 @@ func (r *request) checkPaths() error {
 			}
 		}
 		if _, err := expr.ParsePaths(path); err != nil {
-			try := selectForm + `; write a name with blanks in double quotes`
+			try := selectForm + `; put a name that contains spaces in double quotes`
 			return &cli.UsageError{Text: cli.Quoted(source) + ": " + err.Error(), Try: try}
 		}
 	}
@@ -224,9 +227,9 @@ func readLimit(c *cli.Run, text string) error {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return cli.Usagef("the limit is " + cli.Quoted(text) + "; give a number from 1")
+		return cli.Usagef("the limit is " + cli.Quoted(text) + "; it must be a number of at least 1")
 	}
-	return cmp.Or(c.RefuseFlags("repeats the statement's limit; leave out one of them", "limit"), c.SetLimit(n))
+	return cmp.Or(c.RefuseFlags("duplicates the statement's limit; specify only one", "limit"), c.SetLimit(n))
 }
 
 func (r *request) readFilter(c *cli.Run, text string) error {

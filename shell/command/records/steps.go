@@ -48,7 +48,7 @@ func stepChecks() []string {
 }
 
 func stepsHelp() string {
-	return "steps (conditions are checked first; end a line with \\ to go on in the next):\n  " +
+	return "steps (conditions are checked first; end a line with \\ to continue on the next line):\n  " +
 		strings.Join(cli.Mapped(stepForms, stepForm.usage), "\n  ") + `
 checks:
   exist, not_exist, not_empty, not_exist_or_empty; the others take an operand:
@@ -157,7 +157,8 @@ func parseCondition(c *cli.Run, sortKey []byte, args []string) (check client.Che
 	if name == versionCheck {
 		version, err := strconv.ParseUint(parse.Text(args[1]), 10, 64)
 		if err != nil {
-			return check, cli.Usagef("the version is " + cli.Quoted(parse.Text(args[1])) + "; give the number that get --detailed shows, or 0 for no record")
+			return check, cli.Usagef("the version is " + cli.Quoted(parse.Text(args[1])) +
+				"; use the number that get --detailed shows, or 0 if the record must not exist")
 		}
 		return client.HasVersion(sortKey, version), nil
 	}

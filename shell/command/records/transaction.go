@@ -22,7 +22,7 @@ func TransactionVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "transaction <step> [step ...]",
-			Short:   "check, read and write records of several hash keys, all or nothing",
+			Short:   "atomically check, read and write records with different hash keys",
 			Details: stepsHelp(),
 			Example: "transaction if ada balance int_greater_or_equal 10 incr ada balance -10 incr bob balance 10\n" +
 				"transaction --id signup-7 if email:ada user not_exist set email:ada user 7 set user:7 name Ada\n" +
@@ -30,7 +30,7 @@ func TransactionVerbs() []cli.Verb {
 			Min: 1, Max: cli.Unlimited, Flags: transactionFlags, Writes: true, Run: runTransaction, Next: nextInSteps,
 			ShowsRows: hasReadingStep, Related: []string{"transaction_outcome"},
 		}, {
-			Use: "transaction_outcome <id>", Short: "tell whether a recent transaction was done, and cancel it if not",
+			Use: "transaction_outcome <id>", Short: "check whether a recent transaction was committed, and cancel it if not",
 			Example: "transaction_outcome signup-7\ntransaction_outcome signup-7 -o json",
 			Min:     1, Max: 1, Run: runTransactionOutcome, Related: []string{"transaction"},
 		},
@@ -39,7 +39,9 @@ func TransactionVerbs() []cli.Verb {
 
 func transactionFlags(f *pflag.FlagSet) {
 	cli.ParameterFlags(f)
-	f.String("id", "", fmt.Sprintf("a name under which it is done only once, however often it is sent within %.0f minutes", client.TransactionIDLifetime.Minutes()))
+	f.String("id", "", fmt.Sprintf(
+		"idempotency key: a transaction with this id is applied only once, even if it is resent within %.0f minutes",
+		client.TransactionIDLifetime.Minutes()))
 }
 
 var transactionColumns = render.Columns("hash_key", "sort_key", "value", "version")
@@ -73,12 +75,13 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 		if failed, ok := errors.AsType[*client.ConditionError](err); ok {
 			text := fmt.Sprintf("Condition %d did not hold, so nothing was written: %v", failed.Index+1, failed)
 			if failed.Repeated {
-				text += ". That is the outcome of an earlier request; give another --id to check again"
+				text += ". This is the outcome of an earlier request with the same id; use another --id to check again"
 			}
 			return c.Negative(cli.CodeNotMet, cli.SummaryWith(text, "failed_condition", failed.Index+1))
 		}
 		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // not by Ctrl-C
-			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not done", Cause: "transaction_outcome has cancelled this id", Try: "give another --id", Exit: cli.ExitFailed}
+			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not committed",
+				Cause: "this id was cancelled by transaction_outcome", Try: "use another --id", Exit: cli.ExitFailed}
 		}
 		if err != nil {
 			return err
@@ -110,7 +113,7 @@ func showTransaction(c *cli.Run, read []client.Key, result client.TransactionRes
 		s.Text = "OK, done by an earlier request with this id"
 	}
 	if result.RecordsLost {
-		s.Text += "; what it read was too large to be remembered"
+		s.Text += "; the records that it read were too large to be stored with its outcome"
 		s.Fields = append(s.Fields, render.Field{Name: "rows_lost", Value: true})
 	}
 	if result.Number != 0 { // as the command changes prints it

@@ -16,7 +16,7 @@ func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600
 func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 	switch flagged := c.Flags.Changed("ttl"); {
 	case flagged && n < len(c.Args):
-		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl")
+		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl, not both")
 	case flagged:
 		return parseTTL(c, "--ttl", c.FlagText("ttl"))
 	}

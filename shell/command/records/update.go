@@ -27,7 +27,7 @@ changes (they take effect in their order, all or none; other fields and the expi
 func UpdateVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "update [hash_key sort_key]",
-		Short:   "change fields of one JSON value atomically, or of each record that passes a filter",
+		Short:   "atomically update fields of one JSON value, or of each record that matches a filter",
 		Details: updateHelp + cli.FilterHelp,
 		Example: "update customer:17 order/1042 --set 'status = \"paid\"' --if 'status = \"open\"'\n" +
 			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show\n" +
@@ -39,17 +39,17 @@ func UpdateVerbs() []cli.Verb {
 }
 
 func updateFlags(f *pflag.FlagSet) {
-	f.String("set", "", "fields to replace with =, or to add to with += and -=")
+	f.String("set", "", "fields to assign with =, or to increment or decrement with += and -=")
 	f.String("remove", "", "fields to remove")
-	f.String("append", "", "elements to add to arrays, each as VALUE to PATH")
-	f.String("add", "", "like --append, unless the array has the element already")
-	f.String("if", "", "only if the record passes this filter")
+	f.String("append", "", "elements to append to arrays, each written as VALUE to PATH")
+	f.String("add", "", "like --append, but skips elements that the array already contains")
+	f.String("if", "", "update only if the record matches this filter")
 	cli.WhereFlags(f)
 	changeWhereFlags(f)
-	f.String("cursor", "", "continue an interrupted --where from the cursor that it has printed")
+	f.String("cursor", "", "resume an interrupted --where update from the cursor that it printed")
 	cli.DryRunFlag(f)
-	f.Bool("yes", false, "do not ask for confirmation, which only a statement without where needs")
-	f.Bool("create", false, "let a record that does not exist start as {}")
+	f.Bool("yes", false, "skip the confirmation, which is needed only for a statement without a where clause")
+	f.Bool("create", false, "if the record does not exist, create it, starting from {}")
 	f.Bool("show", false, "show the new value")
 }
 
@@ -80,7 +80,7 @@ func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ 
 		}
 	}
 	if len(clauses) == 0 {
-		return nil, nil, cli.Usagef("there is nothing to change; give --set, --remove, --append or --add")
+		return nil, nil, cli.Usagef("there is nothing to change; use --set, --remove, --append or --add")
 	}
 	actions, err = p.Update("the update", strings.Join(clauses, ", "))
 	if err != nil {
@@ -101,7 +101,7 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 	case c.Flags.Changed("where"):
 		return updateWhere(ctx, c, filters["where"], actions)
 	case len(c.Args) < 2:
-		return cli.Usagef("no record is named; give a hash key and a sort key, or --where")
+		return cli.Usagef("no record was specified; give a hash key and a sort key, or --where")
 	}
 	err = c.RefuseFlags("needs --where", "dry_run", "index", "hash_key", "prefix", "limit", "rate", "cursor")
 	if err != nil {
