@@ -17,10 +17,10 @@ import (
 )
 
 const selectHelp = selectForm + `
-  FIELDS are *, or paths and count(*), count, sum, min, max and avg of a path, each perhaps with "as NAME".
-  It is query with --scan: it uses an index if one fits, and otherwise reads the whole table.
-  There are no joins, subqueries, unions, computed values, having or offset. help query shows the filters.
-  A name with blanks goes in double quotes. On a command line, put the statement in single quotes.`
+  FIELDS is * or a list of paths, count(*), and count, sum, min, max or avg of a path, each with an optional "as NAME".
+  Like query with --scan, it uses an index if possible, and otherwise scans the whole table.
+  Joins, subqueries, unions, computed values, having and offset are not supported. See help query for filters.
+  Put a name that contains spaces in double quotes. On a command line, put the statement in single quotes.`
 
 func selectVerbs() []cli.Verb {
 	return []cli.Verb{{

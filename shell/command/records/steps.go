@@ -55,7 +55,7 @@ checks:
   version, match_anywhere, match_prefix, match_postfix, and bytes_ or int_ followed by
   less, less_or_equal, equal, greater_or_equal or greater;
   where takes a filter, such as 'status = "open"'
-changes are those of update --set, such as 'stock -= 1'; a record that does not exist starts as {}`
+changes have the syntax of update --set, such as 'stock -= 1'; a record that does not exist starts as {}`
 }
 
 // checkNamed returns NoCheck for a name that is not among the checkTypes.

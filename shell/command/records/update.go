@@ -15,12 +15,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-const updateHelp = `update <hash_key> <sort_key> changes one record, and update [table] --where each record that matches.
-In SQL's spelling: ` + updateForm + `. Without where, it asks for confirmation.
-changes (they take effect in their order, all or none; other fields and the expiry stay):
+const updateHelp = `update <hash_key> <sort_key> changes one record; update [table] --where changes every matching record.
+SQL syntax: ` + updateForm + `. Without where, it asks for confirmation.
+changes (applied atomically and in order; other fields and the expiry are unchanged):
   --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
   --remove 'reminder, items[0], "old" from tags'
-  --append '"gift" to tags', or --add to append it only if it is not there
+  --append '"gift" to tags', or --add to append it only if it is not already present
 `
 
 // UpdateVerbs change fields of a value.
