@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// LockVerbs are about the sessions of an ordered table, and the locks that they own.
+// LockVerbs returns the commands for the sessions of an ordered table and the locks that they own.
 func LockVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -41,8 +41,8 @@ func identityFlag(f *pflag.FlagSet) {
 	f.String("identity", "", "identity of the session, as shown by session list; default: host name and process id")
 }
 
-// OrderedTable returns the current table, and refuses one that is known to have another model. If
-// the model cannot be looked up, it leaves the decision to the servers.
+// OrderedTable returns the current table as an ordered table, or an error if it has a different model. If the
+// model cannot be looked up, the check is left to the servers.
 func OrderedTable(ctx context.Context, c *cli.Run) (*client.Ordered, error) {
 	t, _, err := c.Session.ExistingTable(ctx)
 	if err != nil {
@@ -55,23 +55,22 @@ func OrderedTable(ctx context.Context, c *cli.Run) (*client.Ordered, error) {
 	return t.Ordered(), nil
 }
 
-// openSession starts a session whose timeout is the value of the named flag. Its heartbeats run
-// until the caller closes or abandons it.
+// openSession starts a session whose timeout is the value of the flag timeoutFlag. The session sends
+// heartbeats until the caller closes or abandons it.
 func openSession(c *cli.Run, o *client.Ordered, timeoutFlag string) (*client.Session, error) {
 	identity := c.FlagText("identity")
 	if identity == "" {
-		host, _ := os.Hostname() // the process alone will do
+		host, _ := os.Hostname() // on error, the process id alone is enough
 		identity = fmt.Sprintf("shell-%s-%d", host, os.Getpid())
 	}
 	return o.Session(identity, c.FlagDuration(timeoutFlag))
 }
 
-// runLock acquires a lock, which is an ephemeral record, and releases it by closing its session.
-// The session is closed after an error too, since a write with an unknown outcome may have taken
-// the lock. Closing ignores the cancellation of ctx: otherwise Ctrl-C would leave the lock held
-// until the session times out.
+// runLock acquires a lock, which is an ephemeral record, and releases it by closing the session. The session
+// is also closed after an error, because a write with an unknown outcome may have acquired the lock. Closing
+// ignores the cancellation of ctx; otherwise Ctrl-C would leave the lock held until the session times out.
 func runLock(ctx context.Context, c *cli.Run) error {
-	value, err := c.Keys(1) // one or none
+	value, err := c.Keys(1) // the value is optional
 	if err != nil {
 		return err
 	}
@@ -97,8 +96,8 @@ func runLock(ctx context.Context, c *cli.Run) error {
 	return c.Done(cli.SummaryWith("released", "version", lock.Version))
 }
 
-// holdLock waits until the lock is to be released. An interrupt is a normal end; only losing the lock
-// is an error. The version that it prints grows with each holder and can serve as a fencing token.
+// holdLock blocks until --hold has elapsed or the user interrupts the command. It returns an error only if
+// the lock is lost. The version that it prints increases with each holder, and can serve as a fencing token.
 func holdLock(ctx context.Context, c *cli.Run, lock *client.Lock) error {
 	var over <-chan time.Time
 	if length := c.FlagDuration("hold"); length > 0 {
@@ -131,8 +130,8 @@ func runSessionList(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// runSessionEnd ends all sessions with an identity. A client has one in each partition where it
-// owns records. A session that expires between being listed and being ended counts as ended.
+// runSessionEnd ends all sessions with the given identity. A client has one session in each partition in
+// which it owns records. A session that expires after it is listed counts as ended.
 func runSessionEnd(ctx context.Context, c *cli.Run) error {
 	identity := c.Text(0)
 	p := cli.Plan{Act: "end the sessions of " + cli.Quoted(identity),

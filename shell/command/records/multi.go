@@ -17,8 +17,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// MultiVerbs work on several records of one hash key. Those are stored in one partition, so each
-// verb is a single request and its writes are atomic.
+// MultiVerbs returns the commands that operate on several records with the same hash key. Such records are
+// stored in one partition, so each command is a single request and its writes are atomic.
 func MultiVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -56,8 +56,8 @@ func MultiVerbs() []cli.Verb {
 	}
 }
 
-// runMultiSet refuses a sort key that is given twice, since one of its values would be lost. The
-// keys are compared after decoding, so a and hex:61 are the same.
+// runMultiSet writes several records of one hash key. It rejects duplicate sort keys, because one of the
+// values would be lost. Keys are compared after decoding, so "a" and "hex:61" are the same key.
 func runMultiSet(ctx context.Context, c *cli.Run) error {
 	if len(c.Args)%2 == 0 {
 		return &cli.UsageError{Text: "the last sort key has no value", Try: "usage: " + cli.Usage(c.Verb)}
@@ -116,9 +116,9 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 	cli.WhereFlags(f)
 }
 
-// rangeFlags are those of every command on a range of sort keys. The two booleans are declared as
-// strings because the Pegasus shell takes their value as a separate word, as in "-a false", which
-// pflag does not allow for a boolean flag.
+// rangeFlags adds the flags shared by all commands on a range of sort keys. The two booleans are declared as
+// strings because the Pegasus shell takes their value as a separate word, as in "-a false", which pflag does
+// not allow for a boolean flag.
 func rangeFlags(f *pflag.FlagSet) {
 	walk.BoundFlags(f)
 	f.StringP("start_inclusive", "a", "true", "whether the range includes the start key")
@@ -126,8 +126,8 @@ func rangeFlags(f *pflag.FlagSet) {
 	walk.SortKeyFlags(f)
 }
 
-// runMultiGetRange reads a range with one request. --reverse chooses the end from which a limited
-// number of records is taken; they are listed in ascending order either way.
+// runMultiGetRange reads a range in a single request. With --reverse, a limit selects records from the end of
+// the range, but they are still listed in ascending order.
 func runMultiGetRange(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.RangeSelection(c)
 	if err != nil {
@@ -166,7 +166,8 @@ func runMultiGetSortKeys(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runMultiDel reports the number of sort keys that were named, whether or not they existed.
+// runMultiDel deletes several records of one hash key. It reports the number of sort keys given, whether or
+// not the records existed.
 func runMultiDel(ctx context.Context, c *cli.Run) error {
 	sortKeys, err := c.Keys(1)
 	if err != nil {
@@ -186,7 +187,8 @@ func runMultiDel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// deletedIfPresent reports a delete of some keys, whose reply does not tell which of them had records.
+// deletedIfPresent returns the success message for deleting the given number of keys. The server's reply does
+// not indicate which of the records existed.
 func deletedIfPresent(keys int) string {
 	if keys == 1 {
 		return "OK, the record is deleted if it existed"
@@ -211,7 +213,7 @@ func runSortKeyCount(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// showRecords shows what a multi-get gave.
+// showRecords prints the result of a multi-get.
 func showRecords(c *cli.Run, hashKey []byte, got client.Records, noValue bool) error {
 	show := openRecords(c, noValue)
 	for _, record := range got.Records {
@@ -222,8 +224,8 @@ func showRecords(c *cli.Run, hashKey []byte, got client.Records, noValue bool) e
 	return c.Answered(fetched(c, len(got.Records), "record", "key-value pairs", got.Complete))
 }
 
-// fetched returns the closing line of a multi-get. A result is incomplete if a limit on count or
-// size has cut it off. That is not an error, and there is no cursor; scan reads any amount.
+// fetched returns the summary of a multi-get. The result is incomplete if it was truncated by a count or size
+// limit. That is not an error, and there is no cursor; the user can read the remaining records with scan.
 func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.Summary {
 	n = c.Shown(n)
 	plain, ending := plural.Count(n, noun), "fetch completed."
@@ -233,8 +235,8 @@ func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.
 	return cli.SummaryWith(c.Wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
 }
 
-// openRecords starts a result that people see as `"hash" : "sort" => "value"`, and returns the
-// function that adds a record to it.
+// openRecords starts a result whose human-readable rows have the form `"hash" : "sort" => "value"`, and
+// returns a function that adds a record to it.
 func openRecords(c *cli.Run, noValue bool) func(client.Row) error {
 	columns := render.Columns("hash_key", "sort_key", "value")
 	line := func(p *render.Printer, row []any) string {

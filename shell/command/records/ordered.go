@@ -16,9 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// OrderedVerbs returns the variants of verbs for ordered tables, where a record has one key. They
-// are not in the registry: the session substitutes one for the verb of the same name. Keys are UTF-8
-// text, so forms such as hex: apply only to values.
+// OrderedVerbs returns the variants of commands for ordered tables, whose records have a single key. They are
+// not registered: the session substitutes a variant for the command of the same name. Keys are UTF-8 text, so
+// prefixes such as hex: apply only to values.
 func OrderedVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -70,7 +70,7 @@ func orderedBoundFlags(f *pflag.FlagSet) {
 	f.String("below", "", "end of the range (exclusive)")
 }
 
-// orderedBounds reads a range from the arguments or from the flags.
+// orderedBounds returns the half-open key range given by the arguments or by the flags.
 func orderedBounds(c *cli.Run) (from, below string, err error) {
 	below = c.FlagText("below")
 	switch to := c.FlagText("to"); {
@@ -78,7 +78,7 @@ func orderedBounds(c *cli.Run) (from, below string, err error) {
 		return "", "", cli.Usagef("the range is given twice; use either arguments, or --from with --to or --below")
 	case to != "" && below != "":
 		return "", "", walk.ErrTwoEnds
-	case strings.HasSuffix(to, "//"): // such a key sorts as if it had a slash less, unlike its successor
+	case strings.HasSuffix(to, "//"): // such a key sorts as if it had one slash fewer, but its successor does not
 		return "", "", cli.Usagef("--to cannot end in //; use --below")
 	case to != "":
 		below = to + "\x00"
@@ -99,7 +99,7 @@ func versionFlag(f *pflag.FlagSet) {
 	f.Int64("if_version", -1, "apply only if the record has this version")
 }
 
-// onOrdered is onTable for an ordered one.
+// onOrdered is like cli.Run.OnTable, but for an ordered table.
 func onOrdered(ctx context.Context, c *cli.Run, f func(context.Context, *client.Ordered) error) error {
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error { return unmet(c, f(ctx, t.Ordered())) })
 }
@@ -114,8 +114,8 @@ func writeOptions(c *cli.Run) (options []client.WriteOption) {
 	return options
 }
 
-// runOrderedSet writes a record. With --ephemeral it abandons the session instead of closing it,
-// which would delete the record at once. The servers end the session when its timeout has passed.
+// runOrderedSet writes a record. With --ephemeral it abandons the session instead of closing it, because
+// closing would delete the record immediately. The servers end the session when it times out.
 func runOrderedSet(ctx context.Context, c *cli.Run) error {
 	value, err := c.Bytes(1)
 	if err != nil {
@@ -131,7 +131,7 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 		}
 		options = append(options, client.IfNew)
 	}
-	indexes, _ := c.Flags.GetStringArray("index") // pflag has parsed it
+	indexes, _ := c.Flags.GetStringArray("index") // pflag has already validated the flag
 	for _, x := range indexes {
 		name, k, ok := strings.Cut(x, "=")
 		if !ok {
@@ -163,8 +163,9 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// orderedRecords prints records: a line for people, all of it for programs. See render.Shape
-// for alone and line.
+// orderedRecords starts a result for the records of an ordered table, and returns a function that prints one
+// record. Human-readable output has one line per record, and machine-readable output has all columns. See
+// render.Shape for alone and line.
 func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
 	noValue := c.FlagOn("no_value")
 	c.Result = c.Session.Printer.Begin(render.Shape{
@@ -176,7 +177,7 @@ func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []an
 		if noValue {
 			value = nil
 		}
-		if c.Session.Printer.Format == render.CSV { // as import reads it
+		if c.Session.Printer.Format == render.CSV { // escape the key so that import can read it back
 			r.Key = render.CSVField([]byte(r.Key))
 		}
 		return c.Result.Row(r.Key, value, r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
@@ -185,8 +186,8 @@ func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []an
 
 var comparisons = map[string]client.Comparison{"floor": client.Floor, "ceiling": client.Ceiling, "lower": client.Lower, "higher": client.Higher}
 
-// getOrdered reads the record for get and exist. --nearest has to ask every partition, so it cannot
-// be combined with a partition key.
+// getOrdered reads the record for the get and exist commands. --nearest must query every partition, so it
+// cannot be combined with --partition_key.
 func getOrdered(ctx context.Context, c *cli.Run, o *client.Ordered) (client.OrderedRecord, error) {
 	switch {
 	case c.Flags.Changed("nearest"):
@@ -210,7 +211,7 @@ func runOrderedCount(ctx context.Context, c *cli.Run) error {
 	return c.Done(cli.SummaryWith(strconv.Itoa(n), "count", n))
 }
 
-// countOrdered counts by scanning the range, values included, so it costs as much as a scan.
+// countOrdered counts the records in a range. It fetches their values too, so it is as expensive as a scan.
 func countOrdered(ctx context.Context, c *cli.Run) (n int, _ error) {
 	from, below, boundsErr := orderedBounds(c)
 	o, err := OrderedTable(ctx, c)
@@ -255,8 +256,8 @@ func runOrderedExist(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runOrderedDel deletes a record or a range. A range is deleted in one partition after another, so
-// a failure may leave part of it.
+// runOrderedDel deletes a record or a range. A range is deleted one partition at a time, so a failure may
+// leave it partially deleted.
 func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	options := writeOptions(c)
 	if len(c.Args) == 2 && c.Text(1) == "" {
@@ -284,8 +285,8 @@ func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runOrderedScan prints a range in the order of its keys, or of an index. It offers no cursor,
-// since a scan can be continued from the last key shown.
+// runOrderedScan prints a range of records, ordered by key or by an index. It prints no cursor, because a
+// scan can be resumed from the last key shown.
 func runOrderedScan(ctx context.Context, c *cli.Run) error {
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
@@ -306,7 +307,8 @@ func runOrderedScan(ctx context.Context, c *cli.Run) error {
 		}
 		return p.Text(row[0]) + " => " + p.Text(row[1])
 	}), 0
-	// The keys of records are no places in an index. Elsewhere the scan looks one record ahead, at which more goes on.
+	// An index scan cannot be resumed from a record key. Other scans read one extra record, whose key is the
+	// position at which the more command resumes.
 	limit, resumable := cmp.Or(c.FlagInt("limit"), -1), c.FlagText("index") == ""
 	for r, err := range records {
 		if err == nil && resumable && (c.PageFull(n) || n == limit) {

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// QueryVerbs find records by the fields of their values.
+// QueryVerbs returns the commands that find records by the fields of their values.
 func QueryVerbs() []cli.Verb {
 	return append([]cli.Verb{{
 		Use:     "query [table]",
@@ -50,18 +50,18 @@ func queryFlags(f *pflag.FlagSet) {
 	f.Bool("count", false, "only count the records, up to --limit")
 }
 
-// request is a query in either spelling.
+// request is a parsed query, from either the query command or an SQL select.
 type request struct {
 	client.Query
 	table   string
-	columns []column // none for whole records
+	columns []column // empty if whole records are shown
 }
 
 func (r *request) grouped() bool { return len(r.GroupBy)+len(r.Aggregates) > 0 }
 
 type answerFunc func(context.Context, *cli.Run, *client.Table, *request) error
 
-// onRequest makes the run function of a verb from a spelling and what is done with the query.
+// onRequest returns a run function that parses a query with read and then executes it with answer.
 func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		r, err := read(c)
@@ -84,7 +84,8 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 	}
 }
 
-// tooLarge replaces the usual advice, which is about the values of writes.
+// tooLarge returns the error for a query whose result is too large. It replaces the default advice for
+// client.ErrTooLarge, which is about writing large values.
 func (r *request) tooLarge(c *cli.Run, cause error) error {
 	try := "narrow the filter; to sort the results, add a limit or create an index"
 	if r.grouped() {
@@ -142,7 +143,8 @@ func readQuery(c *cli.Run) (client.Query, error) {
 	}, nil
 }
 
-// listOf joins the lists of a flag that may be repeated. An empty list becomes an empty item, which no parser accepts.
+// listOf returns the items of a repeatable flag whose values are comma-separated lists. An empty value yields
+// an empty item, which every parser rejects.
 func listOf(c *cli.Run, flag string) (items []string) {
 	for _, list := range c.FlagList(flag) {
 		items = append(items, expr.SplitList(list)...)
@@ -160,7 +162,8 @@ func readFields(c *cli.Run) ([]string, error) {
 	return paths, nil
 }
 
-// countQuery may take many requests, each of which is bounded by the client.
+// countQuery prints the number of records that match q. Counting may take many requests, so the client's
+// timeout applies to each request rather than to the command.
 func countQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) error {
 	n, err := t.QueryCount(ctx, q)
 	if err != nil {
@@ -174,11 +177,11 @@ func countQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query
 	return p.Done()
 }
 
-// queryPage is the most records that are asked for at a time.
+// queryPage is the maximum number of records per request.
 const queryPage = 1000
 
-// showQuery prints pages until the end, --limit or a full screen. A cursor exists only between pages, so none is longer
-// than what is to be shown.
+// showQuery prints pages of results until the results end, --limit is reached or the screen is full. Cursors
+// exist only at page boundaries, so it never requests more records than it will show.
 func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
 	q := r.Query
 	show, err := r.openRows(ctx, c)
@@ -189,7 +192,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	if pager := c.Session.Printer.Pager; pager != nil && c.Session.Printer.View.Sort == "" {
 		size = min(size, pager.Lines()-1)
 	}
-	q.Patience = c.Session.Timeout / 10 // so that a filter which few records pass yields short pages, and does not time out
+	q.Patience = c.Session.Timeout / 10 // a selective filter then returns short pages instead of timing out
 	var page client.QueryPage
 	absent := r.checkablePaths()
 	for shown, examined := 0, int64(0); ; q.Cursor = page.Cursor {
@@ -219,8 +222,8 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	}
 }
 
-// readPage bounds a page by the timeout. For an order the servers may have to read every match, so then only each
-// request is bounded, by the client.
+// readPage reads one page of results under the command timeout. For a sorted query the servers may have to
+// read every match, so only the client's per-request timeout applies.
 func readPage(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) (client.QueryPage, error) {
 	if len(q.OrderBy) > 0 {
 		return t.Query(ctx, q)
@@ -230,7 +233,8 @@ func readPage(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) 
 	return t.Query(ctx, q)
 }
 
-// endQuery says how the records were found, and how to go on behind the last page.
+// endQuery prints the summary of a query: which index was used, and the cursor for the next page if there is
+// one.
 func endQuery(c *cli.Run, last *client.QueryPage, shown int, examined int64) error {
 	s := foundBy(plural.Count(c.Shown(shown), "record"), last.Index, examined)
 	s.Fields = slices.Insert(s.Fields, 0, render.Field{Name: "completed", Value: last.Cursor == ""})

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// RecordVerbs work on one record.
+// RecordVerbs returns the commands that operate on a single record.
 func RecordVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -66,15 +66,16 @@ func runSet(ctx context.Context, c *cli.Run) error {
 			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
 		}
 		err := t.SetTTL(ctx, hashKey, sortKey, value, ttl)
-		if err == nil && ttl > 0 { // a value of two words without quotes is easily taken for one with a TTL
+		// show the TTL, since an unquoted two-word value is easily misparsed as a value and a TTL
+		if err == nil && ttl > 0 {
 			return c.Answered(render.Summary{Text: c.Wording(fmt.Sprintf("OK, expires in %v", ttl), "OK")})
 		}
 		return c.Acknowledge(err)
 	})
 }
 
-// runGet prints only the value for people and for -o raw. The other formats include the keys, so
-// that a line of -o jsonl or -o csv can be imported.
+// runGet reads a record. Human-readable output and -o raw show only the value. The other formats include the
+// keys, so that the output of -o jsonl or -o csv can be imported.
 func runGet(ctx context.Context, c *cli.Run) error {
 	if c.FlagOn("detailed") {
 		return runGetDetailed(ctx, c)
@@ -92,7 +93,8 @@ func runGet(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runDel succeeds whether or not the record existed, since the reply to a delete does not tell.
+// runDel deletes a record. It succeeds whether or not the record existed, because the server's reply does not
+// distinguish the two cases.
 func runDel(ctx context.Context, c *cli.Run) error {
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		if c.Flags.Changed("if_version") {
@@ -112,7 +114,8 @@ func runExist(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// existence ends the result of exist. False has the status of "not found", for scripts to test.
+// existence prints the result of the exist command. If the record is missing, the exit status is "not found",
+// so that scripts can test it.
 func existence(c *cli.Run, there bool) error {
 	if !there {
 		return c.Negative(cli.CodeNotFound, cli.SummaryWith("False", "exist", false))
@@ -120,7 +123,8 @@ func existence(c *cli.Run, there bool) error {
 	return c.Answered(cli.SummaryWith("True", "exist", true))
 }
 
-// runTTL prints "Infinite", or null for programs, for a record without expiry.
+// runTTL prints a record's remaining TTL in seconds. For a record without an expiry it prints "Infinite", or
+// null in machine-readable output.
 func runTTL(ctx context.Context, c *cli.Run) error {
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		ttl, err := t.TTL(ctx, hashKey, sortKey)
@@ -135,8 +139,8 @@ func runTTL(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runIncr prints the new sum. A missing record counts as 0. The client does not repeat an increment
-// whose answer was lost, and the command then ends with ExitInDoubt.
+// runIncr increments a record and prints the new value. A missing record counts as 0. The client does not
+// retry an increment whose reply was lost; the command then exits with ExitInDoubt.
 func runIncr(ctx context.Context, c *cli.Run) error {
 	by, err := strconv.ParseInt(c.Optional(2, "1"), 10, 64)
 	if err != nil {
@@ -155,8 +159,8 @@ func runIncr(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// onRecord is onTable for the record that the first two arguments name. If f returns
-// client.ErrNotFound or client.ErrVersion, the command ends with a negative answer instead of an
+// onRecord is like cli.Run.OnTable, but also passes f the hash key and sort key from the first two arguments.
+// If f returns client.ErrNotFound or client.ErrVersion, the command reports a negative result instead of an
 // error.
 func onRecord(ctx context.Context, c *cli.Run, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
 	var hashKey, sortKey []byte
@@ -168,7 +172,7 @@ func onRecord(ctx context.Context, c *cli.Run, f func(ctx context.Context, t *cl
 	})
 }
 
-// onHashKey is onTable for the hash key that the first argument names.
+// onHashKey is like cli.Run.OnTable, but also passes f the hash key from the first argument.
 func onHashKey(ctx context.Context, c *cli.Run, f func(ctx context.Context, t *client.Table, hashKey []byte) error) error {
 	hashKey, err := c.Bytes(0)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/arionkv/arion/shell/command/walk"
 )
 
-// scanFlags name the filters by what they do, as pegic has them.
+// scanFlags adds the flags of the scan command. Its filters have descriptive names, as in pegic, a
+// command-line client for Pegasus.
 func scanFlags(f *pflag.FlagSet) {
 	walk.BoundFlags(f)
 	f.Bool("reverse", false, "descending order of sort keys, which is newest first for timestamps; needs a hash key")
@@ -24,8 +25,8 @@ func scanFlags(f *pflag.FlagSet) {
 	f.IntP("partition", "p", -1, "only this partition")
 }
 
-// runScan scans one hash key or, without an argument, the table. As in pegic, the range includes
-// --to, whereas hash_scan excludes its stop key by default.
+// runScan scans one hash key or, without an argument, the whole table. As in pegic, the range includes --to,
+// whereas hash_scan excludes its stop key by default.
 func runScan(ctx context.Context, c *cli.Run) error {
 	s, err := walk.ReadSelection(c, walk.PegicFilter)
 	within, boundsErr := walk.ReadBounds(c)
@@ -51,8 +52,8 @@ func runScan(ctx context.Context, c *cli.Run) error {
 	return showScan(ctx, c, s)
 }
 
-// showScan prints or counts the selected records. It is the common part of scan, hash_scan and
-// full_scan, which differ only in how they spell a selection.
+// showScan prints or counts the selected records. It is shared by scan, hash_scan and full_scan, which differ
+// only in their syntax for selecting records.
 func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	selected.NoValue, selected.Expiry = c.FlagOn("no_value") || c.FlagOn("count"), c.FlagOn("detailed")
 	s, err := openScanner(ctx, c, selected)
@@ -66,10 +67,12 @@ func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	return showRows(ctx, c, s, selected)
 }
 
-// cursorStart begins every client.Cursor, which is a JSON object in base64, and no page token.
+// cursorStart is the prefix of every client.Cursor, which is a base64-encoded JSON object. No page token has
+// this prefix.
 const cursorStart = "ey"
 
-// positionOf returns where a listing goes on, after more or with --cursor. It is empty for the beginning.
+// positionOf returns the position at which a listing resumes, as set by the more command or by --cursor. It
+// returns "" to start from the beginning.
 func positionOf(c *cli.Run) (string, error) {
 	if c.Position != "" {
 		return c.Position, nil
@@ -78,8 +81,9 @@ func positionOf(c *cli.Run) (string, error) {
 	return string(bytes.TrimSpace(cursor)), err // a file may end with a newline
 }
 
-// openScanner starts or continues a scan. People get a page token to continue from. Programs get a client.Cursor, which
-// supplies the range and the filters that the command leaves out.
+// openScanner starts or resumes a scan. The position may be a page token, which human-readable output prints,
+// or a client.Cursor from machine-readable output. A client.Cursor also supplies any range and filters that
+// the command omits.
 func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*client.Scanner, error) {
 	position, err := positionOf(c)
 	if err != nil {
@@ -94,7 +98,7 @@ func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*cli
 		return nil, err
 	}
 	isCursor := strings.HasPrefix(position, cursorStart)
-	if isCursor && marked { // it has only a part of the filter, which the whole filter replaces
+	if isCursor && marked { // the cursor holds only part of the filter, so apply the full filter afterwards
 		return selected.Narrow(s.Resume(client.Cursor(position)))
 	}
 	s, err = selected.Narrow(s, nil)
@@ -121,8 +125,8 @@ func newScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scan
 	return scanners[0], nil
 }
 
-// countScan serves scan --count. It ignores --limit, and offers no cursor after a failure, because
-// a cursor does not carry the count so far. count_data can be resumed.
+// countScan implements scan --count. It ignores --limit, and prints no cursor after a failure, because a
+// cursor does not include the count so far. For a resumable count, use count_data.
 func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
 	if c.FlagInt("limit") > 0 {
 		c.PrintWarnings([]string{"--limit has no effect on --count"})

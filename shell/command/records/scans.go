@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ScanVerbs walk over many records. Their time limit is that of a page, not of
-// the whole.
+// ScanVerbs returns the commands that iterate over many records. Their timeout applies to each page, not to
+// the whole command.
 func ScanVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -71,7 +71,7 @@ func fullScanFlags(f *pflag.FlagSet) {
 	oldScanFlags(f)
 }
 
-// oldScanFlags are of the Pegasus shell.
+// oldScanFlags adds the scan flags that exist for compatibility with the Pegasus shell.
 func oldScanFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show the partition of each record")
 	f.StringP("timeout_ms", "t", "", "timeout for each page, in milliseconds")
@@ -109,12 +109,12 @@ func runFullScan(ctx context.Context, c *cli.Run) error {
 	return showScan(ctx, c, selected)
 }
 
-// errEnough ends a walk early.
+// errEnough is returned by a row callback to stop a scan early.
 var errEnough = errors.New("enough records")
 
-// showRows prints the selected records, up to --limit. If it stops early it offers a cursor: in the
-// summary when the limit is reached, and in the advice of the error otherwise. A scan that reaches
-// its limit is reported as incomplete even if no record follows, because it does not look ahead.
+// showRows prints the selected records, up to --limit. If it stops early, it prints a cursor: in the summary
+// if the limit was reached, and otherwise in the error's advice. It does not read ahead, so a scan that
+// reaches its limit is reported as incomplete even if no records remain.
 func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
 	limit, shown := c.FlagInt("limit"), 0
 	rows, err := scanRows(ctx, c, selected.NoValue)
@@ -155,19 +155,20 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	return c.Done(summary)
 }
 
-// offerPosition has the command more go on at a position, or else tells people the token for --cursor.
+// offerPosition saves position so that the more command can resume from it. If more is not available, it
+// prints token for use with --cursor.
 func offerPosition(c *cli.Run, position, token string) {
 	if c.OfferMore(position) {
 		return
 	}
-	if len(token) > cli.LongestCursor { // it holds a whole key
+	if len(token) > cli.LongestCursor { // the token contains a whole key
 		token = "too long to display; use -o json to see it"
 	}
 	c.Say("cursor: %s", token)
 }
 
-// scanRows opens the result and returns the function that prints a record. With --detailed, the
-// partition is computed from the key and the partition count at the start of the scan.
+// scanRows starts the result and returns a function that prints one record. With --detailed, the partition is
+// computed from the key and from the table's partition count at the start of the scan.
 func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) error, error) {
 	if !c.FlagOn("detailed") {
 		return openRecords(c, noValue), nil
@@ -189,10 +190,10 @@ func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) e
 	}, nil
 }
 
-// eachRow passes every row of a scanner to f until f returns an error, and closes the scanner.
+// eachRow calls f for each row of the scanner until f returns an error, and then closes the scanner.
 //
-// With singly it takes the rows from the scanner one by one, so that the cursor is exactly after the
-// last row shown. That does not change the size of the pages fetched from the server.
+// If singly is set, it takes rows from the scanner one at a time, so that the cursor is positioned exactly
+// after the last row shown. This does not change the size of the pages fetched from the server.
 func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection, singly bool, f func(client.Row) error) error {
 	defer s.Close()
 	most := 0
@@ -209,7 +210,7 @@ func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.S
 			return err
 		}
 		for _, row := range rows {
-			if err := ctx.Err(); err != nil { // pages may come faster than a terminal shows them
+			if err := ctx.Err(); err != nil { // check per row, since a terminal may be slower than the scan
 				return &midPage{err, begin}
 			}
 			if err := f(row); errors.Is(err, errEnough) {
@@ -221,8 +222,9 @@ func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.S
 	}
 }
 
-// midPage is the error of a scan that was interrupted within a page. The scanner's cursor is
-// already past that page, so resuming uses begin, which repeats rows instead of skipping them.
+// midPage is the error of a scan that was interrupted in the middle of a page. The scanner's cursor is
+// already past that page, so the scan must resume from begin, which repeats some rows instead of skipping
+// any.
 type midPage struct {
 	error
 	begin client.Cursor
@@ -230,22 +232,22 @@ type midPage struct {
 
 func (m *midPage) Unwrap() error { return m.error }
 
-// totals is what count_data counts.
+// totals holds the running totals of count_data, which are saved in its resume file.
 type totals struct {
 	Records, HashKeys, KeyBytes, ValueBytes int64
-	// Last is the latest hash key of each scanner. It is saved too, because a run can end amid the
-	// records of one hash key.
+	// Last is the most recent hash key of each scanner. It is saved because a run can stop in the middle of a
+	// hash key, which must not be counted twice.
 	Last map[uint64][]byte
 }
 
-// runCountData counts by scanning, so on a table that is being written the result is not that of
-// any one moment. Values are fetched only for --stat_size or a filter that the shell tests.
+// runCountData counts records by scanning, so with concurrent writes the result is not a point-in-time count.
+// Values are fetched only for --stat_size, or for a filter that the shell evaluates itself.
 func runCountData(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {
 		return err
 	}
-	c.FlagOn("precise") // every count is, so the flag needs no warning
+	c.FlagOn("precise") // mark the flag as used, to avoid a warning; counts are always exact
 	selected.NoValue = !c.FlagOn("stat_size")
 	sum := totals{Last: map[uint64][]byte{}}
 	w, err := walk.New(ctx, c, selected, &sum)
@@ -268,11 +270,11 @@ func runCountData(ctx context.Context, c *cli.Run) error {
 	return showTotals(c, sum)
 }
 
-// count adds a record. A scanner delivers the records of a hash key in a row, so a hash key is new
-// if it differs from that scanner's last one, and no set of all keys is needed.
+// count adds a record to the totals. A scanner returns the records of a hash key consecutively, so a hash key
+// is new if it differs from that scanner's previous hash key. No set of all keys is needed.
 func (t *totals) count(row client.Row, scanners uint64) {
 	scanner := key.Hash(row.HashKey, nil) % scanners
-	if len(row.HashKey) == 0 { // placed by their sort keys, these come from every scanner
+	if len(row.HashKey) == 0 { // these records are partitioned by sort key, so any scanner may return them
 		scanner = scanners
 	}
 	if before, ok := t.Last[scanner]; !ok || !bytes.Equal(before, row.HashKey) {
@@ -297,8 +299,9 @@ func showTotals(c *cli.Run, t totals) error {
 	return p.Done()
 }
 
-// runMultiDelRange deletes in one step where client.Table.ClearRange does. Otherwise a failure may leave
-// part of the range, and repeating the command finishes it. The whole is not bounded by the session's timeout.
+// runMultiDelRange deletes a range of sort keys. The deletion is atomic in the cases where
+// client.Table.ClearRange is. Otherwise a failure may leave the range partially deleted, and repeating the
+// command deletes the rest. The session's timeout does not apply to the command as a whole.
 func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.RangeSelection(c)
 	if err != nil {
@@ -329,7 +332,7 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	return c.Done(cli.SummaryWith(c.Wording(plural.Count(n, "record")+" deleted", fmt.Sprintf("OK, %d sort keys deleted.", n)), "deleted", n))
 }
 
-// previewDelete ends the dry run of a verb that deletes a range.
+// previewDelete prints the result of a dry run of a range deletion.
 func previewDelete(c *cli.Run, records int) error {
 	_, err := c.Proceed(cli.Plan{Act: "delete the range", Radius: plural.Count(records, "record")})
 	return err

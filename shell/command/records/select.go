@@ -66,14 +66,15 @@ func readSelect(c *cli.Run) (*request, error) {
 		return nil, blameSQL(lacking, text, err)
 	}
 	r.Limit = c.FlagInt("limit")
-	// The servers move the chosen elements of an array together, so only plain members are left to them.
+	// Let the servers project the fields only if all paths are plain object members. Projection compacts the
+	// selected elements of an array, which would change their indexes.
 	if !r.grouped() && len(r.columns) > 0 && !strings.ContainsAny(strings.Join(r.namedPaths(), ""), "[(") {
 		r.Fields = r.namedPaths()
 	}
 	return r, nil
 }
 
-// column is a column of a result, whose source is a path or an aggregate.
+// column is a column of a query result. Its source is a path or an aggregate.
 type column struct{ name, source string }
 
 func (r *request) sources() []string {
@@ -88,7 +89,7 @@ func (r *request) openColumns(c *cli.Run) render.Result {
 	return c.Open(columns, nil)
 }
 
-// openRows starts the result, and returns the function that prints a record.
+// openRows starts the result and returns a function that prints one record.
 func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) error, error) {
 	if len(r.columns) == 0 {
 		return scanRows(ctx, c, r.NoValue)
@@ -103,7 +104,7 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) er
 		whole := map[string]render.Bytes{"$hash_key": row.HashKey, "$sort_key": row.SortKey, "$value": row.Value}
 		cells := make([]any, len(r.columns))
 		for i, col := range r.columns {
-			if b, ok := whole[col.source]; ok { // which need not be text
+			if b, ok := whole[col.source]; ok { // keep the raw bytes, which may not be text
 				cells[i] = b
 			} else {
 				cells[i] = render.JSONCell(expr.Extract(paths, i, record))
@@ -113,7 +114,7 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) er
 	}, nil
 }
 
-// showGroups prints a row for each group, and warns of the values that an aggregate could not use.
+// showGroups prints one row per group, and warns about values that an aggregate had to skip.
 func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
 	result, err := t.Aggregate(ctx, r.Query)
 	if err != nil {
@@ -160,16 +161,17 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	return c.DoneWithWarnings(s, warnings)
 }
 
-// doubtsOnElements warns of a filter that seems to choose the elements that are added up, although it chooses records.
+// doubtsOnElements returns a warning if the filter tests elements of the same array that an aggregate reads.
+// The user probably expects the filter to select elements, but it selects whole records.
 func (r *request) doubtsOnElements() (warnings []string) {
-	where, _ := expr.ParseFilter(r.Where) // only the empty text fails here, and nil has no terms
+	where, _ := expr.ParseFilter(r.Where) // only an empty filter fails here, and a nil filter has no terms
 	for _, aggregate := range r.Aggregates {
 		argument, err := expr.ParsePaths(argumentOf(aggregate))
 		if err != nil { // count(*)
 			continue
 		}
 		for _, term := range where.Terms() {
-			tested, _ := expr.ParsePaths(term.Path) // it comes from a filter
+			tested, _ := expr.ParsePaths(term.Path) // already validated as part of the filter
 			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
 				warnings = append(warnings, fmt.Sprintf("the filter selects whole records, so %s also includes array elements "+
 					"that do not match it; group by %s to separate them", aggregate, term.Path))

@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// This file translates the text of a select to a query. It only finds the clauses; package expr reads what is in them.
+// This file translates an SQL select statement into a query. It only splits the statement into clauses;
+// package expr parses their contents.
 
 const selectForm = "select FIELDS [from TABLE] [where FILTER] [group by FIELDS] [order by FIELDS] [limit N]"
 
@@ -25,7 +26,8 @@ var (
 	tableName = regexp.MustCompile(`^[^\s,()]*$`)
 )
 
-// sqlFeature is a part of SQL that a statement does not have.
+// sqlFeature describes an unsupported SQL feature: a regular expression that detects it, its name, and advice
+// for the user.
 type sqlFeature struct{ pattern, what, try string }
 
 var (
@@ -34,7 +36,7 @@ var (
 		"run the inner select first, and pass its values to the in operator"}
 )
 
-// lacking lists the parts of SQL that select does not have.
+// lacking lists the SQL features that select does not support.
 var lacking = []sqlFeature{
 	sqlComments, subqueries,
 	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators or, and, not"},
@@ -50,8 +52,9 @@ var lacking = []sqlFeature{
 	{`^\s*\d+\s*$`, "numbered databases", "switch tables with use <table>"},
 }
 
-// blameSQL names the feature for which a statement has failed, if there is one. These words may also be fields, so a
-// statement that parses is never searched for them.
+// blameSQL improves the parse error err by naming the unsupported SQL feature that text appears to use, if
+// any. The keywords of these features are also valid field names, so it is called only for statements that
+// failed to parse.
 func blameSQL(features []sqlFeature, text string, err error) error {
 	for _, feature := range features {
 		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(cli.MaskQuoted(text)) {
@@ -61,7 +64,8 @@ func blameSQL(features []sqlFeature, text string, err error) error {
 	return err
 }
 
-// splitClauses returns the text of each clause by its name in the pattern.
+// splitClauses matches text against the pattern clauses, and returns the text of each clause, keyed by the
+// name of its capture group. form is the syntax to show in errors.
 func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
 	at := clauses.FindStringSubmatchIndex(cli.MaskQuoted(text))
 	if at == nil {
@@ -80,7 +84,7 @@ func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string,
 	return found, nil
 }
 
-// readStatement fills in what the clauses say.
+// readStatement parses the select statement text into r.
 func (r *request) readStatement(c *cli.Run, text string) error {
 	clause, err := splitClauses(selectClauses, selectForm, text)
 	if err != nil {
@@ -139,14 +143,16 @@ func (r *request) readColumns(list string) error {
 	return nil
 }
 
-// canonical spells a path in one way. As in SQL, a name in double quotes is a field.
+// canonical returns the canonical form of a path or aggregate. As in SQL, a name in double quotes is a field
+// name.
 func canonical(item string) string {
 	if strings.EqualFold(item, "count(1)") {
 		return "count(*)"
 	}
 	if query.IsAggregate(item) {
 		argument := argumentOf(item)
-		if _, err := expr.ParsePaths(argument); err != nil { // any other spelling stays, since it names a member of JSON
+		// a valid aggregate is left unchanged, because it becomes a member name in JSON output
+		if _, err := expr.ParsePaths(argument); err != nil {
 			return strings.Replace(item, "("+argument, "("+canonical(argument), 1)
 		}
 	}
@@ -161,7 +167,8 @@ func argumentOf(aggregate string) string {
 	return argument
 }
 
-// resolve replaces the name or number of a column by its source.
+// resolve returns the source of the column whose name or 1-based number is item. Any other item is returned
+// in canonical form.
 func (r *request) resolve(item string) string {
 	for i, col := range r.columns {
 		if col.name == strings.Trim(item, `"`) || item == strconv.Itoa(i+1) {
@@ -171,7 +178,8 @@ func (r *request) resolve(item string) string {
 	return canonical(item)
 }
 
-// readGroups finds the aggregates, also those that only decide the order.
+// readGroups collects the statement's aggregates, including those used only in order by, and validates the
+// grouping.
 func (r *request) readGroups(distinct bool) error {
 	var plain []string
 	for i, source := range slices.Concat(r.sources(), r.orderSources()) {
@@ -220,7 +228,7 @@ func (r *request) checkPaths() error {
 	return nil
 }
 
-// readLimit lets the clause stand for --limit.
+// readLimit applies a statement's limit clause as if it were the --limit flag.
 func readLimit(c *cli.Run, text string) error {
 	if text == "" {
 		return nil

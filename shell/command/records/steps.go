@@ -12,12 +12,13 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// stepForm is a kind of step of the command transaction. Each begins with its name, a hash key and a sort key.
+// stepForm describes one kind of step of the transaction command. Every step starts with its name, a hash key
+// and a sort key.
 type stepForm struct {
 	name  string
-	rest  string // the synopsis of what follows the keys
-	words int    // how many of those are required
-	reads bool   // it gives a row
+	rest  string // synopsis of the arguments after the keys
+	words int    // number of required arguments after the keys
+	reads bool   // the step produces a result row
 }
 
 var stepForms = []stepForm{
@@ -31,11 +32,12 @@ var stepForms = []stepForm{
 }
 
 const (
-	// stepHead counts the name and the keys of a step.
+	// stepHead is the number of words that start every step: the name, the hash key and the sort key.
 	stepHead = 3
-	// versionCheck is the check that only a transaction has. Version 0 means that the record does not exist.
+	// versionCheck compares a record's version, and is available only in transactions. Version 0 means that the
+	// record does not exist.
 	versionCheck = "version"
-	// whereCheck has a filter as its operand.
+	// whereCheck is the check whose operand is a filter.
 	whereCheck = "where"
 )
 
@@ -58,7 +60,7 @@ checks:
 changes have the syntax of update --set, such as 'stock -= 1'; a record that does not exist starts as {}`
 }
 
-// checkNamed returns NoCheck for a name that is not among the checkTypes.
+// checkNamed returns the check type with the given name, or NoCheck if the name is not in checkTypes.
 func checkNamed(name string) client.CheckType {
 	for _, t := range checkTypes {
 		if t.name == name {
@@ -68,8 +70,8 @@ func checkNamed(name string) client.CheckType {
 	return client.NoCheck
 }
 
-// measureStep returns the form of the step with which args begin, and its length in words, which is more than
-// len(args) if it is incomplete. The length is 0 if there is no such form.
+// measureStep returns the form of the first step in args and its length in words. The length exceeds
+// len(args) if the step is incomplete, and is 0 if args[0] is not the name of a step.
 func measureStep(args []string) (form stepForm, length int) {
 	i := slices.Index(stepNames(), parse.Text(args[0]))
 	if i < 0 {
@@ -88,7 +90,7 @@ func measureStep(args []string) (form stepForm, length int) {
 	return form, length
 }
 
-// nextInSteps implements cli.Verb.Next.
+// nextInSteps returns the completions for the next word of a transaction. It implements cli.Verb.Next.
 func nextInSteps(args []string) []string {
 	for len(args) > 0 {
 		form, length := measureStep(args)
@@ -103,7 +105,7 @@ func nextInSteps(args []string) []string {
 	return stepNames()
 }
 
-// step has a check if its form is "if", and otherwise a mutation.
+// step is a parsed step of a transaction. It has a check if its form is "if", and otherwise a mutation.
 type step struct {
 	form stepForm
 	client.Key
@@ -134,7 +136,7 @@ func parseSteps(c *cli.Run) (steps []step, err error) {
 	return steps, parameters.Done()
 }
 
-// parseStep reads a step whose length measureStep has found.
+// parseStep parses one step. args must have exactly the length that measureStep returned.
 func parseStep(c *cli.Run, p *cli.Parameters, number int, form stepForm, args []string) (s step, err error) {
 	hashKey, hashErr := c.Decode(args[1])
 	sortKey, sortErr := c.Decode(args[2])

@@ -15,9 +15,10 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// TransactionVerbs work atomically on records of several hash keys. All steps are arguments of one command, which
-// backslashes may spread over several lines. Steps on lines of their own would be valid commands by themselves, and a
-// script that goes on after a mistake would run them without their conditions.
+// TransactionVerbs returns the commands for atomic transactions across hash keys. All steps are arguments of
+// a single command, which backslashes can continue over several lines. If steps were separate lines, they
+// would be valid commands themselves, and a script that continues after an error would run them without their
+// conditions.
 func TransactionVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -79,7 +80,7 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 			}
 			return c.Negative(cli.CodeNotMet, cli.SummaryWith(text, "failed_condition", failed.Index+1))
 		}
-		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // not by Ctrl-C
+		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // cancelled on the server, not by Ctrl-C
 			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not committed",
 				Cause: "this id was cancelled by transaction_outcome", Try: "use another --id", Exit: cli.ExitFailed}
 		}
@@ -90,7 +91,7 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// showTransaction prints a row for each get and incr, also for a record that does not exist.
+// showTransaction prints one row for each get and incr step, even if the record does not exist.
 func showTransaction(c *cli.Run, read []client.Key, result client.TransactionResult) error {
 	c.Open(transactionColumns, func(p *render.Printer, row []any) string {
 		if row[2] == nil {
@@ -103,7 +104,7 @@ func showTransaction(c *cli.Run, read []client.Key, result client.TransactionRes
 		if r.Value != nil {
 			value = render.Bytes(r.Value)
 		}
-		if r.Value == nil || r.Version != 0 { // 0 would be taken for a record that does not exist
+		if r.Value == nil || r.Version != 0 { // omit an unknown version, because 0 means that the record does not exist
 			version = int64(r.Version)
 		}
 		c.Row(render.Bytes(read[i].HashKey), render.Bytes(read[i].SortKey), value, version)
@@ -116,7 +117,7 @@ func showTransaction(c *cli.Run, read []client.Key, result client.TransactionRes
 		s.Text += "; the records that it read were too large to be stored with its outcome"
 		s.Fields = append(s.Fields, render.Field{Name: "rows_lost", Value: true})
 	}
-	if result.Number != 0 { // as the command changes prints it
+	if result.Number != 0 { // in hexadecimal, as the changes command prints it
 		s.Fields = append(s.Fields, render.Field{Name: "transaction", Value: strconv.FormatUint(result.Number, 16)})
 	}
 	return c.Done(s)

@@ -12,7 +12,7 @@ import (
 
 func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600, 12h or 7d") }
 
-// ttlOf reads the TTL from argument n or from --ttl. It is 0 if neither is given.
+// ttlOf parses the TTL from argument n or from --ttl. It returns 0 if neither is given.
 func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 	switch flagged := c.Flags.Changed("ttl"); {
 	case flagged && n < len(c.Args):
@@ -23,7 +23,8 @@ func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 	return parseTTL(c, "ttl_in_seconds", c.Optional(n, "0"))
 }
 
-// parseTTL is cli.Seconds with a warning for a number that is probably the time of expiry.
+// parseTTL is like cli.Seconds, but warns if the number looks like an absolute expiry time rather than a
+// duration.
 func parseTTL(c *cli.Run, name, text string) (time.Duration, error) {
 	ttl, err := cli.Seconds(name, text)
 	if err == nil {
@@ -32,7 +33,8 @@ func parseTTL(c *cli.Run, name, text string) (time.Duration, error) {
 	return ttl, err
 }
 
-// isTTL tells an optional TTL from the name of the next step: no name begins with a digit, and every TTL does.
+// isTTL reports whether arg is an optional TTL rather than the name of the next step. Every TTL starts with a
+// digit, and no step name does.
 func isTTL(arg string) bool {
 	text := parse.Text(arg)
 	return text != "" && cli.IsNumber(text[:1])

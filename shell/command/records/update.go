@@ -23,7 +23,7 @@ changes (applied atomically and in order; other fields and the expiry are unchan
   --append '"gift" to tags', or --add to append it only if it is not already present
 `
 
-// UpdateVerbs change fields of a value.
+// UpdateVerbs returns the command that updates fields of JSON values.
 func UpdateVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "update [hash_key sort_key]",
@@ -53,8 +53,9 @@ func updateFlags(f *pflag.FlagSet) {
 	f.Bool("show", false, "show the new value")
 }
 
-// readUpdate takes the flags in the order in which they were typed, which is that of the actions and of the parameters.
-// It returns the filters by the names of their flags.
+// readUpdate parses the actions and filters of the update command. It processes the flags in command-line
+// order, which determines the order of the actions and of the ? parameters. The returned filters are keyed by
+// flag name.
 func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ error) {
 	p, err := c.Parameters()
 	if err := cmp.Or(err, c.RefuseEmpty("remove", "append", "add")); err != nil {
@@ -108,7 +109,7 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}
-	if u.Return { // a usage error promises that nothing was sent
+	if u.Return { // validate first: a usage error must mean that nothing was sent
 		if err := c.Session.Printer.CheckView(render.Columns("hash_key", "sort_key", "value")); err != nil {
 			return err
 		}
