@@ -44,14 +44,15 @@ func shardSplit(ctx context.Context, r request) (string, error) {
 	}
 	var at uint64
 	if len(r.args) == 2 && r.args[1] == "cancel" {
-		return r.args[0] + " stays as it is", r.CancelSplit(ctx, t, shard)
+		return r.args[0] + " will not be split", r.CancelSplit(ctx, t, shard)
 	} else if len(r.args) == 2 {
 		if at, err = strconv.ParseUint(r.args[1], 16, 16); err != nil || at == 0 {
-			return "", fault.Errorf(fault.Invalid, "%q is no slot, want a hexadecimal number from 1 to ffff", r.args[1])
+			return "",
+				fault.Errorf(fault.Invalid, "%q is not a valid slot: expected a hexadecimal number from 1 to ffff", r.args[1])
 		}
 	}
 	slot, err := r.SplitShard(ctx, t, shard, uint16(at))
-	return fmt.Sprintf("%s.%d will split at slot %04x; shard.list shows how far it is", t.Name, shard, slot), err
+	return fmt.Sprintf("%s.%d will split at slot %04x; shard.list shows the progress", t.Name, shard, slot), err
 }
 
 // maxShown bounds the rows of a list of shards or moves. The reply still gives the full count.
@@ -99,7 +100,7 @@ func recoverShards(ctx context.Context, r request) (string, error) {
 	}
 	all, err := r.RecoverShards(ctx, r.state, match, really)
 	if len(all) == 0 {
-		return "no shard of these is without a leader", err
+		return "all of these shards have a leader", err
 	}
 	var rows [][]any
 	for _, one := range all {
@@ -122,7 +123,7 @@ func recoveryText(r api.Recovery) string {
 		text = "failed: " + r.Err.Error()
 	}
 	if !r.Table.Live() {
-		return fmt.Sprintf("of the dropped table %q: %s", r.Table.Name, text)
+		return fmt.Sprintf("in the dropped table %q: %s", r.Table.Name, text)
 	}
 	return text
 }
