@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// shardList has the shards in the order of their numbers, which after a split is not that of their
-// slots. Tables that are still being created are left out.
+// shardList lists shards by shard number, which differs from slot order after a split. Tables that are still
+// being created are omitted.
 func shardList(_ context.Context, r request) (all ops.ShardList, _ error) {
 	tables := r.state.Tables()
 	if len(r.args) == 1 {
@@ -36,7 +36,7 @@ func shardList(_ context.Context, r request) (all ops.ShardList, _ error) {
 	return all, nil
 }
 
-// shardSplit takes the slot in hexadecimal.
+// shardSplit requests or cancels the split of a shard. The optional slot argument is hexadecimal.
 func shardSplit(ctx context.Context, r request) (string, error) {
 	t, shard, err := api.FindShard(r.state, r.args[0])
 	if err != nil {
@@ -55,7 +55,8 @@ func shardSplit(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("%s.%d will split at slot %04x; shard.list shows the progress", t.Name, shard, slot), err
 }
 
-// maxShown bounds the rows of a list of shards or moves. The reply still gives the full count.
+// maxShown is the maximum number of rows in a list of shards or moves. The reply still contains the full
+// count.
 const maxShown = 200
 
 func repairStatus(_ context.Context, r request) (ops.RepairStatus, error) {
@@ -87,8 +88,8 @@ func firstMoves(state *catalog.State, what string, moves []placement.Move) (firs
 	return first
 }
 
-// recoverShards returns a line for each shard. Without `yes` it is a dry run. With it, it fails only
-// if none of them could be recovered.
+// recoverShards serves shard.recover and returns one line per shard. Without `yes` it is a dry run. With
+// `yes`, it returns an error only if no shard could be recovered.
 func recoverShards(ctx context.Context, r request) (string, error) {
 	really := len(r.args) == 2
 	if really && r.args[1] != "yes" {

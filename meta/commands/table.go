@@ -7,13 +7,13 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// command is a command that any meta server accepts and the leader carries out.
+// A command is accepted by any meta server and executed on the leader.
 type command struct {
 	metacmd.Spec
 	run func(context.Context, request) (encoded string, err error)
 }
 
-// handle joins a declaration with a handler, which must return the declared type.
+// handle pairs a command's declaration with its handler, which must return the declared type.
 func handle[T any](c metacmd.Command[T], handler func(context.Context, request) (T, error)) command {
 	return command{c.Spec, func(ctx context.Context, r request) (string, error) {
 		reply, err := handler(ctx, r)
@@ -24,7 +24,7 @@ func handle[T any](c metacmd.Command[T], handler func(context.Context, request) 
 	}}
 }
 
-// named returns the command of that name, or nil.
+// named returns the command with the given name, or nil.
 func named(name string) *command {
 	if i := slices.IndexFunc(table, func(c command) bool { return c.Name == name }); i >= 0 {
 		return &table[i]
@@ -32,7 +32,8 @@ func named(name string) *command {
 	return nil
 }
 
-// table has a handler for each declared command. docs/operating/recovery.md tells when to use which.
+// table lists the handler of each declared command. docs/operating/recovery.md explains when to use which
+// command.
 var table = []command{
 	handle(metacmd.NodeList, nodeList),
 	handle(metacmd.NodeDrain, nodeDrain),
