@@ -52,7 +52,7 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 		changed := d.Group.Changed()
 		switch addr, self := d.LeaderAddress(); {
 		case d.Group.Removed(): // it will never know who leads; others do
-			return lost, fault.Errorf(fault.Unavailable, "this meta server has no part in the group: see its log")
+			return lost, fault.Errorf(fault.Unavailable, "this meta server no longer takes part in the group: see its log")
 		case self:
 			if err := d.Here(ctx, c.Serve); !errors.Is(err, api.ErrNotLeader) {
 				return lost, err
@@ -70,9 +70,9 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 		}
 		if !api.Pause(awaited, changed) {
 			if addr, self := d.LeaderAddress(); addr != "" && !self {
-				return lost, fault.Errorf(fault.Unavailable, "the leading meta server %s %w", addr, ErrUnreachable)
+				return lost, fault.Errorf(fault.Unavailable, "the meta leader %s %w", addr, ErrUnreachable)
 			}
-			return lost, fault.Errorf(fault.Unavailable, "no meta server leads")
+			return lost, fault.Errorf(fault.Unavailable, "no meta server is the leader")
 		}
 	}
 }
