@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 )
 
-// wireCodes are the statuses under which the API's errors travel in replies.
+// wireCodes maps the API's fault codes to the status codes that are sent in replies.
 var wireCodes = map[fault.Code]code.Code{
 	fault.OK: code.OK, fault.Timeout: code.Timeout, fault.Invalid: code.InvalidParameters, fault.NotFound: code.ObjectNotFound,
 	fault.NoTable: code.AppNotExist, fault.TableExists: code.AppExist, fault.TableCreating: code.BusyCreating,
@@ -20,8 +20,9 @@ var wireCodes = map[fault.Code]code.Code{
 	fault.SettingChanged: code.VersionOutdated, fault.Busy: code.Busy, fault.TryAgain: code.TryAgain, fault.Unavailable: code.ServiceNotActive,
 }
 
-// WireError translates err into the status and hint of a reply. It returns nil for an error without a
-// code, whose outcome is unknown. A status that a handler or a replica server has chosen stays.
+// WireError translates err into the status and hint of a reply. A status that a handler or a replica server
+// has already chosen is preserved. It returns nil for an error without a code, which means that the outcome
+// is unknown.
 func WireError(err error) *code.Error {
 	if e, ok := errors.AsType[*code.Error](err); ok && fault.Of(err) == fault.Unknown {
 		return e

@@ -1,13 +1,14 @@
-// Package dispatch gets a request to the leading meta server. It admits requests, bounds their number,
-// ends them at shutdown, and forwards those that reach a follower.
+// Package dispatch delivers requests to the meta leader. It admits requests, limits how many run
+// concurrently, cancels them at shutdown, and forwards requests that arrive at a follower.
 //
-// A follower forwards instead of redirecting the client. Only some clients follow a redirect (Java and
-// Go for the routing query alone, Python and Node never), and the client may be unable to reach the
-// leader. A forwarded request has an RPC name of its own and is never forwarded again, so it cannot
-// bounce between servers.
+// A follower forwards a request instead of redirecting the client. Only some clients follow redirects (Java
+// and Go only for the routing query, Python and Node never), and the client may be unable to reach the
+// leader. A forwarded request has its own RPC name and is never forwarded again, so it cannot bounce between
+// servers.
 //
-// The server that the client called checks and audits the call, and shapes the reply. The leader checks and audits
-// what the call changes in a table, so a forwarded request names its client.
+// The server that the client called authorises and audits the call, and builds the reply. The leader
+// authorises and audits the changes that the call makes to a table, so a forwarded request includes the
+// client's identity.
 package dispatch
 
 import (
@@ -21,27 +22,28 @@ import (
 )
 
 const (
-	// ReadTimeout bounds a read-only request. It is half of the shell's timeout and leaves time for
-	// an election.
+	// ReadTimeout is the timeout for a read-only request. It is half of the shell's timeout, and long enough
+	// for an election.
 	ReadTimeout = 5 * time.Second
-	// WriteTimeout bounds a change that is done once it is committed and the nodes know.
+	// WriteTimeout is the timeout for a change that is complete once it is committed and the nodes have
+	// received it.
 	WriteTimeout = 8 * time.Second
-	// MaxRunning bounds concurrent requests; further ones are answered with Busy. Most cost only a
-	// goroutine that waits for the network or for a table to come up.
+	// MaxRunning is the maximum number of concurrent requests; further requests are rejected with Busy. Most
+	// requests cost only a goroutine that waits for the network or for a table to become available.
 	MaxRunning = 4096
 )
 
-// Dispatcher is what the protocols of a meta server are built on: its API, its guard, and the way to
-// the leader. It is safe for concurrent use.
+// Dispatcher is the common base of a meta server's protocols. It provides the API, the access checks and
+// forwarding to the leader. It is safe for concurrent use.
 type Dispatcher struct {
 	*api.Service
 	delegates auth.Delegates
 
-	ctx     context.Context // of all requests; ends with Close
+	ctx     context.Context // parent of all request contexts; cancelled by Close
 	cancel  context.CancelFunc
 	running atomic.Int64
 
-	mu     sync.Mutex // orders Add against Wait
+	mu     sync.Mutex // keeps done.Add from racing with done.Wait
 	closed bool
 	done   sync.WaitGroup
 }
@@ -54,10 +56,10 @@ func New(s *api.Service, guard *auth.Guard) *Dispatcher {
 	return d
 }
 
-// Context ends with Close.
+// Context returns a context that is cancelled by Close.
 func (d *Dispatcher) Context() context.Context { return d.ctx }
 
-// Running counts the requests that are being worked on.
+// Running returns the number of requests in progress.
 func (d *Dispatcher) Running() int { return int(d.running.Load()) }
 
 // Go serves a request on a new goroutine. It returns false, and does not call serve, if the

@@ -16,31 +16,32 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// The timeline names the actor of each change, as user@host. Only the server that the client called
-// knows it, but the leader writes the event, so the actor travels with a forwarded request. The
-// request types are those of Pegasus and have no field for it; Envelope adds one on the wire.
+// Each event in the timeline names the actor who made the change, as user@host. Only the server that the
+// client called knows the actor, but the leader writes the event, so the actor is sent along with a forwarded
+// request. Pegasus's request types have no field for this, so Envelope adds one on the wire.
 
-// actorField is a Thrift field id that no request uses, so that generated code skips it.
+// actorField is the Thrift field id of the actor. No request uses this id, so generated code skips the field.
 const actorField = 32000
 
-// Envelope is a request with additional fields in front of its own.
+// Envelope wraps a request with extra Thrift fields, which are written before the request's own fields.
 type Envelope struct {
 	Request frame.Message
 	Actor   string
-	Codes   bool // the sender reads the codes of a text command's errors; see fault.AskField
-	Typed   bool // the sender reads the typed form of a command's reply; see metacmd.TypedField
+	Codes   bool // the sender accepts fault codes in a text command's errors; see fault.AskField
+	Typed   bool // the sender accepts the typed form of a command's reply; see metacmd.TypedField
 
-	caller *string // as relay.For has written it, if it has
+	caller *string // the client identity written by relay.For, or nil
 }
 
-// EnvelopeOf returns the additional fields of a request, which are zero if it has none. A client could
-// name anybody as the actor.
+// EnvelopeOf returns the extra fields of a request, or zero values if it has none. The actor is not
+// authenticated: a client could set it to any name.
 func EnvelopeOf(req *rpc.Request) (e Envelope) {
 	_ = req.Decode(&e) // the handler reports a malformed request
 	return e
 }
 
-// Write works because the binary protocol writes nothing at the beginning of a struct.
+// Write writes the extra fields followed by the request. This works because Thrift's binary protocol writes
+// no header at the start of a struct.
 func (e *Envelope) Write(ctx context.Context, p thrift.TProtocol) (err error) {
 	if e.Actor != "" {
 		err = errors.Join(p.WriteFieldBegin(ctx, "actor", thrift.STRING, actorField), p.WriteString(ctx, e.Actor))
@@ -54,7 +55,7 @@ func (e *Envelope) Write(ctx context.Context, p thrift.TProtocol) (err error) {
 	return errors.Join(err, e.Request.Write(ctx, p))
 }
 
-// Read takes the additional fields alone.
+// Read reads only the extra fields, and stops at the request's own fields.
 func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
 	for {
 		_, kind, id, err := p.ReadFieldBegin(ctx)
@@ -70,7 +71,7 @@ func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
 			e.caller = new(string)
 			*e.caller, err = p.ReadString(ctx)
 		default:
-			return nil // the request's own fields begin
+			return nil // reached the request's own fields
 		}
 		if err != nil {
 			return err
@@ -78,19 +79,20 @@ func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
 	}
 }
 
-// Origin is the client for whom a request is served.
+// Origin identifies the client on whose behalf a request is served.
 type Origin struct {
 	caller *auth.Caller
 	actor  string
 }
 
-// In returns a context under which changes are authorized, audited and put into the timeline in the client's name.
+// In returns a context in which changes are authorised, audited and recorded in the timeline under the
+// client's name.
 func (o Origin) In(ctx context.Context) context.Context {
 	return events.WithActor(auth.WithCaller(ctx, o.caller), o.actor)
 }
 
-// OriginOf returns the sender of a request or, if a server has relayed it, that server's client. It reads the request's
-// bytes, so it must be called before the handler returns.
+// OriginOf returns the sender of a request or, if a server relayed the request, that server's client. It
+// reads the request's bytes, so it must be called before the handler returns.
 func (d *Dispatcher) OriginOf(req *rpc.Request) Origin {
 	if req.Who().Node() {
 		if e := EnvelopeOf(req); e.caller != nil {
@@ -101,16 +103,17 @@ func (d *Dispatcher) OriginOf(req *rpc.Request) Origin {
 	return Origin{req.Who(), Actor(d.Guard.Name(req.Who()), req.Remote)}
 }
 
-// callerIn returns the client for whom a server has sent e. Servers of earlier releases name none.
+// callerIn returns the client on whose behalf a server sent e. Servers of earlier releases do not identify
+// the client; the result is then auth.Server.
 func (d *Dispatcher) callerIn(e Envelope) *auth.Caller {
 	if e.caller == nil {
 		return auth.Server
 	}
-	who, _ := d.delegates.Caller([]byte(*e.caller)) // a malformed one is nil, which has no rights
+	who, _ := d.delegates.Caller([]byte(*e.caller)) // a malformed caller gives nil, which has no rights
 	return who
 }
 
-// Actor names a user at a remote address for the timeline.
+// Actor returns the name, in the form user@host, under which the timeline records a user at a remote address.
 func Actor(user, remote string) string {
 	if host, _, err := net.SplitHostPort(remote); err == nil {
 		return user + "@" + host

@@ -19,39 +19,42 @@ import (
 	"github.com/arionkv/arion/meta/events"
 )
 
-// Forwarded is the suffix of the RPC names under which meta servers pass requests on.
+// Forwarded is the suffix of the RPC names that meta servers use to forward requests.
 const Forwarded = "_FWD"
 
 var (
-	// ErrUnanswered is the error of a request that has reached the leader, whose reply was lost.
+	// ErrUnanswered is returned if a request may have reached the leader but no reply was received.
 	ErrUnanswered = fmt.Errorf("the leading meta server did not answer: %w", api.ErrOutcomeUnknown)
-	// ErrUnreachable is wrapped by the error of a request that has not reached the known leader.
+	// ErrUnreachable is wrapped by the error that is returned if a leader is known but the request could not be
+	// delivered to it.
 	ErrUnreachable = errors.New("cannot be reached from here")
 )
 
-// Call is a request for the leader.
+// Call is a request that must be executed on the leader.
 type Call struct {
-	Name         string // of the RPC
+	Name         string // RPC name
 	Arg          frame.Message
 	Codes, Typed bool // as in Envelope
-	Repeatable   bool // it may be sent again when its outcome is unknown
-	// Serve carries it out on this server. After api.ErrNotLeader it must have changed nothing.
+	Repeatable   bool // safe to resend if its outcome is unknown
+	// Serve executes the call on this server. If it returns api.ErrNotLeader, it must not have changed
+	// anything.
 	Serve func(ctx context.Context, state *catalog.State) error
-	// NewReply returns the message for the leader's answer, once for each attempt to forward.
+	// NewReply returns the message into which the leader's reply is decoded. It is called once per forwarding
+	// attempt.
 	NewReply func() frame.Message
 }
 
-// OnLeader serves c here if this server leads, and forwards it otherwise. It tries until a leader has
-// answered, ctx ends or the sender gives up (see WithPatience). The error is that of Serve, ErrUnanswered,
-// or has the code fault.Unavailable. lost reports that an earlier attempt of a repeatable call may have
-// been carried out.
+// OnLeader executes c locally if this server is the leader, and forwards it otherwise. It retries until a
+// leader has replied, ctx is done, or the sender's timeout expires (see WithPatience). The error is the one
+// returned by Serve, or ErrUnanswered, or an error with the code fault.Unavailable. lost reports that an
+// earlier attempt of a repeatable call may have been executed.
 func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error) {
 	awaited, cancel := whileAwaited(ctx)
 	defer cancel()
 	for {
 		changed := d.Group.Changed()
 		switch addr, self := d.LeaderAddress(); {
-		case d.Group.Removed(): // it will never know who leads; others do
+		case d.Group.Removed(): // this server will never learn the leader; the client should try another
 			return lost, fault.Errorf(fault.Unavailable, "this meta server no longer takes part in the group: see its log")
 		case self:
 			if err := d.Here(ctx, c.Serve); !errors.Is(err, api.ErrNotLeader) {
@@ -77,12 +80,13 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 	}
 }
 
-// formerLeaderGrace is how long a server that has been replaced as leader may still take to answer. One
-// that has handed over does so at once.
+// formerLeaderGrace is how long to keep waiting for a reply from a server that is no longer the leader. A
+// server that transferred leadership voluntarily replies immediately.
 const formerLeaderGrace = 500 * time.Millisecond
 
-// forward sends c to the leader at addr. It gives up soon after another server has become leader. A frozen
-// server keeps its connections open, and the pool takes as long to notice that as clients wait in all.
+// forward sends c to the leader at addr. It cancels the call shortly after another server becomes the leader.
+// A frozen server keeps its connections open, and the connection pool would not detect that before the
+// client's entire timeout had passed.
 func (d *Dispatcher) forward(ctx context.Context, addr string, changed <-chan struct{}, c Call) error {
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -99,7 +103,8 @@ func (d *Dispatcher) forward(ctx context.Context, addr string, changed <-chan st
 	return d.Caller.Call(ctx, addr, c.Name+Forwarded, envelope, c.NewReply())
 }
 
-// awaitOtherLeader reports whether a server other than that at addr became leader before ctx ended.
+// awaitOtherLeader waits until a server other than addr becomes the leader. It returns false if ctx is done
+// first.
 func (d *Dispatcher) awaitOtherLeader(ctx context.Context, addr string, changed <-chan struct{}) bool {
 	for {
 		select {
@@ -123,11 +128,11 @@ func (d *Dispatcher) Here(ctx context.Context, serve func(context.Context, *cata
 	return serve(ctx, state)
 }
 
-// ServeForwarded answers a request that OnLeader of another meta server has sent. reply turns the
-// error of serve into the answer. The frame error Busy means that the request was not executed, and
-// makes the sender look for the leader again.
+// ServeForwarded serves a request that another meta server's OnLeader has forwarded. reply converts the error
+// from serve into the reply. The frame error Busy means that the request was not executed, and makes the
+// sender look up the leader again.
 func (d *Dispatcher) ServeForwarded(req *rpc.Request, timeout time.Duration, serve func(context.Context, *catalog.State) error, reply func(error) frame.Message) {
-	e := EnvelopeOf(req) // only servers may call this RPC, so it can be believed
+	e := EnvelopeOf(req) // trusted, because only servers may call this RPC
 	origin := Origin{d.callerIn(e), e.Actor}
 	if !d.Go(func(ctx context.Context) {
 		defer req.Rescue()

@@ -9,12 +9,13 @@ import (
 
 type patienceKey struct{}
 
-// WithPatience notes how long the sender of a request waits for the answer. OnLeader makes no further
-// attempt after that. The sender may by then have had the request carried out elsewhere, and have gone on
-// to one that this attempt would undo.
+// WithPatience records in ctx how long the sender of a request waits for the reply. OnLeader starts no
+// further attempt after that time, because the sender may already have retried on another server and sent a
+// later request, which a delayed attempt would undo.
 //
-// It sets no deadline, so a request that the leader has begun is not cut short between two of its steps.
-// Only Arion's own client is believed: Pegasus's for Go sends its timeout modulo 4.3 seconds.
+// It does not set a deadline, so a request that the leader has started is not interrupted between two of its
+// steps. Only the timeouts of Arion's own client are trusted: Pegasus's Go client sends its timeout modulo
+// 4.3 seconds.
 func WithPatience(ctx context.Context, h *frame.Header) context.Context {
 	if !h.Reroutes || h.TimeoutMS <= 0 {
 		return ctx
@@ -22,7 +23,7 @@ func WithPatience(ctx context.Context, h *frame.Header) context.Context {
 	return context.WithValue(ctx, patienceKey{}, time.Now().Add(time.Duration(h.TimeoutMS)*time.Millisecond))
 }
 
-// whileAwaited returns a context that also ends when the sender stops waiting.
+// whileAwaited returns a context that is also cancelled when the sender's timeout expires.
 func whileAwaited(ctx context.Context) (context.Context, context.CancelFunc) {
 	if until, known := ctx.Value(patienceKey{}).(time.Time); known {
 		return context.WithDeadline(ctx, until)
