@@ -7,11 +7,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// finalizedText begins the event of a catalog.RaiseRelease. A new cluster gets its level without an event.
+// finalizedText is the start of the text of a catalog.RaiseRelease event. A new cluster gets its release
+// level without an event.
 const finalizedText = "upgrade finalized at release level"
 
-// FinalizedMS returns when an upgrade was last finalized, or 0 if none was. If the timeline may have dropped that
-// event, it returns the latest time that the event can have had.
+// FinalizedMS returns the time at which an upgrade was last finalized, in Unix milliseconds, or 0 if none
+// was. If that event may have been evicted from the timeline, it returns an upper bound for the time.
 func FinalizedMS(timeline []catalog.Event) int64 {
 	seen := 0
 	for _, e := range slices.Backward(timeline) {

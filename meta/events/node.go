@@ -7,12 +7,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// maxOfNode bounds the events that are taken from one request.
+// maxOfNode is the maximum number of events accepted from one request.
 const maxOfNode = 16
 
-// OfNode returns a command that adds to the timeline what the replica server at addr reports of its
-// disks, or nil if the timeline has all of that already. The events travel with a command that changes
-// nothing, and that every release can apply.
+// OfNode returns a command that adds the disk events reported by the replica server at addr to the timeline,
+// or nil if the timeline already contains them all. The events are attached to a no-op command that every
+// release can apply.
 func OfNode(s *catalog.State, addr string, reported []*arion.NodeEvent) catalog.Command {
 	var news []catalog.Event
 	for _, r := range reported[:min(len(reported), maxOfNode)] {
