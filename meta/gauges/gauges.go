@@ -17,19 +17,27 @@ import (
 type collector struct{ s *dispatch.Dispatcher }
 
 var (
-	leaderDesc    = desc("leader", "1 on the meta server that leads.")
+	leaderDesc    = desc("leader", "1 if this meta server is the leader, otherwise 0.")
 	indexDesc     = desc("catalog_index", "Raft index of the last applied catalog command.")
 	tablesDesc    = desc("tables", "Tables by status.", "status")
-	nodesDesc     = desc("nodes", "Registered replica servers by liveness, as the leader sees them.", "alive")
-	shardsDesc    = desc("shards", "Shards of available tables by health, as the leader sees them.", "health")
-	differingDesc = desc("shards_differing", "Shards whose replicas do not hold the same records, as the leader sees them.")
-	unservedDesc  = desc("splits_stuck", "Shards that have given up slots in a split which no other shard serves, as the leader sees them.")
-	stalledDesc   = desc("shard_commit_stall_seconds", "For how long a shard that has a leader has committed no write, as the leader sees it; absent below five seconds.", "table", "shard")
-	laggingDesc   = desc("replica_lag_entries", "Log entries that a replica lacks, for those that have not caught up. The state is catching_up, or stuck if it cannot.", "table", "shard", "node", "state")
-	backupsDesc   = desc("backup_plans", "Plans of backups by state: failed, if the last one has; overdue, if there is no good one as new as planned; else good.", "state")
-	majorityDesc  = desc("zone_majority_shards", "Shards with three or more replicas that would have no majority without a zone, as the leader sees them; 0 in a cluster with one zone.", "zone")
-	cutDesc       = desc("zone_link_cut", "1 while two zones do not reach each other, although a third reaches both, as the leader sees it.", "zone", "other")
-	runningDesc   = desc("requests_running", "Requests being worked on.")
+	nodesDesc     = desc("nodes", "Registered replica servers by liveness, as seen by the meta leader.", "alive")
+	shardsDesc    = desc("shards", "Shards of available tables by health, as seen by the meta leader.", "health")
+	differingDesc = desc("shards_differing",
+		"Shards whose replicas do not hold the same records, as seen by the meta leader.")
+	unservedDesc = desc("splits_stuck",
+		"Splitting shards that have released slots which no other shard serves yet, as seen by the meta leader.")
+	stalledDesc = desc("shard_commit_stall_seconds", "Time for which a shard that has a leader has been unable to "+
+		"commit a write, as seen by the meta leader. Absent below five seconds.", "table", "shard")
+	laggingDesc = desc("replica_lag_entries", "Number of log entries by which a lagging replica is behind. The "+
+		"state is catching_up, or stuck if the replica cannot catch up.", "table", "shard", "node", "state")
+	backupsDesc = desc("backup_plans", "Backup plans by state: failed if the last backup failed, overdue if the "+
+		"last successful backup is older than planned, and otherwise good.", "state")
+	majorityDesc = desc("zone_majority_shards", "Shards with three or more replicas that would lose their quorum if "+
+		"this zone failed, as seen by the meta leader. 0 in a cluster with one zone.", "zone")
+	cutDesc = desc("zone_link_cut",
+		"1 while two zones cannot reach each other although a third zone reaches both, as seen by the meta leader.", "zone",
+		"other")
+	runningDesc = desc("requests_running", "Requests in progress.")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
