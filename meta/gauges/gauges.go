@@ -1,5 +1,5 @@
-// Package gauges has the metrics of the meta role that are computed at each scrape, from the local
-// catalog and tracker. They take no read barrier, so they remain available without a quorum.
+// Package gauges provides the meta server's metrics that are computed at each scrape from the local catalog
+// and tracker. They use no read barrier, so they remain available without a quorum.
 package gauges
 
 import (
@@ -44,25 +44,27 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("arion_meta_"+name, help, labels, nil)
 }
 
-// New returns the gauges of the meta server of d.
+// New returns a collector for the gauges of the meta server that d belongs to.
 func New(d *dispatch.Dispatcher) prometheus.Collector { return collector{d} }
 
-// statusLabels are the values of the label of tablesDesc.
+// statusLabels maps a table's status to the value of the status label of tablesDesc.
 var statusLabels = map[catalog.Status]string{
 	catalog.StatusAvailable: "AVAILABLE", catalog.StatusCreating: "CREATING", catalog.StatusDropped: "DROPPED", catalog.StatusRecalling: "RECALLING",
 }
 
-// lagStates are the values of the label state of laggingDesc, by whether the replica has an obstacle.
+// lagStates gives the value of the state label of laggingDesc. The key is whether something prevents the
+// replica from catching up.
 var lagStates = map[bool]string{false: "catching_up", true: "stuck"}
 
-// Describe names the gauges.
+// Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, unservedDesc, stalledDesc, laggingDesc, backupsDesc, majorityDesc, cutDesc, runningDesc} {
 		ch <- d
 	}
 }
 
-// Collect counts. Node and shard gauges appear on the leader only: nodes report to nobody else.
+// Collect implements prometheus.Collector. Node and shard gauges are exported only by the leader, because
+// nodes report only to the leader.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	state := c.s.Group.State()
 	gauge := func(d *prometheus.Desc, v int, labels ...string) {
@@ -124,7 +126,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// stuckSplits counts the shards of available tables that reconcile.Unserved describes.
+// stuckSplits counts the splitting shards of available tables that have slots which no shard serves; see
+// reconcile.Unserved.
 func (c collector) stuckSplits(state *catalog.State) (n int) {
 	for _, t := range state.Tables() {
 		for i := range t.Shards {
