@@ -27,7 +27,9 @@ func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.
 	case name == "":
 		n.Cert = old.Cert
 	case old.Cert != "" && old.Cert != name:
-		return code.Errorf(code.InconsistentState, "the node has shown the certificate of %q, and now that of %q: give it the right one", old.Cert, name)
+		return code.Errorf(code.InconsistentState,
+			"the node is registered with the certificate of %q, but now presents that of %q: install its original certificate",
+			old.Cert, name)
 	}
 	return nil
 }
@@ -36,7 +38,8 @@ func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.
 // that of a node at another address; what is left needs a look at the network.
 func (s *Server) soleHolder(ctx context.Context, state *catalog.State, n *catalog.Node) error {
 	taken := func(addr string) error {
-		return code.Errorf(code.InconsistentState, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`", n.Cert, addr)
+		return code.Errorf(code.InconsistentState,
+			"the certificate of %q belongs to the server at %s: issue this server its own with `arion cert node`", n.Cert, addr)
 	}
 	for _, o := range state.Nodes() {
 		if o.Cert == n.Cert && o.RPCAddress == n.RPCAddress && s.runs(ctx, o) {

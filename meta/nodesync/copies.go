@@ -67,7 +67,7 @@ func (s *Server) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.Sy
 	s.copies.pause(q.Node.NodeID, len(text), s.Now())
 	if len(text) > maxCopy {
 		s.throttle.Log(s.Log.WithFields(logrus.Fields{"bytes": len(text), "limit": maxCopy}), logrus.WarnLevel, "copy",
-			"the catalog is too large for copies on replica servers")
+			"the catalog is too large to be copied to replica servers")
 		return
 	}
 	r.Catalog, r.CatalogIndex = text, int64(state.Index)

@@ -37,17 +37,23 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 	ours := fmt.Sprintf("cluster %q (id %016x)", name, state.Settings.ClusterID)
 	switch {
 	case q.ClusterName != name:
-		return &nodeRefusal{text: fmt.Sprintf("this is %s, the node belongs to cluster %q (id %016x) by its node.cluster", ours, q.ClusterName, obeyed.ClusterID)}
+		return &nodeRefusal{text: fmt.Sprintf(
+			"this is %s, but according to its node.cluster the node belongs to cluster %q (id %016x)", ours, q.ClusterName,
+			obeyed.ClusterID)}
 	case len(q.Replicas) == 0 && !partial(q) && (obeyed.ClusterID != state.Settings.ClusterID || len(state.TablesOn(q.Node.NodeID)) == 0):
 		return nil // it has nothing to lose, and an older copy gives it nothing to begin anew that goes on elsewhere
 	case obeyed.ClusterID == state.Settings.ClusterID:
 		return judgePosition(state, q.Node.NodeID, catalog.Position{Era: obeyed.Era, Version: uint64(obeyed.Version)})
 	case obeyed.ClusterID != 0:
-		return &nodeRefusal{fmt.Sprintf("this is %s without the tables that the node holds, which are of another one with that name (id %016x)", ours, obeyed.ClusterID), len(state.Tables()) == 0}
+		return &nodeRefusal{fmt.Sprintf(
+			"this is %s, but the node holds tables of a different cluster with the same name (id %016x)", ours,
+			obeyed.ClusterID), len(state.Tables()) == 0}
 	}
 	for _, r := range q.Replicas {
 		if !known(state, r) {
-			return &nodeRefusal{fmt.Sprintf("the catalog of %s does not know table %d (%016x), of which the node holds data", ours, r.TableID, r.TableNumber), true}
+			return &nodeRefusal{fmt.Sprintf(
+				"the catalog of %s does not contain table %d (%016x), for which the node holds data", ours, r.TableID,
+				r.TableNumber), true}
 		}
 	}
 	return nil
@@ -60,11 +66,15 @@ func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRe
 	case catalog.Followed:
 		return nil
 	case catalog.TooOld:
-		return &nodeRefusal{text: "the node was away for so long that the catalog cannot tell any more whether it is the one that the node knows"}
+		return &nodeRefusal{text: "the node was offline for so long that it is no longer possible to verify that this " +
+			"is the catalog that it last followed"}
 	case catalog.Ahead:
-		return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: the node has seen version %d of an era in which it got to %d", p.Version, state.EndOf(p.Era)), true}
+		return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: the node has seen version %d, but this catalog "+
+			"only reached version %d in the same era", p.Version, state.EndOf(p.Era)), true}
 	}
-	return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: it does not know the era %016x, in which the node has seen version %d", p.Era, p.Version), true}
+	return &nodeRefusal{fmt.Sprintf(
+		"this catalog is an older copy: its history does not contain the era %016x, in which the node has seen version %d",
+		p.Era, p.Version), true}
 }
 
 // known reports whether the replica's table is in the catalog or was purged from it. It compares
@@ -84,7 +94,7 @@ func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefus
 	q.Replicas = reconcile.Ours(state, held)
 	s.Tracker.Refused(q, track.Refusal{Node: q.Node, Replicas: len(held), Why: d.text, Blocks: d.blocks})
 	s.throttle.Log(s.Log.WithFields(logrus.Fields{"node": q.Node.RPCAddress, "node_id": fmt.Sprintf("%016x", q.Node.NodeID), "replicas": len(held)}),
-		logrus.ErrorLevel, "refused "+q.Node.RPCAddress, "replica server is refused and keeps what it has: "+d.text)
+		logrus.ErrorLevel, "refused "+q.Node.RPCAddress, "refusing a replica server, which keeps its data: "+d.text)
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
@@ -117,7 +127,8 @@ func (s *Server) gone(state *catalog.State, node int64, reports []*arion.Replica
 
 func (s *Server) tellUnmounted(e *arion.NodeEndpoint, old *catalog.Node) string {
 	text := s.Unmounted(e.RPCAddress, old)
-	s.throttle.Log(s.Log.WithField("node", e.RPCAddress), logrus.WarnLevel, "unmounted "+e.RPCAddress, "replica server is given nothing yet: "+text)
+	s.throttle.Log(s.Log.WithField("node", e.RPCAddress), logrus.WarnLevel, "unmounted "+e.RPCAddress,
+		"not assigning replicas to a replica server yet: "+text)
 	return text
 }
 
@@ -135,7 +146,8 @@ func (s *Server) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 			s.Log.WithError(err).WithField("node", e.RPCAddress).Warn("a server that was missing when the catalog was rebuilt cannot be added yet")
 			return
 		}
-		s.Log.WithField("node", e.RPCAddress).Info("server that was missing when the catalog was rebuilt is taken in: " + strings.Join(report, "\n"))
+		s.Log.WithField("node", e.RPCAddress).Info("added a server that was missing when the catalog was rebuilt: " +
+			strings.Join(report, "\n"))
 	}) {
 		s.merging.Store(false)
 	}

@@ -57,10 +57,11 @@ func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.
 	log := s.Log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", n.ID), "address": n.RPCAddress, "life": fmt.Sprintf("%016x", n.Position.Life)})
 	log.Info("node registered")
 	if c.Outdated {
-		log.Error("node runs on an older copy of its directory: its replicas stay closed, and are made anew from the others where those are a majority")
+		log.Error("node is running on an older copy of its directory: its replicas stay closed, and are rebuilt from " +
+			"the other replicas wherever those form a majority")
 	}
 	if state = s.Group.State(); state.Node(n.ID) == nil {
-		return nil, code.Errorf(code.TryAgain, "the node was forgotten while it registered")
+		return nil, code.Errorf(code.TryAgain, "the node was removed from the catalog while it was registering")
 	}
 	return state, nil
 }
@@ -106,13 +107,15 @@ func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncR
 		return uint64(max(q.Log, r.Log)), nil
 	case !there && old.Position.Life == q.Node.Life:
 		// Only the node can tell a request that was late from a machine that was put back with its memory.
-		return 0, code.Errorf(code.Timeout, "%s does not answer", old.RPCAddress)
+		return 0, code.Errorf(code.Timeout, "%s does not respond", old.RPCAddress)
 	case !there:
 		return uint64(q.Log), nil
 	}
-	hint := fmt.Sprintf("node %016x runs at %s already, this process at %s has a copy of its directory: stop one of them, and start it again with an empty directory if it is to be a node of its own",
+	hint := fmt.Sprintf("node %016x is already running at %s, and this process at %s has a copy of its directory: "+
+		"stop one of them, and restart it with an empty directory if it should be a separate node",
 		old.ID, old.RPCAddress, q.Node.RPCAddress)
 	s.throttle.Log(s.Log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", old.ID), "address": q.Node.RPCAddress, "runs_at": old.RPCAddress}),
-		logrus.ErrorLevel, "second life "+q.Node.RPCAddress, "two processes run with the directory of one node: the second is refused")
+		logrus.ErrorLevel, "second life "+q.Node.RPCAddress,
+		"two processes are running with copies of the same node directory; refusing the second")
 	return 0, secondLife{code.Errorf(code.InconsistentState, "%s", hint)}
 }

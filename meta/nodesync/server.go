@@ -73,7 +73,7 @@ func (s *Server) catalogReport() *arion.ReplicaReport {
 	members := s.Group.Members()
 	slices.Sort(members)
 	if len(members) == 0 {
-		r.State, r.Error = arion.ReplicaState_CLOSING, "this meta server takes no part in the group"
+		r.State, r.Error = arion.ReplicaState_CLOSING, "this meta server does not take part in the group"
 	}
 	for _, id := range members {
 		r.Members = append(r.Members, &arion.ReplicaMember{ReplicaID: int64(id), NodeID: state.Meta(id).NodeID, Voting: true})

@@ -16,7 +16,7 @@ import (
 func (s *Server) catchingUp(state *catalog.State, nodeID int64) string {
 	tables := state.TablesOn(nodeID)
 	if len(tables) > 0 && !s.Tracker.Informed(state.Nodes()) {
-		return "the meta leader does not know yet how far the other servers are"
+		return "the meta leader has not received the other servers' progress yet"
 	}
 	behind, example := 0, ""
 	for _, id := range tables {
