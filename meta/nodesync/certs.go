@@ -12,12 +12,12 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 )
 
-// Node ids are not secret, so a valid server certificate alone would let one server speak for
-// another. The catalog therefore binds each node to the name in the first certificate that it
-// presents. See docs/design/0016.
+// Node ids are not secret, so any server with a valid certificate could otherwise impersonate another node.
+// The catalog therefore binds each node to the name in the first certificate that it presents. See
+// docs/design/0016.
 
-// bindCert sets n.Cert from the name in the caller's certificate, or refuses the node. While a
-// cluster is being switched to TLS the name may be empty, which keeps an existing binding.
+// bindCert sets n.Cert to the name in the caller's certificate, or rejects the node. While a cluster is being
+// switched to TLS, the name may be empty, in which case an existing binding is kept.
 func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.Node, name string) error {
 	n.Cert = name
 	switch old := state.Node(n.ID); {
@@ -34,8 +34,9 @@ func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.
 	return nil
 }
 
-// soleHolder refuses a new node that shows the certificate of a running server. The catalog refuses
-// that of a node at another address; what is left needs a look at the network.
+// soleHolder rejects a new node that presents the certificate of a running server. The catalog itself rejects
+// the certificate of a node at another address; this function covers the remaining cases, which require
+// network calls.
 func (s *Server) soleHolder(ctx context.Context, state *catalog.State, n *catalog.Node) error {
 	taken := func(addr string) error {
 		return code.Errorf(code.InconsistentState,
@@ -55,15 +56,15 @@ func (s *Server) soleHolder(ctx context.Context, state *catalog.State, n *catalo
 	return nil
 }
 
-// runs reports whether n answers at its address within whoTimeout.
+// runs reports whether n responds at its address within whoTimeout.
 func (s *Server) runs(ctx context.Context, n *catalog.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()
 	return peer.StatusOf(ctx, s.Caller, n.RPCAddress, n.ID, true) != nil
 }
 
-// certAt is the name in the certificate of a server; empty if it does not answer. The wait is short,
-// since a node must be able to join while meta servers are down.
+// certAt returns the name in the certificate of the server at addr, or "" if it does not respond. The timeout
+// is short, since a node must be able to join while some meta servers are down.
 func (s *Server) certAt(ctx context.Context, addr string) string {
 	if s.o.TLS == nil {
 		return ""
@@ -85,6 +86,6 @@ func (s *Server) certAt(ctx context.Context, addr string) string {
 }
 
 func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // empty for what is no address
+	host, _, _ := net.SplitHostPort(addr) // empty if addr is malformed
 	return host
 }

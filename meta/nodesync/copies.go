@@ -11,24 +11,27 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Some replica servers keep a copy of the whole catalog, for the day when all metas are lost with their disks. It comes with the
-// answer to their SYNC, when it has changed.
+// Some replica servers keep a copy of the whole catalog, in case all meta servers and their disks are lost.
+// Whenever the catalog has changed, a new copy is sent with the reply to their SYNC.
 const (
 	copyHolders = 5
-	// copyPause and copyRate bound what one server is sent: a copy in so long, and so many bytes a second on average.
+	// copyPause is the minimum interval between two copies sent to one server, and copyRate is the maximum
+	// average rate in bytes per second.
 	copyPause = 2 * time.Second
 	copyRate  = 1 << 20
-	// maxCopy leaves half of the largest frame to the rest of an answer. A catalog of 100,000 shards has some 10 MB.
+	// maxCopy is the size limit of a catalog copy. It leaves half of the maximum frame size for the rest of the
+	// reply. A catalog of 100,000 shards takes about 10 MB.
 	maxCopy = 32 << 20
 )
 
-// copies decides who is sent the catalog, and when. Every SYNC asks, so saying no must cost next to nothing.
+// copies tracks which nodes receive a copy of the catalog, and when. It is consulted on every SYNC, so the
+// case in which no copy is due must be very cheap.
 type copies struct {
 	mu      sync.Mutex
 	holders []int64
-	chosen  time.Time           // when the holders were chosen,
-	among   int                 // and among how many nodes
-	after   map[int64]time.Time // by node: when the next one may go
+	chosen  time.Time           // when the holders were chosen
+	among   int                 // number of nodes at that time
+	after   map[int64]time.Time // per node, the earliest time for its next copy
 }
 
 // copyDue reports whether node is one of the holders and may be sent a copy now. The holders are
@@ -37,7 +40,7 @@ func (s *Server) copyDue(state *catalog.State, node int64) bool {
 	c, now := &s.copies, s.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Choosing looks at every node.
+	// Choosing the holders scans all nodes, so the result is cached.
 	if nodes := len(state.Nodes()); len(c.holders) < copyHolders || c.among != nodes || now.Sub(c.chosen).Abs() >= copyPause {
 		c.holders, c.chosen, c.among = s.copyHolders(state), now, nodes
 	}
@@ -55,10 +58,10 @@ func (c *copies) pause(node int64, n int, now time.Time) {
 	c.after[node] = now.Add(max(copyPause, time.Duration(n)*time.Second/copyRate))
 }
 
-// copyFor adds a snapshot of the catalog to the SYNC reply r if the node is a holder and its copy
-// lacks an edit. The snapshot is encoded for each reply, which is why the pause also follows one
-// that turns out to be too large to send. Call it only for a node that judge has accepted: a
-// refused one may hold the last copy of a newer catalog.
+// copyFor adds a snapshot of the catalog to the SYNC reply r if the node is a holder and its copy is out of
+// date. The snapshot is encoded for each reply, so the pause applies even if it turns out to be too large to
+// send. Call copyFor only for a node that judge has accepted: a refused node may hold the last copy of a
+// newer catalog.
 func (s *Server) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.SyncResponse) {
 	if q.CatalogCopy >= int64(state.Edited) || !s.copyDue(state, q.Node.NodeID) {
 		return

@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/meta/events"
 )
 
-// recordEvents enters what a node tells of itself into the timeline. The node repeats it until a SYNC
-// is answered, so an error must fail the SYNC.
+// recordEvents adds the events that a node reports about itself to the timeline. The node resends them only
+// until a SYNC succeeds, so an error here must fail the SYNC.
 func (s *Server) recordEvents(ctx context.Context, state *catalog.State, q *arion.SyncRequest) error {
 	c := events.OfNode(state, q.Node.RPCAddress, q.Events)
 	if c == nil {

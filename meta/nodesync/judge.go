@@ -15,23 +15,23 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// Before a replica server is given assignments, the leader checks that this catalog descends from
-// the one that gave the server its data. It does not if the meta servers were wiped, restored from
-// an old copy, or belong to another cluster. The server is then refused and keeps everything it
-// has. See catalog/history.go and docs/design/0011.
+// Before it gives a replica server any assignments, the leader checks that this catalog descends from the
+// catalog under which the server received its data. That is not the case if the meta servers were wiped, were
+// restored from an old copy, or belong to another cluster. The server is then refused and keeps all its data.
+// See catalog/history.go and docs/design/0011.
 
-// nodeRefusal is why a node is refused.
+// nodeRefusal holds the reason why a node is refused.
 type nodeRefusal struct {
 	text string
-	// blocks is set if the node seems to hold tables that this catalog has lost. No table may be
-	// created meanwhile: an application that creates its table when it is missing would take the
-	// name and continue with an empty one.
+	// blocks is set if the node appears to hold tables that this catalog has lost. No table may be created
+	// while that is the case: an application that creates its table when it is missing would reuse the name and
+	// continue with an empty table.
 	blocks bool
 }
 
-// judge returns why a node must be refused, or nil if it may take assignments from this catalog. A
-// node that names this cluster's id is judged by the last catalog version that it acted on. One
-// that names no cluster id is accepted only if the catalog knows all its tables.
+// judge returns the reason why a node must be refused, or nil if it may take assignments from this catalog. A
+// node that reports this cluster's id is checked against the last catalog version that it applied. A node
+// that reports no cluster id is accepted only if the catalog knows all its tables.
 func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal {
 	name, obeyed := cmp.Or(state.Settings.ClusterName, s.o.Cluster), cmp.Or(q.Obeyed, &arion.CatalogPosition{})
 	ours := fmt.Sprintf("cluster %q (id %016x)", name, state.Settings.ClusterID)
@@ -41,7 +41,7 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 			"this is %s, but according to its node.cluster the node belongs to cluster %q (id %016x)", ours, q.ClusterName,
 			obeyed.ClusterID)}
 	case len(q.Replicas) == 0 && !partial(q) && (obeyed.ClusterID != state.Settings.ClusterID || len(state.TablesOn(q.Node.NodeID)) == 0):
-		return nil // it has nothing to lose, and an older copy gives it nothing to begin anew that goes on elsewhere
+		return nil // the node has no data to lose, and a stale catalog cannot make it re-create a live shard
 	case obeyed.ClusterID == state.Settings.ClusterID:
 		return judgePosition(state, q.Node.NodeID, catalog.Position{Era: obeyed.Era, Version: uint64(obeyed.Version)})
 	case obeyed.ClusterID != 0:
@@ -59,8 +59,9 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 	return nil
 }
 
-// judgePosition explains a node's catalog.Standing. A node that is merely too old to judge does not
-// block the creation of tables, since it is no evidence of a lost catalog.
+// judgePosition converts a node's catalog.Standing into a refusal, or nil if the node is accepted. A node
+// whose position is merely too old to verify does not block the creation of tables, since that is no evidence
+// of a lost catalog.
 func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRefusal {
 	switch state.JudgeNode(node, p) {
 	case catalog.Followed:
@@ -98,19 +99,19 @@ func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefus
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
-// endStaleEra begins a new era if a node has seen a higher version of the current era than this
-// leader has, as happens when a machine is resumed from a memory snapshot. Without it the catalog
-// would reach that version again with other contents, and the node would be accepted.
+// endStaleEra starts a new era if a node has seen a higher version of the current era than this leader has,
+// as happens when a machine is resumed from a memory snapshot. Otherwise the catalog would eventually reach
+// that version again with different contents, and the node would be accepted.
 func (s *Server) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
 	p, now := q.GetObeyed(), state.Position()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {
-		_, _ = s.Group.Propose(ctx, catalog.NewEra()) // the node comes again
+		_, _ = s.Group.Propose(ctx, catalog.NewEra()) // retried on the node's next SYNC
 	}
 }
 
-// gone lists the reported replicas that the catalog records as removed or purged. A replica that is
-// merely unknown is not listed, so that an incomplete catalog cannot cause data to be deleted.
-// Neither is a closed one whose replacement has yet to catch up.
+// gone lists the reported replicas that the catalog records as removed or purged. A replica that is merely
+// unknown is not listed, so that an incomplete catalog cannot cause data to be deleted. A closed replica
+// whose replacement has not caught up yet is not listed either.
 func (s *Server) gone(state *catalog.State, node int64, reports []*arion.ReplicaReport) []*arion.ReplicaRef {
 	var out []*arion.ReplicaRef
 	for _, r := range reports {
@@ -133,8 +134,8 @@ func (s *Server) tellUnmounted(e *arion.NodeEndpoint, old *catalog.Node) string 
 }
 
 // takeIn starts a background merge for a server that was missing when the catalog was rebuilt. No
-// confirmation is needed, since the operator ordered the rebuild. Only one such merge runs at a
-// time; a server that is skipped triggers it again with its next SYNC.
+// confirmation is needed, since the operator requested the rebuild. Only one such merge runs at a time; a
+// server that is skipped triggers it again with its next SYNC.
 func (s *Server) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 	if n := state.Node(e.NodeID); n == nil || !n.Missing || !s.merging.CompareAndSwap(false, true) {
 		return

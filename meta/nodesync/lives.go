@@ -15,19 +15,21 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 )
 
-// whoTimeout bounds the question who has the address of a node. Whoever it concerns syncs again.
+// whoTimeout is the timeout for checking which process is listening at a node's address. After a timeout, the
+// node retries with its next SYNC.
 const whoTimeout = time.Second
 
-// secondLife is the error for a process that uses the node id of another running process, because
-// it was started on a copy of that one's directory.
+// secondLife is the error for a process that uses the node id of another running process, because it was
+// started on a copy of that process's directory.
 type secondLife struct{ error }
 
 func (e secondLife) Unwrap() error { return e.error }
 
-// registered makes sure that the catalog has this life of the node. A directory that has not been where the node was heard of
-// last is an older copy: the node may stay, with its replicas outdated.
+// registered ensures that the catalog records the node's current life, that is, this run of the server. If
+// the node's directory never reached the log position that the node last reported, it is an older copy. The
+// node may then stay, but its replicas are marked as outdated.
 //
-// It returns the state to continue with. In the usual case, a known life whose log has not gone
+// registered returns the state to continue with. In the usual case, a known life whose log has not gone
 // backwards, it makes no call and no proposal.
 func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
 	n, old := s.registration(q), state.Node(q.Node.NodeID)
@@ -47,7 +49,7 @@ func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.
 		}
 		c.Former, c.Outdated = old.Position.Life, !livesOf(q).Knows(heard, end)
 		if known && !c.Outdated {
-			return state, nil // the request was on its way for long
+			return state, nil // the request was merely delayed
 		}
 	}
 	r, err := s.Group.Propose(ctx, c)
@@ -66,8 +68,8 @@ func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.
 	return state, nil
 }
 
-// registration returns what a SYNC says about its sender, as a catalog entry. The certificate is
-// added by bindCert, and the state by the catalog.
+// registration builds the catalog entry for the sender of a SYNC. The certificate is added by bindCert, and
+// the state by the catalog.
 func (s *Server) registration(q *arion.SyncRequest) catalog.Node {
 	e := q.Node
 	return catalog.Node{
@@ -93,10 +95,10 @@ func (s *Server) heard(n *catalog.Node) identity.Position {
 	return n.Position
 }
 
-// soleLife checks for a second process with the same node id by calling the node's registered
-// address. If another life answers there, that one stays and the sender of q gets a secondLife
-// error. Otherwise soleLife returns the sender's log position, taken from the fresh answer where
-// possible, so that a delayed SYNC is not mistaken for a rollback.
+// soleLife checks for a second process with the same node id by calling the node's registered address. If a
+// different process responds there, that process stays and the sender of q gets a secondLife error. Otherwise
+// soleLife returns the sender's log position, taken from the fresh reply where possible, so that a delayed
+// SYNC is not mistaken for a rollback.
 func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()
@@ -106,7 +108,8 @@ func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncR
 	case there && r.Node.Life == q.Node.Life:
 		return uint64(max(q.Log, r.Log)), nil
 	case !there && old.Position.Life == q.Node.Life:
-		// Only the node can tell a request that was late from a machine that was put back with its memory.
+		// Only a reply from the node can distinguish a delayed request from a machine that was restored from a
+		// memory snapshot.
 		return 0, code.Errorf(code.Timeout, "%s does not respond", old.RPCAddress)
 	case !there:
 		return uint64(q.Log), nil

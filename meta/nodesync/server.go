@@ -1,6 +1,6 @@
-// Package nodesync answers the calls that other servers make to a meta server. The main one is SYNC,
-// by which each replica server reports its replicas and learns what it should hold (sync.go). Before
-// it is answered, the node and the catalog have to pass the checks of judge.go, lives.go and certs.go.
+// Package nodesync serves the calls that other servers make to a meta server. The main one is SYNC, with
+// which each replica server reports its replicas and receives its assignments (sync.go). A SYNC succeeds only
+// if the node and the catalog pass the checks in judge.go, lives.go and certs.go.
 package nodesync
 
 import (
@@ -21,36 +21,37 @@ import (
 	"github.com/arionkv/arion/meta/dispatch"
 )
 
-// Options of New.
+// Options configures New.
 type Options struct {
 	Self    *arion.NodeEndpoint
-	Cluster string      // name, until the catalog has it
-	TLS     *tls.Config // of connections to other servers; nil: plain
+	Cluster string      // the cluster name to use until the catalog has one
+	TLS     *tls.Config // for connections to other servers; nil disables TLS
 	Env     env.Env     // supplies the network; the zero value is the real one
 
-	// AwaitsCheck reports whether a kept copy must stay until its shard has been read. It may be nil.
+	// AwaitsCheck reports whether a removed replica must be kept until its recovered shard has been read and
+	// verified. It may be nil.
 	AwaitsCheck func(*catalog.State, *arion.ReplicaReport) bool
 }
 
-// Server is safe for concurrent use. It keeps nothing durable.
+// Server handles calls from other servers. It is safe for concurrent use and has no durable state.
 type Server struct {
 	*dispatch.Dispatcher
 	o        Options
 	throttle *obs.Throttle
 	copies   copies
-	merging  atomic.Bool // a server that came late is being taken in
+	merging  atomic.Bool // set while takeIn is running a merge
 }
 
-// throttleInterval spaces repeats of one warning.
+// throttleInterval is the minimum interval between repeats of the same warning.
 const throttleInterval = 10 * time.Second
 
-// New returns a server; Register gives it its RPCs.
+// New returns a Server. Call Register to install its RPC handlers.
 func New(d *dispatch.Dispatcher, o Options) *Server {
 	return &Server{Dispatcher: d, o: o, throttle: obs.NewThrottle(throttleInterval)}
 }
 
-// Register enters the RPCs. Status and the list of members are answered from local state, because
-// peers need them most when there is no leader.
+// Register installs the RPC handlers. Requests for the status and the member list are answered from local
+// state, because peers need them most when there is no leader.
 func (s *Server) Register(mux *rpc.Mux) {
 	mux.Handle(frame.RPCArionSync, s.acceptSync)
 	mux.Handle(frame.RPCArionStopped, s.acceptStopped)
@@ -100,9 +101,9 @@ func (s *Server) listMetas(req *rpc.Request) {
 	req.Reply(r)
 }
 
-// compareClock takes another meta server's clock reading and answers with the cluster's time. Only
-// recorded members are accepted, since every reading can move the median. The arrival time is taken
-// first, so that the caller can tell processing time from network delay.
+// compareClock receives another meta server's clock reading and replies with the cluster's time. Only
+// recorded members are accepted, since every reading can move the median. The arrival time is taken first, so
+// that the caller can separate processing time from network delay.
 func (s *Server) compareClock(req *rpc.Request) {
 	came, q := time.Now(), arion.NewClockRequest()
 	if !req.DecodeOrFail(q) {
@@ -117,8 +118,8 @@ func (s *Server) compareClock(req *rpc.Request) {
 	req.Reply(r)
 }
 
-// isMeta reports whether nodeID belongs to a member of the meta group. A member that gossip has not
-// seen yet is recorded with the id 0, which must match nobody.
+// isMeta reports whether nodeID belongs to a member of the meta group. A member that has not appeared in
+// gossip yet is recorded with the id 0, which must never match.
 func isMeta(state *catalog.State, nodeID int64) bool {
 	for _, m := range state.LiveMetas() {
 		if m.NodeID == nodeID && nodeID != 0 {

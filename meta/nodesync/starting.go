@@ -8,11 +8,13 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// catchingUp says why a node that has just started should not call itself ready, or returns "".
+// catchingUp returns the reason why a newly started node should not report itself as ready yet, or "" if it
+// is ready.
 //
-// It waits only for what will come without other servers being started: a shard without a leader does not
-// count, or no node of a cluster that starts from cold could be the first. Nor does a replica that is
-// being added or has failed, since the shard has not relied on the former and will replace the latter.
+// The node waits only for things that will happen without other servers being started. Shards without a
+// leader are ignored, since otherwise no node could become ready first during a cold start. Replicas that are
+// being added or have failed are ignored too: the shard does not rely on a new replica yet, and will replace
+// a failed one.
 func (s *Server) catchingUp(state *catalog.State, nodeID int64) string {
 	tables := state.TablesOn(nodeID)
 	if len(tables) > 0 && !s.Tracker.Informed(state.Nodes()) {

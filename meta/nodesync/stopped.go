@@ -17,12 +17,13 @@ func (s *Server) acceptStopped(req *rpc.Request) {
 	})
 }
 
-// stopped records where the log of a replica server ended at a clean stop, so that a copy of its directory from after
-// its last SYNC is recognised too. ERR_OK means that the catalog has the position. The report is no sign of life and
-// registers nothing, so it does no harm if it arrives after the node's next start.
+// stopped records the final log position of a replica server that shuts down cleanly, so that a copy of its
+// directory made after its last SYNC is also recognised as outdated. ERR_OK means that the position is stored
+// in the catalog. The report neither counts as a heartbeat nor registers the node, so it is harmless if it
+// arrives after the node's next start.
 //
-// The node tells every meta server once and does not wait for an election. Followers therefore keep the position in
-// their trackers too, from where the next leader records it.
+// The node sends the report to every meta server once and does not wait for an election. Followers therefore
+// also keep the position in their trackers, so that the next leader can record it.
 func (s *Server) stopped(ctx context.Context, q *arion.SyncRequest, cert string) *arion.SyncResponse {
 	if q.Node == nil || q.Log < 0 {
 		return syncRefusal(code.InvalidParameters)

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// syncTimeout bounds one SYNC; the node asks again every second.
+// syncTimeout is the timeout for serving one SYNC. The node sends a new one every second.
 const syncTimeout = 3 * time.Second
 
 func (s *Server) acceptSync(req *rpc.Request) {
@@ -41,14 +41,13 @@ func (s *Server) acceptReport(req *rpc.Request, serve func(context.Context, *ari
 	}
 }
 
-// Sync serves the request that each replica server sends about once a second: it takes the node's
-// reports and answers with what the node should hold. A follower answers with the leader's address.
-// The order of the steps matters:
-//   - The read barrier keeps a deposed leader from handing out old assignments.
-//   - judge checks that the catalog is not older than the node, before the node is registered in
-//     it.
-//   - registered checks that the node is not older than the catalog, before the tracker overwrites
-//     the last log position heard from it.
+// Sync serves the request that each replica server sends about once a second. It records the node's reports
+// and replies with the node's assignments. A follower replies with the leader's address. The order of the
+// steps matters:
+//   - The read barrier keeps a deposed leader from handing out stale assignments.
+//   - judge checks that the catalog is not older than the node, before the node is registered in it.
+//   - registered checks that the node is not older than the catalog, before the tracker overwrites the node's
+//     last reported log position.
 //
 // came is the arrival time of the request, for comparing clocks. cert is the name in the caller's
 // certificate, if any.
@@ -77,7 +76,8 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 	}
 	held := q.Replicas
 	q.Replicas = reconcile.Ours(state, held)
-	// A node with news may have been relieved of a replica that it has left out, and is to hear in the same answer that it is gone.
+	// If the node's assignments have changed, require a full report. A replica omitted from an incremental
+	// report may have been removed, and the same reply must list it as gone.
 	if partial(q) && !reconcile.Current(state, q) || !s.Tracker.Synced(q) {
 		return syncRefusal(code.IncompleteData)
 	}

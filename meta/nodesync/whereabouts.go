@@ -13,14 +13,14 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 )
 
-// inviteEvery is how often the leader tells silent replica servers where the meta servers are, and
-// how long it waits for them.
+// inviteEvery is the interval at which the leader sends the meta servers' addresses to replica servers that
+// are not reporting. It is also the timeout for those calls.
 const inviteEvery = 2 * time.Second
 
 // tellMetas serves RPC_ARION_METAS from the local catalog, so that it works without a leader.
 func (s *Server) tellMetas(req *rpc.Request) {
 	whereabouts.Serve(req, s.Guard, func([]int32) *arion.MetasResponse {
-		if s.Group.Removed() { // its catalog has stopped
+		if s.Group.Removed() { // its catalog is no longer updated
 			return &arion.MetasResponse{}
 		}
 		state := s.Group.State()
@@ -32,8 +32,9 @@ func (s *Server) tellMetas(req *rpc.Request) {
 	})
 }
 
-// InviteNodes tells replica servers that do not report where the meta servers are, whenever this one
-// leads and until ctx ends. After `meta rebuild` at a new address they have no other way to find out.
+// InviteNodes periodically sends the meta servers' addresses to replica servers that are not reporting, while
+// this server is the leader and until ctx is done. After `meta rebuild` at a new address, they have no other
+// way to find the meta servers.
 func (s *Server) InviteNodes(ctx context.Context) {
 	for wait.Sleep(ctx, inviteEvery); ctx.Err() == nil; wait.Sleep(ctx, inviteEvery) {
 		if !s.Group.IsLeader() {
@@ -42,6 +43,8 @@ func (s *Server) InviteNodes(ctx context.Context) {
 		state := s.Group.State()
 		q := &arion.PokeRequest{Metas: s.MetaServers(), ClusterID: new(state.Settings.ClusterID)}
 		silent := slices.DeleteFunc(s.Servers(state), func(n api.Server) bool { return n.Alive })
-		peer.Each(ctx, inviteEvery, silent, func(ctx context.Context, n api.Server) error { return peer.Poke(ctx, s.Caller, n.RPCAddress, q) }) // most are down
+		// ignore errors: most of these nodes are down
+		peer.Each(ctx, inviteEvery, silent,
+			func(ctx context.Context, n api.Server) error { return peer.Poke(ctx, s.Caller, n.RPCAddress, q) })
 	}
 }
