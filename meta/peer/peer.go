@@ -90,9 +90,9 @@ func Holdings(ctx context.Context, c Caller, addr string) (*arion.HoldingsRespon
 	case err != nil:
 		return nil, err
 	case h.Node == nil || h.Obeyed == nil:
-		return nil, errors.New("this is no replica server")
+		return nil, errors.New("the server is not a replica server")
 	case h.Err.Code() != code.OK:
-		return nil, fmt.Errorf("it cannot tell what it holds: %s", h.Err.Code())
+		return nil, fmt.Errorf("the server cannot list its replicas: %s", h.Err.Code())
 	}
 	return h, nil
 }
