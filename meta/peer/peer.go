@@ -1,5 +1,5 @@
-// Package peer has the calls that a meta server makes to other servers. It keeps their framing and
-// their status codes away from the packages that decide.
+// Package peer implements the calls that a meta server makes to other servers. It hides their framing and
+// status codes from the packages that make decisions.
 package peer
 
 import (
@@ -16,13 +16,13 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// Caller calls other servers.
+// Caller sends RPCs to other servers.
 type Caller interface {
 	Call(ctx context.Context, addr, name string, arg, result frame.Message) error
 }
 
-// Each calls ask for all servers in parallel, and returns the results in the same order. The
-// context of the calls ends after timeout.
+// Each calls ask for all servers in parallel, and returns the results in the same order. The context passed
+// to ask expires after timeout.
 func Each[S, R any](ctx context.Context, timeout time.Duration, servers []S, ask func(context.Context, S) R) []R {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -35,8 +35,8 @@ func Each[S, R any](ctx context.Context, timeout time.Duration, servers []S, ask
 	return results
 }
 
-// Status asks the server at addr who it is and, unless brief is set, about its replicas. It returns
-// nil if there is no answer.
+// Status queries the server at addr for its identity and, unless brief is set, its replicas. It returns nil
+// if the call fails.
 func Status(ctx context.Context, c Caller, addr string, brief bool) *arion.StatusResponse {
 	r := arion.NewStatusResponse()
 	if c.Call(ctx, addr, frame.RPCArionStatus, &arion.StatusRequest{Brief: brief}, r) != nil {
@@ -45,8 +45,8 @@ func Status(ctx context.Context, c Caller, addr string, brief bool) *arion.Statu
 	return r
 }
 
-// StatusOf is Status for the node with the given id. It also returns nil if another node has the
-// address, such as the same server with a new disk.
+// StatusOf is like Status, but also returns nil if the server at addr is not the node with the given id. That
+// happens, for example, if the server was restarted with a new disk.
 func StatusOf(ctx context.Context, c Caller, addr string, id int64, brief bool) *arion.StatusResponse {
 	if r := Status(ctx, c, addr, brief); r != nil && r.Node != nil && r.Node.NodeID == id {
 		return r
@@ -59,7 +59,7 @@ func Poke(ctx context.Context, c Caller, addr string, q *arion.PokeRequest) erro
 	return c.Call(ctx, addr, frame.RPCArionPoke, q, arion.NewPokeResponse())
 }
 
-// Refusal is the answer of a replica server that has not done what it was asked.
+// Refusal is the error returned when a replica server rejects a request without executing it.
 type Refusal struct {
 	Code code.Code
 	Hint string
@@ -67,8 +67,8 @@ type Refusal struct {
 
 func (e *Refusal) Error() string { return (&code.Error{Code: e.Code, Hint: e.Hint}).Error() }
 
-// ChangeMember has a replica server change the members or the leader of a raft group. After any
-// error but a *Refusal, the change may have been made.
+// ChangeMember asks a replica server to change the members or the leader of a raft group. After any error
+// other than a *Refusal, the change may have been made.
 func ChangeMember(ctx context.Context, c Caller, addr string, q *arion.ChangeMemberRequest) error {
 	r := arion.NewChangeMemberResponse()
 	if err := c.Call(ctx, addr, frame.RPCArionChangeMember, q, r); err != nil {
@@ -83,7 +83,7 @@ func ChangeMember(ctx context.Context, c Caller, addr string, q *arion.ChangeMem
 	return nil
 }
 
-// Holdings asks the replica server at addr what it has on disk.
+// Holdings queries the replica server at addr for the replicas and metadata on its disks.
 func Holdings(ctx context.Context, c Caller, addr string) (*arion.HoldingsResponse, error) {
 	h := arion.NewHoldingsResponse()
 	switch err := c.Call(ctx, addr, frame.RPCArionHoldings, arion.NewHoldingsRequest(), h); {
@@ -97,7 +97,7 @@ func Holdings(ctx context.Context, c Caller, addr string) (*arion.HoldingsRespon
 	return h, nil
 }
 
-// Command runs a text command on the server at addr. The answer is empty if there is none.
+// Command runs a text command on the server at addr and returns the reply, or "" if the call fails.
 func Command(ctx context.Context, c Caller, addr, name string, args ...string) string {
 	var text base.String
 	if c.Call(ctx, addr, frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &text) != nil {
