@@ -64,7 +64,7 @@ var ErrNotEnoughNodes = errors.New("not enough nodes")
 // The result does not depend on the order of nodes.
 func Table(nodes []Node, shards, replicas int, leaderZones ...string) ([][]int64, error) {
 	if replicas < 1 || shards < 1 {
-		return nil, fmt.Errorf("placement of %d shards with %d replicas", shards, replicas)
+		return nil, fmt.Errorf("cannot place %d shards with %d replicas", shards, replicas)
 	}
 	if len(nodes) < replicas {
 		return nil, fmt.Errorf("%w: %d for %d replicas", ErrNotEnoughNodes, len(nodes), replicas)
