@@ -3,18 +3,20 @@ package placement
 import "slices"
 
 const (
-	// loadNoise is the share by which a node's utilisation may exceed the mean.
+	// loadNoise is the fraction by which a node's utilisation may exceed the mean before load is moved off it.
 	loadNoise = 0.15
-	// Load beyond the mean is left alone if it is less than both idleProcessors and idleShare of a node.
+	// Load above the mean is ignored if the excess is less than both idleProcessors processors and idleShare of
+	// a node's capacity.
 	idleProcessors = 0.02
 	idleShare      = 0.02
-	// leastGain is the share by which the new node must stay less busy than the old one was.
+	// leastGain is the minimum improvement for a move: the target node must end up less busy than the source
+	// node was by at least this fraction.
 	leastGain = 0.1
-	// leastCopied is the share of its node's load that makes a replica worth copying.
+	// leastCopied is the minimum fraction of its node's load that a replica must cause to be worth moving.
 	leastCopied = 0.01
 )
 
-// loadOn returns the work of q on a node that has a replica of it.
+// loadOn returns the load that shard q causes on node n, which has a replica of it.
 func (q *Shard) loadOn(n *member) float64 {
 	if q.Leader == n.ID {
 		return q.Load.Each + q.Load.Lead
@@ -24,10 +26,10 @@ func (q *Shard) loadOn(n *member) float64 {
 
 func (n *member) utilisation() float64 { return n.with(0) }
 
-// with returns the utilisation of the node with more load.
+// with returns the utilisation that the node would have with the given additional load.
 func (n *member) with(load float64) float64 { return (n.load + load) / n.Processors }
 
-// setThresholds derives b.low and b.high from the mean utilisation, which no move changes.
+// setThresholds derives b.low and b.high from the mean utilisation, which moves do not change.
 func (b *balancer) setThresholds() {
 	var load, processors, nodes float64
 	for _, n := range b.sortBy((*member).utilisation) {
@@ -44,10 +46,12 @@ func (b *balancer) setThresholds() {
 	}
 }
 
-// bears reports whether a node can take more load without coming close to giving it up again.
+// bears reports whether a node can take the additional load and still stay well below the threshold at which
+// load is moved off it.
 func (b *balancer) bears(n *member, load float64) bool { return load == 0 || n.with(load) <= b.low }
 
-// relieve takes load off the busiest node for which pass finds a move, and reports whether there was one.
+// relieve calls pass for each overloaded node, busiest first, until pass finds a move. It reports whether a
+// move was found.
 func (b *balancer) relieve(pass func(from *member) bool) bool {
 	for _, from := range b.sortBy((*member).utilisation) {
 		if from.utilisation() <= b.high {
@@ -60,17 +64,17 @@ func (b *balancer) relieve(pass func(from *member) bool) bool {
 	return false
 }
 
-// relief is a way to take load off a node.
+// A relief is a candidate move that takes load off a node.
 type relief struct {
 	shard    *Shard
 	to       *member
-	replaced *member // gives its replica to the other
-	lead     bool    // the leader follows
+	replaced *member // the node whose replica moves to the node to
+	lead     bool    // whether leadership moves too
 	gain     float64
 }
 
-// consider replaces r with a candidate that evens two nodes out more. That takes the load shed off one, and puts
-// the load added on the other.
+// consider replaces r with the candidate c if c balances the two nodes better. The move c removes the load
+// shed from the node from, and puts the load added on c.to.
 func (r *relief) consider(c relief, from *member, shed, added float64) {
 	c.gain = shed * (from.utilisation() - c.to.with(added))
 	if c.gain > r.gain && c.to.with(added) <= (1-leastGain)*from.utilisation() {
@@ -78,7 +82,8 @@ func (r *relief) consider(c relief, from *member, shed, added float64) {
 	}
 }
 
-// passLeader moves the leader that relieves a node most.
+// passLeader plans the leader transfer that reduces the node's load the most. It reports whether it found
+// one.
 func (b *balancer) passLeader(from *member) bool {
 	var best relief
 	for _, q := range from.shards {
@@ -92,8 +97,9 @@ func (b *balancer) passLeader(from *member) bool {
 	return best.shard != nil
 }
 
-// passReplica moves the replica that relieves a node most, if the node is short of processors. A leader whose own
-// replica has to stay in its zone gets a follower on the idle node instead, and hands over to that.
+// passReplica plans the replica move that reduces the node's load the most, provided that the node is short
+// of CPU. If a leader's own replica has to stay in its zone, a follower is moved to the idle node instead,
+// and leadership is transferred to that follower.
 func (b *balancer) passReplica(from *member) bool {
 	if !from.Strained {
 		return false
@@ -130,7 +136,7 @@ func (b *balancer) passReplica(from *member) bool {
 	return true
 }
 
-// giver returns the fullest node whose replica of q may go to another node, or nil.
+// giver returns the fullest node whose replica of q may be moved to the node to, or nil if there is none.
 func (b *balancer) giver(q *Shard, to *member) (best *member) {
 	for _, id := range q.Nodes {
 		if n := b.nodes[id]; n != nil && b.mayGo(q, n, to) && (best == nil || n.fill() > best.fill()) {

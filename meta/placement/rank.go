@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// The parts of a rank. Each outweighs those before it together.
+// The components of a rank. Each outweighs all earlier components combined.
 const (
 	rankElsewhere = 1 << iota
 	rankImpaired
 	rankOutOfService
 )
 
-// in reports whether the node is in one of the zones. Every node is in an empty list.
+// in reports whether the node is in one of the zones. An empty list matches every node.
 func (n *Node) in(zones []string) bool { return len(zones) == 0 || slices.Contains(zones, n.Zone) }
 
-// Rank tells how badly the node suits a leader that prefers some zones; 0 is best. A leader goes to the
-// lowest rank among its replicas, whatever their load.
+// Rank rates the node as a host for a leader that prefers leaderZones; lower is better, and 0 is best.
+// Leadership goes to the replica whose node has the lowest rank, regardless of load.
 func (n *Node) Rank(leaderZones []string, inService bool) (rank int) {
 	if !inService {
 		return rankOutOfService
@@ -32,8 +32,8 @@ func (n *Node) Rank(leaderZones []string, inService bool) (rank int) {
 
 func (n *member) rank(q *Shard) int { return n.Rank(q.LeaderZones, n.mayLead) }
 
-// Evacuation plans at most limit moves of leaders to nodes of a lower rank, and no others. It goes by the
-// Leaders of the nodes, so the picture need only have the shards that are concerned.
+// Evacuation plans up to limit leader transfers to nodes of a lower rank, and no other moves. It takes the
+// leader counts from each node's Leaders field, so p only has to contain the affected shards.
 func Evacuation(p Picture, limit int) []Move {
 	b := newBalancer(p)
 	for _, n := range p.Nodes {
@@ -43,7 +43,8 @@ func Evacuation(p Picture, limit int) []Move {
 	return b.leaders
 }
 
-// evacuate gives leaders to followers of a lower rank, and among those to the ones that lead least.
+// evacuate plans leader transfers to followers on nodes of a lower rank. Among equally ranked nodes it
+// prefers the one with the fewest leaders.
 func (b *balancer) evacuate(limit int) {
 	for _, from := range b.sortBy((*member).led) {
 		for _, q := range from.shards {
@@ -66,8 +67,8 @@ func (b *balancer) evacuate(limit int) {
 	}
 }
 
-// reachPreferredZones gives a replica in a preferred zone to the shards that have none. That is needed with more
-// zones than replicas.
+// reachPreferredZones moves a replica into a preferred leader zone for each shard that has no replica there.
+// This is necessary when there are more zones than replicas.
 func (b *balancer) reachPreferredZones(limit int) {
 	for i := 0; i < len(b.shards) && len(b.replicas) < limit; i++ {
 		q := &b.shards[i]

@@ -3,14 +3,16 @@ package placement
 import "slices"
 
 const (
-	// emptyReplica is what a replica weighs apart from its bytes, for its memory and files. Small shards
-	// are thereby spread by their number.
+	// emptyReplica is the weight of an empty replica in bytes, which accounts for its memory and open files. As
+	// a result, small shards are balanced by count.
 	emptyReplica = 256 << 20
-	// sizeNoise is the share by which the bytes of nodes may differ. Compactions change them all the time.
+	// sizeNoise is the fraction by which the nodes' data sizes may differ without causing a move. Compactions
+	// change the sizes constantly.
 	sizeNoise = 0.1
 )
 
-// weigh converts bytes on the node's disk to a number of empty replicas.
+// weigh converts a size in bytes into the equivalent number of empty replicas, scaled by the size of the
+// node's disk.
 func (n *Node) weigh(bytes int64) float64 {
 	if n.Disk == 0 {
 		return 0
@@ -18,21 +20,26 @@ func (n *Node) weigh(bytes int64) float64 {
 	return float64(bytes) / emptyReplica / n.Disk
 }
 
-// fill is how much the node stores for the size of its disk.
+// fill measures how full the node is: its number of replicas plus the weight of its data relative to its disk
+// size.
 func (n *Node) fill() float64 { return float64(n.Replicas) + n.weigh(n.Bytes) }
 
-// evens reports whether a replica of so many bytes leaves its new node clearly emptier than the old one was.
-// Otherwise the two would only swap their parts, and balancing would never end.
+// evens reports whether, after moving a replica of the given size, the target node would still be clearly
+// emptier than the source node was before. Otherwise the two nodes would only swap roles, and balancing would
+// never end.
 func evens(from, to *member, bytes int64) bool {
 	added := 1 + to.weigh(bytes)
 	return to.fill()+added+max(added/2, sizeNoise*from.weigh(from.Bytes)) <= from.fill()
 }
 
-// evenSpace moves a replica from a full node to an emptier one. It returns false if no move is possible.
+// evenSpace plans the move of one replica from a full node to an emptier node. It returns false if no move is
+// possible.
 func (b *balancer) evenSpace() bool {
 	nodes := b.sortBy((*member).fill)
 	for _, from := range nodes {
-		byZone := map[int][]*Shard{} // where zones differ in size, hundreds of emptier nodes can take nothing
+		// Cache the movable shards per zone. If zones differ in size, there may be hundreds of emptier nodes that
+		// cannot take any of them.
+		byZone := map[int][]*Shard{}
 		for _, to := range slices.Backward(nodes) {
 			if !evens(from, to, 0) {
 				break
@@ -49,8 +56,8 @@ func (b *balancer) evenSpace() bool {
 	return false
 }
 
-// mostUneven picks, of the shards that node to should take, one of the table that is most uneven between the two; nil if there
-// is none.
+// mostUneven considers the shards that the node to can take, and picks one from the table that is most
+// unevenly distributed between the two nodes. It returns nil if there is none.
 func (b *balancer) mostUneven(shards []*Shard, from, to *member) (best *Shard) {
 	var surplus map[int32]int
 	for _, q := range shards {
@@ -67,7 +74,7 @@ func (b *balancer) mostUneven(shards []*Shard, from, to *member) (best *Shard) {
 	return best
 }
 
-// surplusByTable counts how many more replicas of each table one node has than another.
+// surplusByTable returns, for each table, how many more replicas the node from has than the node to.
 func surplusByTable(from, to *member) map[int32]int {
 	surplus := make(map[int32]int, len(from.shards)+len(to.shards))
 	for _, q := range from.shards {
