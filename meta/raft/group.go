@@ -268,7 +268,7 @@ func (g *Group) again(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, raft.ErrStopped):
-		return fault.Errorf(fault.Unavailable, "the meta server is stopping")
+		return fault.Errorf(fault.Unavailable, "the meta server is shutting down")
 	}
 	select {
 	case <-time.After(retryPause):
@@ -337,7 +337,7 @@ func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result,
 func proposeError(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrBusy):
-		return fault.Errorf(fault.Busy, "too many catalog commands at once")
+		return fault.Errorf(fault.Busy, "too many concurrent catalog commands")
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return ErrNotLeader
 	}
