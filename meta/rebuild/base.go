@@ -16,8 +16,9 @@ func Base(cluster string, known *catalog.State, from []*arion.HoldingsResponse) 
 	var notes []Note
 	for _, h := range from {
 		if h.ClusterName != cluster || h.Obeyed.ClusterID != 0 && h.Obeyed.ClusterID != id {
-			notes = append(notes, Note{Foreign, fmt.Sprintf("server %s belongs to another cluster, %q with id %x, and is left out",
-				h.Node.RPCAddress, h.ClusterName, h.Obeyed.ClusterID)})
+			notes = append(notes,
+				Note{Foreign, fmt.Sprintf("server %s belongs to another cluster, %q with id %x, and is ignored",
+					h.Node.RPCAddress, h.ClusterName, h.Obeyed.ClusterID)})
 			continue
 		}
 		ours = append(ours, h)
@@ -26,7 +27,8 @@ func Base(cluster string, known *catalog.State, from []*arion.HoldingsResponse) 
 		}
 		c, err := catalog.Restore(h.Catalog)
 		if err != nil {
-			notes = append(notes, Note{Unreadable, fmt.Sprintf("the copy of the catalog on %s is left out: %v", h.Node.RPCAddress, err)})
+			notes = append(notes,
+				Note{Unreadable, fmt.Sprintf("the copy of the catalog on %s is ignored: %v", h.Node.RPCAddress, err)})
 			continue
 		}
 		if c.Settings.ClusterID == id && newer(c, base) {

@@ -189,7 +189,9 @@ func (m *merger) table(c *arion.TableConfig, h *arion.HoldingsResponse) {
 		t = &catalog.Table{ID: c.TableID, Number: c.Number, Status: catalog.StatusAvailable, CreateUnixSec: c.CreateUnixSec}
 		m.d.Tables[t.ID] = t
 	case t.Number != c.Number:
-		m.note(SameID, "table %d is %q in the catalog and %q on %s: the data of the latter stays there, closed", t.ID, t.Name, c.Name, h.Node.RPCAddress)
+		m.note(SameID,
+			"table %d is %q in the catalog but %q on %s: the data of the latter table is kept on that server and stays closed",
+			t.ID, t.Name, c.Name, h.Node.RPCAddress)
 		return
 	case t.Version >= uint64(c.Version):
 		return
@@ -231,7 +233,8 @@ func (m *merger) assignment(a *arion.ReplicaAssignment, h *arion.HoldingsRespons
 	newer := m.knowsLess(id, version)
 	if p.Group != a.Group {
 		if p.Group != 0 && !newer {
-			m.note(FormerGroup, "%s.%d was formed anew without %s: what that server holds of it stays there, closed", t.Name, a.Shard, h.Node.RPCAddress)
+			m.note(FormerGroup, "%s.%d was rebuilt without %s: that server's replica of the shard is kept and stays closed",
+				t.Name, a.Shard, h.Node.RPCAddress)
 			return
 		}
 		*p, newer = anew(p, a), true
