@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// action is what a key does.
+// action is the editing operation that a key is bound to.
 type action int
 
 const (
@@ -46,7 +46,8 @@ const (
 	csi = esc + "["
 	ss3 = esc + "O"
 
-	// A terminal in bracketed paste mode marks what is pasted, so that none of it is taken for a key.
+	// In bracketed paste mode, the terminal marks the start and end of pasted text, so that the text is not
+	// interpreted as keystrokes.
 	pasteOn    = csi + "?2004h"
 	pasteOff   = csi + "?2004l"
 	pasteBegin = csi + "200~"
@@ -55,7 +56,7 @@ const (
 
 func ctrl(letter rune) string { return string(letter & 0x1f) }
 
-// bindings has the default keys of bash, as xterm, tmux, rxvt and the Linux console send them.
+// bindings maps the input sequences of xterm, tmux, rxvt and the Linux console to bash's default actions.
 var bindings = map[string]action{
 	"\r": accept, "\n": accept, "\t": complete,
 	ctrl('C'): interrupt, ctrl('Z'): suspend, ctrl('L'): clearScreen,
@@ -79,13 +80,13 @@ var bindings = map[string]action{
 	ctrl('R'): searchOlder, ctrl('S'): searchNewer, ctrl('G'): cancelSearch,
 }
 
-// key is one key, or one whole paste.
+// key is a single keystroke or a whole paste.
 type key struct {
 	action action
-	text   string // to insert
+	text   string // the text to insert
 }
 
-// readKey waits for a whole key, however its bytes are spread over reads.
+// readKey reads one complete key, even if its bytes arrive in separate reads.
 func readKey(in *bufio.Reader) (key, error) {
 	for sequence := ""; ; {
 		r, _, err := in.ReadRune()
@@ -108,7 +109,7 @@ func readKey(in *bufio.Reader) (key, error) {
 	}
 }
 
-// unfinished reports whether a sequence lacks its final character.
+// unfinished reports whether an escape sequence is still missing its final character.
 func unfinished(sequence string) bool {
 	body := strings.TrimLeft(sequence, esc)
 	if body == "" || body == "[" || body == "O" {

@@ -8,15 +8,16 @@ import (
 	"golang.org/x/text/width"
 )
 
-// cell is a rune as it is shown.
+// cell is a rune to be displayed, with its style.
 type cell struct {
 	r     rune
-	style uint8 // the parameter of the escape sequence that selects it; 0 is plain
+	style uint8 // SGR escape parameter, such as a colour; 0 is plain
 }
 
 const grey = 90
 
-// appendCells appends a text in which characters that a terminal would obey are replaced by symbols.
+// appendCells appends text to cells, replacing control characters with visible symbols so that the terminal
+// does not interpret them.
 func appendCells(cells []cell, text []rune, style uint8) []cell {
 	for _, r := range text {
 		switch {
@@ -32,7 +33,7 @@ func appendCells(cells []cell, text []rune, style uint8) []cell {
 
 var styledText = regexp.MustCompile(`(?:\x1b\[(\d+)m)?([^\x1b]*)`)
 
-// promptCells converts a prompt, which may select colours.
+// promptCells converts a prompt, which may contain colour escape sequences, to cells.
 func promptCells(prompt string) (cells []cell) {
 	for _, part := range styledText.FindAllStringSubmatch(prompt, -1) {
 		style, _ := strconv.ParseUint(part[1], 10, 8) // 0 if there is none
@@ -41,10 +42,10 @@ func promptCells(prompt string) (cells []cell) {
 	return cells
 }
 
-// firstMark is the first combining character. All runes below it take one column.
+// firstMark is the lowest combining character. All runes below it are one column wide.
 const firstMark = '\u0300'
 
-// combines reports whether a rune is drawn in the columns of the one before it.
+// combines reports whether r has zero width and is drawn together with the preceding rune.
 func combines(r rune) bool {
 	endsHangulSyllable := '\u1160' <= r && r <= '\u11ff'
 	return r >= firstMark && (endsHangulSyllable || unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf))
@@ -70,7 +71,7 @@ func columns(cells []cell) (sum int) {
 	return sum
 }
 
-// Width returns the number of columns that a printable text takes on a terminal.
+// Width returns the number of terminal columns that printable text occupies.
 func Width(text string) (sum int) {
 	for _, r := range text {
 		sum += cell{r: r}.columns()
@@ -78,10 +79,11 @@ func Width(text string) (sum int) {
 	return sum
 }
 
-// point is a place on the screen, counted from the start of the prompt.
+// point is a position on the screen, relative to the start of the prompt.
 type point struct{ row, column int }
 
-// fit returns where a cell that is written at p appears. A wide one does not fit into the last column.
+// fit returns the position at which c appears if it is written at p. A double-width cell that does not fit in
+// the last column moves to the next row.
 func (p point) fit(c cell, width int) point {
 	if p.column+c.columns() > width {
 		return point{row: p.row + 1}
@@ -89,7 +91,7 @@ func (p point) fit(c cell, width int) point {
 	return p
 }
 
-// after returns the place that follows a cell that is written at p.
+// after returns the cursor position after c has been written at p.
 func (p point) after(c cell, width int) point {
 	p = p.fit(c, width)
 	p.column += c.columns()
@@ -106,7 +108,7 @@ func endOf(cells []cell, width int) (p point) {
 	return p
 }
 
-// frame is what the screen shows: the prompt, the text and its hint.
+// frame is the content to display (the prompt, the text and its hint) and the cursor's index within it.
 type frame struct {
 	cells  []cell
 	cursor int
@@ -120,7 +122,8 @@ func (f frame) cursorPoint(width int) point {
 	return p
 }
 
-// rows returns the part of f in count rows from first on, which must include the cursor.
+// rows returns the part of f that is displayed in the count rows starting at row first. Those rows must
+// contain the cursor.
 func (f frame) rows(first, count, width int) frame {
 	var p point
 	start, end := 0, 0

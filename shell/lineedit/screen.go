@@ -6,24 +6,25 @@ import (
 	"strings"
 )
 
-// screen turns one frame into the next by rewriting it from their first difference. It never asks the terminal where
-// the cursor is, because programs such as expect do not answer. The terminal itself wraps long lines, so that they
-// can be copied in one piece.
+// screen updates the terminal from one frame to the next by redrawing from the first cell that differs. It
+// never queries the terminal for the cursor position, because programs such as expect do not reply. It lets
+// the terminal wrap long lines, so that they can be copied in one piece.
 type screen struct {
-	out           bytes.Buffer // what has yet to be sent
-	dumb          bool         // the terminal knows no escape sequences
+	out           bytes.Buffer // output that has not been flushed yet
+	dumb          bool         // the terminal does not support escape sequences
 	width, height int
 	shown         frame
-	at            point // of the terminal's cursor
+	at            point // position of the terminal's cursor
 	top           int   // the first visible row of a text that is taller than the screen
 }
 
-// resize adopts the terminal's size. It assumes that the terminal has wrapped the shown text anew, as most do.
+// resize records the terminal's new size. It assumes that the terminal has re-wrapped the displayed text, as
+// most terminals do.
 func (s *screen) resize(width, height int) {
 	if (width != s.width || height != s.height) && len(s.shown.cells) > 0 && !s.dumb {
 		at := s.shown.cursorPoint(width)
 		if width != s.width && s.shown.cursor == len(s.shown.cells) && fillsRow(s.shown.cells, width) {
-			at.row-- // the terminal leaves the cursor behind the last character
+			at.row-- // the terminal leaves the cursor after the last character, not on the next row
 		}
 		s.out.WriteByte('\r')
 		s.at = point{row: at.row}
@@ -34,16 +35,17 @@ func (s *screen) resize(width, height int) {
 	s.width, s.height = width, height
 }
 
-// forget makes the cursor's row the first of the next frame.
+// forget discards the displayed frame, so that the next frame starts on the cursor's row.
 func (s *screen) forget() {
 	s.shown, s.at = frame{}, point{}
 	s.top = 0
 }
 
-// show draws as much of f as fits around the cursor, which could not return to a row that has scrolled away.
+// show draws the rows of f around the cursor that fit on the screen. It draws no more, because the cursor
+// cannot move back to a row that has scrolled off the screen.
 func (s *screen) show(f frame) {
 	if !s.dumb {
-		count := max(s.height-1, 1) // a full last row puts the cursor below it
+		count := max(s.height-1, 1) // reserve a row, because the cursor moves below a full last row
 		cursor, last := f.cursorPoint(s.width).row, endOf(f.cells, s.width).row
 		s.top = max(min(s.top, cursor, last+1-count), cursor+1-count, 0)
 		f = f.rows(s.top, count, s.width)
@@ -51,12 +53,13 @@ func (s *screen) show(f frame) {
 	s.draw(f)
 }
 
-// leave draws all cells for good, and goes to the row below them.
+// leave draws the final state of the line and moves the cursor to the row below it.
 func (s *screen) leave(cells []cell) {
 	s.draw(frame{cells, len(cells)})
 	if s.at.column > 0 || s.at.row == 0 {
 		s.out.WriteByte('\n')
-	} else if fillsRow(cells, s.width) { // without a line end, the output would join the text when it is copied
+		// emit a real line break, or copying from the terminal would join the next output to this line
+	} else if fillsRow(cells, s.width) {
 		s.out.WriteString(csi + "K" + csi + "A\n")
 	}
 	s.forget()
@@ -93,7 +96,8 @@ func (s *screen) drawWithBackspaces(f frame, same int) {
 	s.shown = f
 }
 
-// commonCells returns the length of the common prefix, without a last character whose marks differ.
+// commonCells returns the length of the common prefix of a and b. It excludes the last character if that
+// character's combining marks differ.
 func commonCells(a, b []cell) (n int) {
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++
@@ -121,7 +125,7 @@ func (s *screen) write(cells []cell) {
 		case s.dumb:
 			s.out.WriteRune('⏎')
 		default:
-			s.out.WriteString(" \n") // the blank gives the cursor a place, also behind a full row
+			s.out.WriteString(" \n") // the space gives the cursor a cell to occupy, even after a full row
 		}
 	}
 	if style != 0 {
@@ -129,8 +133,8 @@ func (s *screen) write(cells []cell) {
 	}
 }
 
-// eraseBelow erases from the cursor on. If that began in the first column, tmux would part the row from the one
-// above it, or save the whole screen to its history.
+// eraseBelow erases from the cursor to the end of the screen. It avoids starting in the first column, because
+// tmux would then detach the row from the wrapped row above it, or save the whole screen to its history.
 func (s *screen) eraseBelow() {
 	if s.at.column == 0 {
 		s.out.WriteString(" " + csi + "J\r")
@@ -153,7 +157,7 @@ func (s *screen) move(distance int, back, forward byte) {
 	}
 }
 
-// control sends an escape sequence, unless the terminal is a dumb one.
+// control sends an escape sequence, unless the terminal is dumb.
 func (s *screen) control(sequence string) {
 	if !s.dumb {
 		s.out.WriteString(sequence)

@@ -2,7 +2,8 @@
 
 package lineedit
 
-// onResize has no signal to wait for. The editor notices a new size at the next key.
+// onResize does nothing, because this platform has no resize signal. The editor picks up a new size at the
+// next key.
 func (standardTerminal) onResize(func()) (stop func()) { return func() {} }
 
 func (standardTerminal) suspend() {}

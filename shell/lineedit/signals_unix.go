@@ -30,9 +30,9 @@ func (standardTerminal) suspend() {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
 	defer signal.Stop(continued)
-	_ = syscall.Kill(0, syscall.SIGTSTP) // the whole job, as the terminal would; a process may always signal itself
+	_ = syscall.Kill(0, syscall.SIGTSTP) // signal the whole job, as the terminal would; this cannot fail
 	select {
 	case <-continued:
-	case <-time.After(time.Second): // without a shell that controls jobs, the system discards the signal
+	case <-time.After(time.Second): // without a job-control shell, the kernel discards the signal
 	}
 }

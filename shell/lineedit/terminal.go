@@ -9,20 +9,21 @@ import (
 	"github.com/chzyer/readline"
 )
 
-// terminal is what an Editor needs besides its input.
+// terminal is the output and control interface of the terminal that an Editor uses.
 type terminal interface {
 	io.Writer
 	size() (width, height int)
-	// makeRaw turns off the echo, the line buffer and the keys for signals. "\n" still begins a new row.
+	// makeRaw disables echo, line buffering and signal keys. Writing "\n" still starts a new row.
 	makeRaw() (restore func(), err error)
-	// onResize calls redraw after each change of the size. No call is under way once stop has returned.
+	// onResize calls redraw whenever the terminal is resized. Once stop has returned, no call to redraw is in
+	// progress.
 	onResize(redraw func()) (stop func())
 	// suspend stops the process, and returns when it is continued.
 	suspend()
 }
 
-// New returns an editor on standard input, which must be a terminal. It draws on standard output, unless both that
-// and standard error are redirected.
+// New returns an editor that reads from standard input, which must be a terminal. It draws on standard
+// output, unless both standard output and standard error are redirected.
 func New() *Editor {
 	t := standardTerminal{Writer: os.Stdout, fd: int(os.Stdout.Fd())}
 	if !readline.IsTerminal(t.fd) {
@@ -36,10 +37,10 @@ func New() *Editor {
 
 type standardTerminal struct {
 	io.Writer
-	fd int // tells the size
+	fd int // the descriptor used to query the size
 }
 
-// The size of a terminal that does not tell its own.
+// The size to assume if the terminal does not report one.
 const defaultWidth, defaultHeight = 80, 24
 
 func (t standardTerminal) size() (width, height int) {
@@ -53,5 +54,5 @@ func (t standardTerminal) size() (width, height int) {
 func (standardTerminal) makeRaw() (restore func(), _ error) {
 	fd := int(os.Stdin.Fd())
 	before, err := readline.MakeRaw(fd)
-	return func() { _ = readline.Restore(fd, before) }, err // it fails only if the terminal is gone
+	return func() { _ = readline.Restore(fd, before) }, err // Restore fails only if the terminal is gone
 }
