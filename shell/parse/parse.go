@@ -23,7 +23,7 @@ import (
 
 // ErrIncomplete means that the text may go on in the next line: a quote is
 // open or the last byte is a backslash.
-var ErrIncomplete = errors.New("the line goes on: a quote is open or it ends with a backslash")
+var ErrIncomplete = errors.New("the line is incomplete: a quote is open or the line ends with a backslash")
 
 // Word is one argument.
 type Word struct {
