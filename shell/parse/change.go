@@ -6,11 +6,14 @@ import (
 	"strings"
 )
 
-// SQL's update and delete are statements too. Part of such a statement is often valid alone, and changes more records
-// than the whole, so its further lines must be found before it runs.
+// This file finds the extent of SQL-style update and delete statements. The first part of such a statement is
+// often valid by itself, but changes more records than the whole statement would. All continuation lines must
+// therefore be read before it runs. The opening words, "update TABLE set" or "delete from", are called the
+// lead.
 
-// ChangeLead returns the number of words in "update TABLE set" or "delete from" if words begin so, and otherwise 0.
-// If only flags follow, set is a sort key and from is a table.
+// ChangeLead returns the number of words in the prefix "update TABLE set" or "delete from" if words start
+// with one of them, and 0 otherwise. If only flags follow the prefix, the command is not a statement: set is
+// then a sort key, and from is a table name.
 func ChangeLead(words []string) int {
 	is := func(n int, word string) bool { return n < len(words) && strings.EqualFold(words[n], word) }
 	switch {
@@ -24,13 +27,13 @@ func ChangeLead(words []string) int {
 
 var (
 	maybeTable = regexp.MustCompile(`^[^-\s]\S*$`)
-	// leadGap matches what may separate the words of a lead: comments and line ends.
+	// leadGap matches the comments and line breaks that may separate the opening words of a statement.
 	leadGap = regexp.MustCompile(`^([ \t\r]*(` + comment + `|#[^\n]*)?(\n|$))+`)
-	// restOfUpdate matches a line that begins with the table of an update.
+	// restOfUpdate matches a line that starts with the table name of an update statement.
 	restOfUpdate = regexp.MustCompile(`(?i)^[ \t]*[^-\s;][^\s;]*([ \t\r]*((?m:$)|#|--+\s)|[ \t]+set(\s|$))`)
 	leadKeyword  = regexp.MustCompile(`(?i)^[ \t]*(set|from)(\s|$)`)
 
-	// fieldLine matches a line that begins with an assignment or a test.
+	// fieldLine matches a line that starts with an assignment or a condition.
 	fieldLine = regexp.MustCompile(`(?i)^[ \t]*\w+[ \t]+` +
 		`([-+!<>]?=|[<>]+[ \d'"]|is +(not +)?null\b|(not +)?(in *\(|i?like +['"]|between .* and ))`)
 	furtherSet = regexp.MustCompile(`(?i)^[ \t]*set[ \t]+[^\s=]+[ \t]*[-+]?=`)
@@ -38,15 +41,16 @@ var (
 	lastWhere  = regexp.MustCompile(`(?i)\swhere\s*$`)
 )
 
-// follows reports whether a word precedes the statement.
+// follows reports whether word comes immediately before the statement text.
 func (r *statementReader) follows(word string) bool {
 	return strings.EqualFold(r.lead[max(len(r.lead)-len(word), 0):], word)
 }
 
 func (r *statementReader) isChange() bool { return r.follows("set") || r.follows("from") }
 
-// changeGoesOn reports whether the next line belongs to an update or delete, although it may resemble a command.
-// Fields have names such as count and version, and a forgotten comma before one must not cut off the filter.
+// changeGoesOn reports whether the line next continues an update or delete, even though it may look like a
+// command. Fields can have the same names as commands, such as count and version, and a missing comma before
+// such a field must not cut off the where clause.
 func (r *statementReader) changeGoesOn(next string) bool {
 	if r.last == "" || !r.isChange() {
 		return false
@@ -55,10 +59,11 @@ func (r *statementReader) changeGoesOn(next string) bool {
 	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
 }
 
-// leadEndings complete "update", "update TABLE" and "delete", none of which is a valid command alone.
+// leadEndings are sample words that complete "update", "update TABLE" and "delete" to the opening of a
+// statement. None of those three is a valid command by itself.
 var leadEndings = []string{"t set", "set", "from"}
 
-// joinLead passes over the comments and line ends between the words of "update TABLE set" or "delete from".
+// joinLead skips the comments and line breaks between the words of "update TABLE set" or "delete from".
 func (s *scanner) joinLead(words []Word) {
 	completes := func(ending string) bool {
 		all := append(Texts(words), strings.Fields(ending)...)
@@ -73,12 +78,14 @@ func (s *scanner) joinLead(words []Word) {
 	if (keyword != nil && completes(keyword[1])) || (completes("t set") && restOfUpdate.MatchString(next)) {
 		s.at += len(gap)
 	} else {
-		s.at += len(strings.TrimSuffix(gap, "\n")) // the command ends here, but its comments are no arguments
+		// the command ends here; skip its comments so that they do not become arguments
+		s.at += len(strings.TrimSuffix(gap, "\n"))
 	}
 }
 
-// AwaitsClause reports whether text ends in SQL's update or delete without a semicolon. last is its last command.
-// A script must then see its next line before it runs the statement, even if it has to wait for that line.
+// AwaitsClause reports whether text ends in an SQL-style update or delete without a semicolon. last is the
+// last command in text. If it returns true, a script must read its next line before it runs the statement,
+// even if that read blocks.
 func AwaitsClause(text string, last []Word) bool {
 	lead := ChangeLead(Texts(last))
 	if lead == 0 {

@@ -11,11 +11,11 @@ import (
 	"unicode/utf8"
 )
 
-// A JSON object or array needs no quotes, and becomes one word as it was typed. But brackets are also ordinary
-// characters: `multi_get h [1, 2]` names two sort keys. A text is therefore read as JSON only if it would be a mistake
-// as ordinary words.
+// A JSON object or array can be typed without quotes, and becomes a single word with its text unchanged.
+// However, brackets are also ordinary characters: `multi_get h [1, 2]` names two sort keys. Input is
+// therefore read as JSON only if it would be an error when read as ordinary words.
 
-// ErrOpenJSON is the ErrIncomplete of a JSON value whose closing bracket is missing.
+// ErrOpenJSON means that a JSON value is missing its closing bracket. It wraps ErrIncomplete.
 var ErrOpenJSON error = openJSONError{}
 
 type openJSONError struct{}
@@ -25,7 +25,7 @@ func (openJSONError) Unwrap() error { return ErrIncomplete }
 
 const (
 	jsonString = `"(\\.|[^"\\])*"`
-	// jsonToken matches the start of any token but a string. No command begins so.
+	// jsonToken matches the start of any JSON token except a string. No command starts with one of these.
 	jsonToken = `[][{},\d-]|(true|false|null)\b`
 )
 
@@ -33,12 +33,14 @@ var (
 	jsonStart   = regexp.MustCompile(`^([\w.-]+=)?[{[]`)
 	jsonStrings = regexp.MustCompile(jsonString)
 	jsonLine    = regexp.MustCompile(`^\s*("|$|` + jsonToken + `)`)
-	// noCommand matches a further line that can only be JSON. A string alone could be the quoted name of a command.
+	// noCommand matches a continuation line that can only be JSON. A string by itself does not match, because
+	// it could be a quoted command name.
 	noCommand = regexp.MustCompile(`\n\s*(` + jsonToken + `|` + jsonString + `\s*[]:,}])`)
 )
 
-// Nesting returns how many more brackets a line of JSON opens than it closes. ok is false if the line is something
-// else. It lets a reader find the end of a long value without parsing all of it after each line.
+// Nesting returns the number of brackets that a line of JSON opens minus the number that it closes. ok is
+// false if the line does not look like JSON. Callers use it to find the end of a long value without reparsing
+// the whole value after each line.
 func Nesting(line string) (change int, ok bool) {
 	for _, c := range jsonStrings.ReplaceAllString(line, "") {
 		switch c {
@@ -51,7 +53,8 @@ func Nesting(line string) (change int, ok bool) {
 	return change, jsonLine.MatchString(line)
 }
 
-// HasBracket reports whether an ordinary word of a command may turn out to begin a JSON value in further lines.
+// HasBracket reports whether command contains an unquoted word that could be the start of a multi-line JSON
+// value.
 func HasBracket(command []Word) bool {
 	for _, word := range command {
 		if !word.Literal && jsonStart.MatchString(word.Text) {
@@ -61,7 +64,8 @@ func HasBracket(command []Word) bool {
 	return false
 }
 
-// argument reads the word that follows the given ones. It may be a JSON value, also after NAME=.
+// argument reads the next word of a command, given the preceding words. The word may be a JSON value,
+// optionally prefixed by NAME=.
 func (s *scanner) argument(before []Word) (Word, error) {
 	opening := jsonStart.FindString(s.text[s.at:])
 	if opening == "" || s.at < s.ordinaryUntil {
@@ -83,9 +87,11 @@ func (s *scanner) argument(before []Word) (Word, error) {
 	return word, err
 }
 
-// measureJSON returns the offset up to which the text from start on is JSON, and an error unless that is a whole word.
+// measureJSON returns the offset at which the valid JSON that begins at start ends. It also returns an error,
+// unless that JSON is a complete value and is followed by the end of the word.
 func (s *scanner) measureJSON(start int) (end int, _ error) {
-	// The added line end makes an open string a mistake at once, since no further line could mend it.
+	// Append a newline so that an unterminated string is a syntax error immediately. No continuation line could
+	// make it valid.
 	decoder := json.NewDecoder(io.MultiReader(strings.NewReader(s.text[start:]), strings.NewReader("\n")))
 	var value json.RawMessage
 	err := decoder.Decode(&value)
@@ -111,7 +117,8 @@ func (s *scanner) invalidJSON(at int, cause string) error {
 	return &SyntaxError{At: min(at, len(s.text)-1), Text: text}
 }
 
-// failsAsWords reports whether the JSON up to end is certain to be a mistake if it is read as ordinary words.
+// failsAsWords reports whether the JSON text up to end would certainly be an error if it were read as
+// ordinary words.
 func (s *scanner) failsAsWords(before []Word, end int, complete bool) bool {
 	trial := *s
 	words := 0
@@ -122,7 +129,7 @@ func (s *scanner) failsAsWords(before []Word, end int, complete bool) bool {
 		}
 		trial.skipBlanks()
 	}
-	// Only a TTL may follow the value of set, and no TTL ends with a bracket.
+	// Only a TTL can follow the value of set, and a TTL never ends with a bracket.
 	if awaitsValueOfSet(before) && (words > 2 || (words == 2 && complete && trial.at >= end)) {
 		return true
 	}
@@ -134,7 +141,8 @@ func awaitsValueOfSet(words []Word) bool {
 	return len(words) == 3 && strings.EqualFold(words[0].Text, "set") && isKey(words[1]) && isKey(words[2])
 }
 
-// expandJSON reads valid JSON up to end. Variables can stand only in its strings, and are escaped to stay within them.
+// expandJSON reads the valid JSON up to end and substitutes its variables. Variables can occur only inside
+// strings, and their values are escaped so that they cannot end the string.
 func (s *scanner) expandJSON(end int) (string, error) {
 	var out []byte
 	for s.at < end {
@@ -154,7 +162,7 @@ func (s *scanner) expandJSON(end int) (string, error) {
 		var quoted bytes.Buffer
 		encoder := json.NewEncoder(&quoted)
 		encoder.SetEscapeHTML(false)
-		_ = encoder.Encode(string(value)) // every string has an encoding
+		_ = encoder.Encode(string(value)) // encoding a string cannot fail
 		out = append(out, quoted.Bytes()[len(`"`):quoted.Len()-len("\"\n")]...)
 	}
 	return string(out), nil

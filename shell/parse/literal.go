@@ -2,8 +2,9 @@ package parse
 
 import "slices"
 
-// LiteralMarker is the argument after which all others are plain bytes: neither flags nor forms such
-// as hex:41. It stands in for the quotes of the prompt where the words arrive already separated.
+// LiteralMarker is the argument after which all remaining arguments are taken literally, rather than as flags
+// or encodings such as hex:41. It replaces the prompt's quotes on a command line, where the system shell has
+// already removed them.
 const LiteralMarker = "--literal"
 
 // CutLiteral splits arguments at the first LiteralMarker. It returns those before it unchanged, and

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// shortcuts has the backslash commands of psql. An entry with a second word takes precedence, and * is any argument.
-// None of them is a valid escape. They are spelled out here, so that every later check sees the real command.
+// shortcuts maps psql's backslash commands to shell commands. A key with a second word takes precedence, and *
+// matches any argument. None of the keys is a valid escape sequence. The parser expands them, so that all
+// later checks see the real command.
 var shortcuts = map[string]string{
 	`\q`: "exit", `\?`: "help", `\h`: "help", `\c`: "use",
 	`\d`: "table list", `\dt`: "table list", `\l`: "table list", `\d *`: "table show", `\dt *`: "table show",
@@ -17,7 +18,7 @@ var shortcuts = map[string]string{
 
 var shortcutStart = regexp.MustCompile(`^(\\[a-z?]+)\+?([ \t]+([^\s;#-][^\s;]*))?`)
 
-// shortcut reads a backslash command, if there is one, and returns the words for which it stands.
+// shortcut reads a psql backslash command, if one comes next, and returns the words that it expands to.
 func (s *scanner) shortcut() (words []Word) {
 	match := shortcutStart.FindStringSubmatch(s.text[s.at:])
 	if match == nil || shortcuts[match[1]] == "" || !s.endsWord(s.at+len(match[0])) {

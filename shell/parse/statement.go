@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// The text after the command select has the quotes of an expression, which tell texts from numbers and fields. It
-// therefore becomes one word, as it was typed. Flags cut it into several such words.
+// The text after the select command is an expression, in which quotes distinguish strings from numbers and
+// fields. The parser therefore keeps it as a single word with its quotes intact. Flags in the middle split it
+// into several such words.
 
-// BeginsStatement reports whether a statement follows these words of a command.
+// BeginsStatement reports whether words are exactly the opening words of a statement, such as "select" or
+// "delete from".
 func BeginsStatement(words []string) bool {
 	if len(words) > 2 && strings.EqualFold(words[0], "watch") {
 		words = words[2:]
@@ -24,41 +26,46 @@ func BeginsStatement(words []string) bool {
 	return len(words) == 1 && strings.EqualFold(words[0], "select")
 }
 
-// longestLead is the most words for which BeginsStatement holds.
+// longestLead is the maximum number of words for which BeginsStatement can be true.
 const longestLead = 5
 
-// comment matches SQL's comment. It needs a space after its dashes, or a misplaced --dry-run would be ignored.
+// comment matches an SQL comment. The dashes must be followed by a space, so that a misplaced --dry-run is
+// not ignored as a comment.
 const comment = `--+(?:[ \t\r][^\n]*|(?m:$))`
 
 var (
-	// statementEnd matches the end of a line or of the command, a comment or a flag.
+	// statementEnd matches what ends a piece of statement text: a line break, a semicolon, a comment or a flag.
 	statementEnd = regexp.MustCompile(`^([;\n]|--+(\s|$)|(\s|\\\n)(#|--|-[a-zA-Z]))`)
 	sqlComment   = regexp.MustCompile(`^` + comment)
 	flagStart    = regexp.MustCompile(`^-[-a-zA-Z]`)
 
-	// wrapped matches a statement in quotes, as on a command line, unless quotedColumn matches too.
+	// wrapped matches a statement that is enclosed in quotes, as on a command line. A match does not count if
+	// quotedColumn also matches.
 	wrapped      = regexp.MustCompile(`(?i)^('|"[^"]*\sfrom\s)`)
 	quotedColumn = regexp.MustCompile(`(?i)^"[^"]*"\s*(,|(from|as)\s)`)
-	// wrappedAfterFlag matches a statement that is one text in double quotes.
+	// wrappedAfterFlag matches a statement that consists of a single double-quoted string.
 	wrappedAfterFlag = regexp.MustCompile(`^"(\\.|[^"\\])*"[ \t\r]*($|[-;#\n])`)
 
-	// A statement goes on after an openLine, and in a line that begins with a clause. No command ends or begins so.
+	// A statement continues after a line that matches openLine, and on a line that matches clauseStart. No
+	// command ends or starts that way.
 	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where))\s*$`)
 	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--+(\s|$)|` +
 		`(from|where|and|or|(group|order)\s+by|limit|offset|using|returning|join)\b)`)
-	// An emptyLine has at most a comment, and a clause may still follow it.
+	// emptyLine matches a line that is blank or contains only a comment. Another clause may follow such a line.
 	emptyLine = regexp.MustCompile(`^[ \t\r]*([#\n]|$)`)
 
-	// commentAboveColumns matches a comment after the word select, and a next line that begins the list of columns.
+	// commentAboveColumns matches a comment after the word select, followed by a line that starts the column
+	// list.
 	commentAboveColumns = regexp.MustCompile(`(?i)^--[ \t]+[^-'"\s][^\n]*\n(\s*--[^\n]*\n)*\s*(distinct\s+)?` +
 		`("[^"]*"|[^\s,;]+)[ \t\r]*(,|(?m:$)|\s(from|as)\b)`)
 	fromInLine = regexp.MustCompile(`(?i)^[^\n]*[ \t]from[ \t]+\S+[ \t\r]*(;|(?m:$)|[ \t](where|order|group|limit)\b)`)
 
-	// plainValue is what a variable may hold outside quotes, where anything else could change the statement's meaning.
+	// plainValue matches the values that a variable may have outside quotes. Any other value could change the
+	// meaning of the statement.
 	plainValue = regexp.MustCompile(`^[\w.-]+$`)
 )
 
-// switches are the flags of a statement that take no value. The empty name belongs to "--".
+// switches lists the flags of a statement that take no value. The empty name stands for "--".
 var switches = []string{
 	"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal",
 	"yes", "dry_run", "as_written", "strict", "create", "show",
@@ -72,7 +79,7 @@ func takesValue(flag string) bool {
 	return strings.TrimLeft(flag, "-qh") == "o"
 }
 
-// HasStatement reports whether a command has a statement, which a further line may continue.
+// HasStatement reports whether command contains an SQL-style statement, which may continue on the next line.
 func HasStatement(command []Word) bool {
 	for n := range min(len(command), longestLead) {
 		if BeginsStatement(Texts(command[:n+1])) {
@@ -82,7 +89,7 @@ func HasStatement(command []Word) bool {
 	return false
 }
 
-// Continues reports whether a line belongs to the statement with which a text ends.
+// Continues reports whether line is a continuation of the statement at the end of text.
 func Continues(text, line string) bool {
 	s := scanner{text: text + "\n" + line}
 	for ; s.at <= len(text); s.at++ {
@@ -94,14 +101,14 @@ func Continues(text, line string) bool {
 	return false
 }
 
-// statementReader reads the words of a command from its statement on.
+// statementReader reads the rest of a command, starting at its statement text.
 type statementReader struct {
 	*scanner
 	lead     string // the text before the statement
 	words    []Word
-	last     string // the latest part of the statement
-	verbatim bool   // that part was not wrapped in quotes
-	valueDue bool   // of a flag
+	last     string // the most recently read piece of the statement
+	verbatim bool   // that piece was not enclosed in quotes
+	valueDue bool   // the next word is the value of a flag
 }
 
 func (r *statementReader) readAll() ([]Word, error) {
@@ -116,7 +123,8 @@ func (r *statementReader) readAll() ([]Word, error) {
 	return r.words, nil
 }
 
-// skipToWord passes over blanks, comments and the line ends within a statement. It reports whether a word follows.
+// skipToWord skips spaces, comments and line breaks within a statement. It reports whether another word
+// follows.
 func (r *statementReader) skipToWord() bool {
 	for atLineStart := false; ; atLineStart = true {
 		r.skipBlanks()
@@ -135,8 +143,8 @@ func (r *statementReader) skipToWord() bool {
 	}
 }
 
-// dashesEndFlags reports whether a "--" at this place ends the flags, as in select -- 'a from t'. Otherwise it begins
-// a comment.
+// dashesEndFlags reports whether a "--" at the current position marks the end of the flags, as in select --
+// 'a from t'. Otherwise it starts a comment.
 func (r *statementReader) dashesEndFlags() bool {
 	rest := r.text[r.at:]
 	if r.last != "" || r.isChange() || strings.HasPrefix(rest, "---") {
@@ -169,7 +177,7 @@ func (r *statementReader) isWrapped(rest string) bool {
 	return wrapped.MatchString(rest) && !quotedColumn.MatchString(rest)
 }
 
-// statement reads at least one byte of a statement, and keeps its quotes.
+// statement reads a piece of statement text, at least one byte long, and keeps its quotes.
 func (s *scanner) statement() (Word, error) {
 	var out []byte
 	var quote byte
@@ -207,7 +215,8 @@ func (s *scanner) statement() (Word, error) {
 	return Word{Text: string(out), Literal: true}, nil
 }
 
-// statementVariable reads ${name}, whose value must stay one text, number or name.
+// statementVariable expands ${name} in a statement. It ensures that the value remains a single string, number
+// or name, and cannot inject syntax.
 func (s *scanner) statementVariable(quoted bool) (out []byte, _ error) {
 	start := s.at
 	value, err := s.variable(nil)
