@@ -5,17 +5,19 @@ import (
 	"fmt"
 )
 
-// FormerTLS is how commit 849759f described an encrypted connection: by single files, and a reference to the key.
+// FormerTLS holds the obsolete TLS settings that commit 849759f stored in profiles: separate CA and
+// certificate files, and a reference to the key.
 type FormerTLS struct {
 	CA   string `json:"ca,omitempty"`
 	Cert string `json:"cert,omitempty"`
 	Key  string `json:"key,omitempty"`
 }
 
-// ErrFormerTLS means that a profile asks for encryption in a way that is not supported any more.
+// ErrFormerTLS means that a profile uses TLS settings that are no longer supported.
 var ErrFormerTLS = errors.New("it asks for TLS by --tls_ca, --tls_cert or --tls_key, which are not supported any more")
 
-// Check returns an error that wraps ErrFormerTLS if connecting with p would be weaker than p asks for.
+// Check returns an error that wraps ErrFormerTLS if p has only obsolete TLS settings, so that a connection
+// would be less secure than p specifies.
 func (p *Profile) Check() error {
 	if p.TLS == nil || p.Cert != "" {
 		return nil
