@@ -53,7 +53,7 @@ func (r *pickedResult) Row(values ...any) error {
 	}
 	if r.held += r.sizeOf(values); r.held > r.p.MaxSorted {
 		r.rows = nil
-		return errors.New("there is too much to sort: ask for less, with --limit")
+		return errors.New("the result is too large to sort; reduce it with --limit")
 	}
 	return nil
 }
