@@ -14,12 +14,14 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Values that are JSON objects or arrays are shown as such on a terminal, and their members can be columns in any format.
+// This file handles values that are JSON objects or arrays. On a terminal they are displayed as JSON rather
+// than as quoted strings, and in any output format their members can be selected as columns.
 
-// longestIndented bounds a document that is shown whole, and maxIndented what indenting may make of it.
+// longestIndented is the size of the largest document that is indented, and maxIndented is the maximum size
+// after indenting. Both are in bytes.
 const longestIndented, maxIndented = 64 << 10, 1 << 20
 
-// asJSON returns b on one line, if it is a document that is to be shown without quotes.
+// asJSON returns b as compact JSON if b is a JSON object or array that should be displayed without quotes.
 func (p *Printer) asJSON(b []byte) ([]byte, bool) {
 	if p.Screen == nil || !p.People() || cmp.Or(p.Bytes, Quoted) != Quoted || len(b) == 0 || b[0] != '{' && b[0] != '[' {
 		return nil, false
@@ -31,7 +33,8 @@ func (p *Printer) asJSON(b []byte) ([]byte, bool) {
 	return AppendSafeJSON(nil, compact.Bytes()), true
 }
 
-// Indented is Text for a value that stands by itself: a terminal shows a document with a line for each member.
+// Indented is like Text, for a value that is printed on its own. On a terminal, a JSON document is indented
+// with one member per line.
 func (p *Printer) Indented(value any) string {
 	if b, _ := value.(Bytes); len(b) <= longestIndented {
 		var indented bytes.Buffer
@@ -42,14 +45,14 @@ func (p *Printer) Indented(value any) string {
 	return p.Text(value)
 }
 
-// memberColumn is a column such as value.items[0].price, which is taken from the JSON in another.
+// memberColumn is a column such as value.items[0].price, which is extracted from the JSON in another column.
 type memberColumn struct {
 	of    int
-	exact *expr.Paths // nil unless the column is a path as expressions have them
+	exact *expr.Paths // nil unless the column name is a valid path in the expression syntax
 	steps []*expr.Paths
 }
 
-// pick returns a result that applies the View, with the member columns that this names.
+// pick returns a result that applies the printer's View, adding any member columns that the View refers to.
 func (p *Printer) pick(shape Shape) *pickedResult {
 	r := &pickedResult{p: p, shape: shape}
 	for _, name := range append([]string{strings.TrimPrefix(p.View.Sort, "-")}, p.View.Columns...) {
@@ -68,22 +71,23 @@ func (p *Printer) pick(shape Shape) *pickedResult {
 	return r
 }
 
-// looseSteps reads the steps after a column's name. Columns also take names without quotes, as in value.first-name.
-// A number gets two paths, since only the value tells whether it is a name or a position.
+// looseSteps parses the path after a column name into its steps. Unlike expressions, it accepts any unquoted
+// name, as in value.first-name. A numeric step yields two paths, because only the data shows whether it is a
+// member name or an array index.
 func looseSteps(text string) (steps []*expr.Paths) {
 	for _, step := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(".[]", c) }) {
-		name, _ := json.Marshal(step) // a string always encodes
+		name, _ := json.Marshal(step) // encoding a string cannot fail
 		readings := []string{fmt.Sprintf("$value[%s]", name)}
 		if position, err := strconv.ParseUint(step, 10, 30); err == nil {
 			readings = append(readings, fmt.Sprintf("$value[%d]", position))
 		}
-		paths, _ := expr.ParsePaths(readings...) // only an overlong name fails, and nil finds nothing
+		paths, _ := expr.ParsePaths(readings...) // fails only for an overlong name, and nil paths match nothing
 		steps = append(steps, paths)
 	}
 	return steps
 }
 
-// extract returns the column's JSON within a document, or nil.
+// extract returns the JSON of the column's member in document, or nil if there is no such member.
 func (m *memberColumn) extract(document []byte) []byte {
 	if member := firstFound(m.exact, document); member != nil {
 		return member
@@ -101,7 +105,8 @@ func firstFound(paths *expr.Paths, document []byte) (member []byte) {
 	return member
 }
 
-// listedColumn matches up to the next comma outside a quoted name. A quote counts only after a bracket or parenthesis.
+// listedColumn matches up to the next comma outside a quoted name. A quote starts a name only after a bracket
+// or parenthesis.
 var listedColumn = regexp.MustCompile(`^([\[(]\s*("(\\.|[^"\\])*"|'(\\.|[^'\\])*')|[^,])*`)
 
 // SplitColumns splits a list of columns at its commas, and trims the names. Empty names are kept.
@@ -126,10 +131,12 @@ func (r *pickedResult) withMembers(row []any) []any {
 	return row
 }
 
-// storedText is a text within a record's value. CSV escapes it as it does the value.
+// storedText is a string taken from inside a record's value. CSV output escapes it in the same way as a whole
+// value.
 type storedText string
 
-// JSONCell converts valid JSON to the value of a row. Numbers stay exact, and empty input is an absent value.
+// JSONCell converts valid JSON to a cell of a result row. Numbers keep their exact text, and empty input
+// yields nil.
 func JSONCell(encoded []byte) any {
 	var text storedText
 	switch {

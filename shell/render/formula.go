@@ -8,16 +8,19 @@ import (
 	"unicode/utf8"
 )
 
-// formulaSigns begin a formula in a spreadsheet. East Asian versions accept the wide forms too.
+// formulaSigns are the characters that start a formula in a spreadsheet. East Asian versions also accept the
+// full-width forms.
 const formulaSigns = "=+-@＝＋－＠"
 
 var plainNumber = regexp.MustCompile(`^[+-](\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
 
-// scriptMarks are the spaces and joiners that belong to ordinary text, as in Japanese names and Persian words.
+// scriptMarks are the Unicode spaces and joiners that occur in ordinary text, for example in Japanese names
+// and Persian words.
 const scriptMarks = "\u00a0\u1680\u180e\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a" +
 	"\u200b\u200c\u200d\u202f\u205f\u2060\u3000"
 
-// scriptMarksRestorer undoes their escapes. It passes over an escaped backslash, which begins no further escape.
+// scriptMarksRestorer unescapes the characters in scriptMarks. It skips escaped backslashes, so that they are
+// not mistaken for the start of another escape.
 var scriptMarksRestorer = func() *strings.Replacer {
 	pairs := []string{`\\`, `\\`}
 	for _, r := range scriptMarks {
@@ -26,21 +29,22 @@ var scriptMarksRestorer = func() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }()
 
-// safeProse is SafeText for the fields of documents, which keep their scriptMarks.
+// safeProse is like SafeText, but leaves the characters in scriptMarks unescaped. It is used for the fields
+// of documents.
 func safeProse(text []byte) string {
 	quoted := AppendQuoted(nil, text)
 	return unquoter.Replace(scriptMarksRestorer.Replace(string(quoted[1 : len(quoted)-1])))
 }
 
-// MayBeFormula reports whether a spreadsheet could run a cell of CSV that has no escapes.
+// MayBeFormula reports whether a spreadsheet could evaluate the unescaped CSV cell as a formula.
 func MayBeFormula(cell string) bool {
 	cell = strings.TrimSpace(cell)
 	return defuse(cell) != cell
 }
 
-// CSVField writes a key or value for a CSV file. It is EscapeField, with further escapes where a
-// spreadsheet would see a formula, or where import would take the escapes for plain text. The spaces and joiners of
-// other scripts are not escaped.
+// CSVField encodes a key or value for a CSV file. It is like EscapeField, but adds escapes where a
+// spreadsheet would see a formula, or where import would mistake the escaped text for plain text. Unicode
+// spaces and joiners are not escaped.
 func CSVField(b []byte) string {
 	text := EscapeField(b, false)
 	if strings.Contains(text, `\x`) {
@@ -52,8 +56,8 @@ func CSVField(b []byte) string {
 	return defuse(text)
 }
 
-// HasOwnBackslashes reports whether a cell, although it is valid as escaped text, is more likely a
-// Windows path such as C:\new\table, or JSON with escapes of its own.
+// HasOwnBackslashes reports whether the backslashes in cell are probably literal, even though they form valid
+// escapes. That is the case for a Windows path such as C:\new\table, and for JSON with its own escapes.
 func HasOwnBackslashes(cell []byte) bool {
 	if len(cell) < len(`C:\`) || bytes.Contains(cell, []byte(`\\`)) || bytes.Contains(cell, []byte(`\x`)) {
 		return false
@@ -62,8 +66,8 @@ func HasOwnBackslashes(cell []byte) bool {
 	return 'a' <= letter && letter <= 'z' && string(cell[1:3]) == `:\` || (cell[0] == '{' || cell[0] == '[') && json.Valid(cell)
 }
 
-// defuse escapes the sign with which a cell would begin a formula. A semicolon counts as the start
-// of a cell too, because spreadsheets in many countries split there.
+// defuse escapes the character that would make a spreadsheet treat cell as a formula. Text after a semicolon
+// is checked too, because spreadsheets in many locales split cells at semicolons.
 func defuse(cell string) string {
 	if !strings.ContainsAny(cell, formulaSigns) {
 		return cell

@@ -7,18 +7,20 @@ import (
 	"unicode/utf8"
 )
 
-// maxHeld bounds the bytes that a Pager holds back. Beyond it, everything is printed.
+// maxHeld is the maximum number of bytes that a Pager buffers. If it is exceeded, paging stops and everything
+// is printed.
 const maxHeld = 32 << 20
 
-// Pager passes on the lines that fit a page, and holds back the others. Each Write must be of whole lines.
+// Pager writes the lines that fit on one page, and buffers the rest. Each call to Write must contain whole
+// lines.
 type Pager struct {
 	out          io.Writer
-	width, lines int // of a page; a width of 0 means that no line wraps
-	used         int // lines of this page
+	width, lines int // page size; a width of 0 means that lines never wrap
+	used         int // screen lines used on the current page
 	held         []byte
 }
 
-// NewPager returns a Pager that holds back everything until Turn is called.
+// NewPager returns a Pager that buffers all output until Turn is called.
 func NewPager(out io.Writer) *Pager { return &Pager{out: out} }
 
 // Write implements io.Writer.
@@ -29,7 +31,7 @@ func (p *Pager) Write(text []byte) (int, error) {
 	return len(text), p.fill()
 }
 
-// Turn begins a new page with the lines that were held back.
+// Turn starts a new page of the given size, and fills it with buffered lines.
 func (p *Pager) Turn(width, lines int) error {
 	p.width, p.lines, p.used = width, lines, 0
 	return p.fill()
@@ -48,7 +50,8 @@ func (p *Pager) fill() error {
 	return nil
 }
 
-// Rows returns how many rows of a screen whole lines take. A width of 0 means that no line wraps.
+// Rows returns the number of screen rows that the lines in text occupy. A width of 0 means that lines never
+// wrap.
 func Rows(text []byte, width int) (rows int) {
 	for line := range bytes.Lines(text) {
 		rows++
@@ -59,16 +62,16 @@ func Rows(text []byte, width int) (rows int) {
 	return rows
 }
 
-// Lines returns the length of a page.
+// Lines returns the number of lines per page.
 func (p *Pager) Lines() int { return p.lines }
 
-// Full reports whether the next line would be held back.
+// Full reports whether the current page is full, so that further lines will be buffered.
 func (p *Pager) Full() bool { return p.used >= p.lines }
 
-// Holds reports whether lines wait for the next page.
+// Holds reports whether any lines are buffered for the next page.
 func (p *Pager) Holds() bool { return len(p.held) > 0 }
 
-// rowsOut is where the rows for people go.
+// rowsOut returns the writer for human-readable rows: the pager if there is one, and otherwise Out.
 func (p *Printer) rowsOut() io.Writer {
 	if p.Pager != nil {
 		return p.Pager
