@@ -99,7 +99,7 @@ func (p *prompt) loop(ctx context.Context) error {
 				return nil
 			}
 			if asked = text == ""; asked {
-				fmt.Fprintln(os.Stderr, "once more to leave")
+				fmt.Fprintln(os.Stderr, "press Ctrl-C again to exit")
 			}
 			continue
 		case err != nil:
@@ -153,7 +153,7 @@ func (p *prompt) command() (string, error) {
 				return text, nil
 			}
 			if !inUpdate {
-				_, _ = fmt.Fprintln(p.s.Printer.Err, "the statement goes on until a semicolon; Ctrl-C discards it")
+				_, _ = fmt.Fprintln(p.s.Printer.Err, "the statement continues until a semicolon; Ctrl-C discards it")
 			}
 			inUpdate = true
 			above = text + " " // on a line of its own, half of a keyword would be completed as a command

@@ -17,7 +17,7 @@ func allowSource(s *command.Session) {
 	depth := 0
 	s.Source = func(ctx context.Context, path, encoding string) (int, error) {
 		if depth == maxSourced {
-			return 0, fmt.Errorf("more than %d files are nested, so %s may name itself", maxSourced, path)
+			return 0, fmt.Errorf("more than %d files are nested; %s may be sourcing itself", maxSourced, path)
 		}
 		f, err := os.Open(path)
 		if err != nil {
