@@ -8,11 +8,11 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// maxSourced bounds the nesting of files, which would have no end if one of them named itself.
+// maxSourced is the maximum nesting depth of source commands. It stops a file that sources itself.
 const maxSourced = 16
 
-// allowSource sets Session.Source. A file has the variables and the guards of its caller: at the prompt it needs
-// enable, and the person answers its confirmations.
+// allowSource sets Session.Source. A sourced file inherits its caller's variables and safety checks. At the
+// prompt, for example, it needs enable, and the user answers its confirmation prompts.
 func allowSource(s *command.Session) {
 	depth := 0
 	s.Source = func(ctx context.Context, path, encoding string) (int, error) {
