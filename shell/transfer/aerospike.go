@@ -106,7 +106,8 @@ func (a *Aerospike) round(ctx context.Context) error {
 		return err
 	}
 	if p := slices.Index(a.pending[:], true); p >= 0 {
-		return errors.Join(fmt.Errorf("%w: no node of Aerospike says that it has partition %d", client.ErrUnavailable, p), unreached)
+		return errors.Join(fmt.Errorf("%w: no Aerospike node reports that it has partition %d", client.ErrUnavailable, p),
+			unreached)
 	}
 	return nil
 }
