@@ -10,23 +10,26 @@ import (
 	"unicode"
 )
 
-// A column that stays text gets advice on the flags that convert it. Each set of flags is tried on all surveyed cells
-// with the code of the import itself, and is dropped at the first cell that fails.
+// When an import leaves a column as text, it suggests flags that would convert the column. Each candidate set
+// of flags is tested on all surveyed cells, using the import's own conversion code, and is discarded at the
+// first cell that fails.
 
-// advisedCenturyStart reads the years of most files rightly. The advice states its range.
+// advisedCenturyStart is the suggested value of --century_start. It interprets the two-digit years in most
+// files correctly. The advice states the resulting range of years.
 const advisedCenturyStart = 1950
 
 var dateOrders = []string{"mdy", "dmy"}
 
-// conversion is a set of flags that has converted all cells of a column so far.
+// conversion is a candidate set of flags that has successfully converted every cell of a column so far.
 type conversion struct {
 	kind    cellType
-	mapper  mapper // has the flags
-	column  column // takes what the conversion notes, in place of the real one
+	mapper  mapper // configured with the candidate flags
+	column  column // scratch column, so that the trial does not modify the real one
 	example string
 }
 
-// conversionsFor returns the conversions that the user's flags leave open, the likeliest first.
+// conversionsFor returns the candidate conversions that are compatible with the user's flags, most likely
+// first.
 func conversionsFor(given *Options) (all []*conversion) {
 	add := func(kind cellType, o Options) {
 		all = append(all, &conversion{kind: kind, mapper: mapper{Options: o}})
@@ -44,7 +47,8 @@ func conversionsFor(given *Options) (all []*conversion) {
 	return all
 }
 
-// try converts a cell. inferred is the type that it has without further flags.
+// try reports whether the conversion succeeds for a cell. inferred is the type that the cell has without
+// additional flags.
 func (v *conversion) try(content []byte, inferred cellType) bool {
 	if inferred != typeText {
 		return inferred == v.kind
@@ -59,19 +63,20 @@ func (v *conversion) try(content []byte, inferred cellType) bool {
 	return err == nil
 }
 
-// advice is one set of flags for a whole import, since all of them but --types act on every column.
+// advice is a suggested set of flags for an import. There is one set for all columns, because every flag
+// except --types applies to all of them.
 type advice struct {
 	survey       *TypeSurvey
 	decimalComma bool
 	dateOrder    string
 
-	columns []*surveyedColumn // that it converts
-	// nulls are the texts of missing values, items belong to --types, and flags are the others.
+	columns []*surveyedColumn // the columns that the flags convert
+	// nulls lists the strings to treat as null, items the entries for --types, and flags all other flags.
 	nulls, items, flags []string
 	effects             []string
 }
 
-// adviceFor returns the advice that converts most of some columns.
+// adviceFor returns the advice that converts the largest number of the given columns.
 func (s *TypeSurvey) adviceFor(columns []*surveyedColumn) *advice {
 	best := &advice{survey: s}
 	for _, decimalComma := range []bool{false, true} {
@@ -96,7 +101,7 @@ func appendNew(list []string, text string) []string {
 	return append(list, text)
 }
 
-// add extends the advice by a column, if it can give that column a type.
+// add extends the advice to cover column c, if compatible flags can give c a type.
 func (a *advice) add(c *surveyedColumn) {
 	if c.missing > 0 && (c.isKey || !c.nullable || !isPrintable(c.missingText) || a.survey.wordKeys[c.missingText]) {
 		return
@@ -118,7 +123,7 @@ func (a *advice) allows(v *conversion, c *surveyedColumn) bool {
 	if v.kind == typeTime {
 		return v.mapper.DateOrder == a.dateOrder
 	}
-	mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // as 50% and 0.25 do
+	mixesScales := v.column.unit == "%" && c.counts[typeNumber] > 0 // for example, 50% and 0.25
 	return v.mapper.DecimalComma == a.decimalComma && !mixesScales && !c.codes.found()
 }
 
@@ -138,7 +143,8 @@ func (a *advice) addConversion(c *surveyedColumn, v *conversion) {
 
 const decimalCommaFlag = "--decimal_comma"
 
-// addDateFlags returns what the user should know of the flags that it adds.
+// addDateFlags adds the flags needed to parse the dates in c, and returns remarks about the assumptions that
+// they make.
 func (a *advice) addDateFlags(c *surveyedColumn, fitsBothOrders bool) (remarks string) {
 	given := a.survey.given
 	if c.shortYears && given.CenturyStart == 0 {
@@ -157,8 +163,8 @@ func (a *advice) addDateFlags(c *surveyedColumn, fitsBothOrders bool) (remarks s
 	return remarks
 }
 
-// keepsNumbers names the columns that an advised --decimal_comma would turn into text. It reports whether all numbers
-// then remain numbers.
+// keepsNumbers adds --types entries for the numeric columns that a suggested --decimal_comma would otherwise
+// turn into text. It reports whether all numeric columns then remain numeric.
 func (a *advice) keepsNumbers() bool {
 	if !slices.Contains(a.flags, decimalCommaFlag) {
 		return true
@@ -176,7 +182,8 @@ func (a *advice) keepsNumbers() bool {
 	return !a.survey.decimalPoints
 }
 
-// keepCodes names the lists of codes, which an advised --decimal_comma would turn into numbers.
+// keepCodes adds --types entries that keep columns of comma-separated codes as text. A suggested
+// --decimal_comma would otherwise turn them into numbers.
 func (a *advice) keepCodes() {
 	for _, c := range a.survey.columns {
 		if slices.Contains(a.flags, decimalCommaFlag) && c.codes.hasLists() && a.survey.canName(c) {
@@ -185,7 +192,7 @@ func (a *advice) keepCodes() {
 	}
 }
 
-// String returns the end of a warning.
+// String formats the advice as the last part of a warning.
 func (a *advice) String() string {
 	var flags, effects []string
 	for i, text := range a.nulls {
@@ -204,7 +211,8 @@ func (a *advice) String() string {
 	return "; add " + strings.Join(flags, " ") + " to store " + strings.Join(effects, ", and ")
 }
 
-// warning ends with the advice if that is for this column alone, or with the cell that prevents a conversion.
+// warning returns the warning about a problem in column c. It ends with the advice if that applies to c
+// alone, or with the cell that prevents a conversion.
 func (a *advice) warning(c *surveyedColumn, problem string) string {
 	example := c.firstText
 	if problem == quotedNumbers {
@@ -225,25 +233,27 @@ func (a *advice) warning(c *surveyedColumn, problem string) string {
 	return text
 }
 
-// canName reports whether --types can name the column: every header has it, and the name matches no other column.
+// canName reports whether --types can refer to column c. The column must be in every header, and its name
+// must not match any other column.
 func (s *TypeSurvey) canName(c *surveyedColumn) bool {
 	folded := fold(c.name)
 	return folded != "" && s.spellings[folded] == 1 && c.headers == s.headers && isPrintable(lineBreaks.Replace(c.name))
 }
 
-// lineBreaks replaces what cannot be pasted with spaces, which match the same names.
+// lineBreaks replaces line breaks and non-breaking spaces, which cannot be pasted into a command, with
+// spaces. The result still matches the same column name.
 var lineBreaks = strings.NewReplacer("\r\n", " ", "\n", " ", "\u00a0", " ")
 
 func isPrintable(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// shellWord quotes text in the way that both a POSIX shell and Arion's prompt read.
+// shellWord quotes text so that both a POSIX shell and Arion's prompt read it as one literal word.
 func shellWord(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 var plainWord = regexp.MustCompile(`^[-\w.][-\w.,=]*$`)
 
-// CommandLine joins words so that they can be pasted.
+// CommandLine joins words into a command line that can be pasted into a shell, quoting them where necessary.
 func CommandLine(words []string) string {
 	words = slices.Clone(words)
 	for i, word := range words {

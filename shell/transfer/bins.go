@@ -20,18 +20,20 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// The limits of Aerospike's protocol, in bytes. The server's refusal would not say which it was.
+// Maximum name lengths in Aerospike's protocol, in bytes. The import checks them itself, because the server's
+// error would not say which limit was exceeded.
 const (
 	maxBinName = 15
 	maxSetName = 63
 )
 
-// maxBinValues bounds the elements in the lists and maps of a record, each of which takes dozens of
-// bytes while it is converted.
+// maxBinValues is the maximum total number of elements in a record's lists and maps. Each element needs
+// dozens of bytes of memory during conversion.
 const maxBinValues = 2_000_000
 
-// BinLine is a line of bins export. The digest identifies the record; the key is known only if its
-// writer sent it. On import either will do, and the generation is ignored.
+// BinLine is one line of the output of bins export. The digest identifies the record. The key is present only
+// if the client that wrote the record sent it. An import needs either the key or the digest, and ignores the
+// generation.
 type BinLine struct {
 	Set        string                     `json:"set,omitempty"`
 	Key        json.RawMessage            `json:"key,omitempty"`
@@ -54,8 +56,8 @@ func BinLineOf(r *client.BinRecord) BinLine {
 	return line
 }
 
-// binRecord maps a row for the model bins. JSON without named columns is a BinLine. In any other row
-// each column becomes a bin.
+// binRecord converts a row to a record for a table with the bins model. A JSON row is read as a BinLine,
+// unless flags name its columns. In any other row, each column becomes a bin.
 func (m *mapper) binRecord(r *row) (record Record, err error) {
 	b := &client.BinRecord{}
 	if b.Set, err = m.setOf(r); err != nil {
@@ -96,8 +98,8 @@ func (m *mapper) setOf(r *row) (string, error) {
 	return name, err
 }
 
-// exportedBins reads a BinLine. Where its digest does not belong to its set and key, those have been
-// edited, and count.
+// exportedBins reads a row in the BinLine format into b. If the digest does not match the set and key, the
+// user is assumed to have edited the set or key, and the digest is recomputed.
 func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 	var all []byte
 	for i := range r.cells {
@@ -105,7 +107,7 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 		case "bins":
 			all, c.used = c.text, true
 		case "digest":
-			text, _ := r.word(c) // what cannot be read is no digest either
+			text, _ := r.word(c) // an unreadable cell is treated as having no digest
 			if b.Digest, err = hex.DecodeString(text); err != nil || text != "" && len(b.Digest) != aerospike.DigestLen {
 				return errors.New("digest: it is not 40 hexadecimal digits")
 			}
@@ -164,8 +166,8 @@ func (m *mapper) exportedKey(r *row) ([]byte, error) {
 	return append([]byte{particle}, data...), nil
 }
 
-// columnBins makes a bin of each cell that has no other use. An empty cell of CSV makes none, unless the
-// file has another way to write NULL.
+// columnBins creates a bin from each cell that is not used for another purpose, such as the key. An empty CSV
+// cell creates no bin, unless the file has another way to write NULL.
 func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 	key, err := r.need(m.key)
 	if err != nil {
@@ -208,7 +210,7 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 	return nil
 }
 
-// binKey returns a key with its type byte.
+// binKey returns the key in cell c, prefixed with its type byte.
 func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
 	text, err := m.keyOf(r, c)
 	switch {
@@ -228,7 +230,8 @@ func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
 	return binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n)), nil
 }
 
-// addBin adds a bin, unless err says that its value could not be read.
+// addBin adds a bin to b. If err, the error from parsing the value, is not nil, or if the name is too long,
+// it returns an error that names the bin instead.
 func addBin(b *client.BinRecord, name string, particle byte, data []byte, err error) error {
 	if err := cmp.Or(err, checkBinName(name)); err != nil {
 		return fmt.Errorf("bin %.60q: %w", name, err)
@@ -244,10 +247,11 @@ func checkBinName(name string) error {
 	return nil
 }
 
-// parseBin converts a JSON value. In a plain document no object is one of the tagged forms of
-// bins.ParseJSON, even if it has a member called geo or list.
+// parseBin converts a JSON value to a bin's type and data. If plain is true, objects are always maps and
+// never the tagged forms of bins.ParseJSON, even if they have a member named geo or list.
 func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
-	if leastDecoded(text) > 2*maxCell { // base64 and digits take more room than what they stand for
+	// allow a factor of 2, because base64 and digits are larger than the decoded data
+	if leastDecoded(text) > 2*maxCell {
 		return 0, nil, errCellSize
 	}
 	if text[0] == '"' {
@@ -257,7 +261,8 @@ func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
 	if text[0] != '[' && text[0] != '{' {
 		return bins.ParseJSON(text)
 	}
-	if _, err := jsontext.NewDecoder(bytes.NewBuffer(text)).ReadValue(); err != nil { // encoding/json would pass over these
+	// catches errors that encoding/json would ignore
+	if _, err := jsontext.NewDecoder(bytes.NewBuffer(text)).ReadValue(); err != nil {
 		return 0, nil, plainJSONError(err)
 	}
 	if plain && bytes.IndexByte(text, '{') >= 0 {
@@ -274,7 +279,8 @@ func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
 	return bins.ParseJSON(text)
 }
 
-// asPairs rewrites the objects in v to the tagged form of a map, whose keys have no meaning.
+// asPairs rewrites every object in v to the tagged form of a map, so that none of its keys is interpreted as
+// a tag.
 func asPairs(v any) any {
 	switch v := v.(type) {
 	case []any:

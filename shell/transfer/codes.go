@@ -6,21 +6,23 @@ import (
 	"regexp"
 )
 
-// Codes such as 008, and lists of codes such as 356,064, can be read as numbers, but then lose their meaning. This file
-// recognises their columns, for advice and warnings. It changes no type.
+// Codes such as 008, and lists of codes such as 356,064, can be parsed as numbers, but lose their meaning if
+// they are. This file detects columns of codes, for advice and warnings only. It never changes a column's
+// type.
 
-// shortestCode keeps amounts such as 12 and 12,50 from passing for codes.
+// shortestCode is the minimum number of digits in a code. It prevents amounts such as 12 and 12,50 from being
+// mistaken for codes.
 const shortestCode = 3
 
 var leadingZero = regexp.MustCompile(`^0\d`)
 
-// codeSigns is the evidence that a column holds codes.
+// codeSigns collects evidence that a column contains codes rather than numbers.
 type codeSigns struct {
-	zero     bool  // some cell begins with a zero that a number would lose
-	single   bool  // some cell has one group of digits
-	listLine int64 // of the first cell with commas between several groups
-	width    int   // of the first group
-	uneven   bool  // some group has another width, or is no code
+	zero     bool  // some cell has a leading zero, which a number would lose
+	single   bool  // some cell is a single group of digits
+	listLine int64 // line of the first cell with several comma-separated groups
+	width    int   // number of digits in the first group
+	uneven   bool  // some group has a different width or is not a code
 }
 
 func (s *codeSigns) observe(line int64, content []byte) {
@@ -44,12 +46,13 @@ func (s *codeSigns) observe(line int64, content []byte) {
 	}
 }
 
-// hasLists reports whether the column has both single codes and lists, and all its codes are equally long.
+// hasLists reports whether the column contains both single codes and lists of codes, all of the same length.
 func (s *codeSigns) hasLists() bool { return s.single && s.listLine > 0 && !s.uneven }
 
 func (s *codeSigns) found() bool { return s.zero || s.hasLists() }
 
-// noteCodes takes a cell that may become a number although no flag names its column.
+// noteCodes records evidence of codes for a cell that --decimal_comma may convert to a number even though no
+// flag names its column.
 func (m *mapper) noteCodes(r *row, c *cell, content []byte) {
 	if !m.DecimalComma {
 		return
@@ -61,7 +64,8 @@ func (m *mapper) noteCodes(r *row, c *cell, content []byte) {
 	c.codes.observe(r.line, bytes.TrimSpace(content))
 }
 
-// warningsOfCodes names the columns that --decimal_comma may have spoilt, since it acts on all of them.
+// warningsOfCodes returns warnings about columns of codes that --decimal_comma may have corrupted. That flag
+// applies to all columns.
 func (m *mapper) warningsOfCodes() []string {
 	var all warnings
 	for _, c := range m.maybeCodes {

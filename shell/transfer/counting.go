@@ -1,20 +1,23 @@
 package transfer
 
-// An import resumes by skipping as many records as it had read. Releases have made different numbers of records of some
-// files, and each such change has a revision.
+// An import resumes by skipping the number of records that it had already read. Some files yield a different
+// number of records in different releases, so resuming across releases could skip the wrong records. Each
+// change to the counting therefore has a revision number.
 const (
-	countsNoEmptyRows    = 2 // and makes a record of a column called expires
-	countsFolders        = 3 // of a partitioned data set, and rejects a hash of an RDB file whole
-	countsNewestChanges  = 4 // of DynamoDB only, and makes records of the index of pandas and under compound ids
-	countsUnindentedJSON = 5 // as one document, although lines within it begin with a brace
-	countsSettledHeaders = 6 // whatever the key is, stores unnamed columns, and gives each sheet its own keys
-	countsRivalHeaders   = 7 // and the rows below them, and spreads a row that has a tab behind a quote
+	countsNoEmptyRows    = 2 // empty rows are not counted; a column named expires becomes a record
+	countsFolders        = 3 // folders of a partitioned data set count; a hash in an RDB file is rejected as a whole
+	countsNewestChanges  = 4 // only DynamoDB's newest changes count; pandas indexes and compound IDs yield records
+	countsUnindentedJSON = 5 // JSON is one document even if inner lines start with a brace
+	// headers are found regardless of the key; unnamed columns are stored; each sheet has its own keys
+	countsSettledHeaders = 6
+	countsRivalHeaders   = 7 // rival headers and the rows below them count; a row with a tab after a quote is spread
 
-	// CountRevision is the revision of this release.
+	// CountRevision is the counting revision of this release.
 	CountRevision = countsRivalHeaders
 )
 
-// OldestEqualCount returns the oldest revision that counts alike all the records which r has read so far.
+// OldestEqualCount returns the oldest counting revision that yields the same records for the input that r has
+// read so far.
 func OldestEqualCount(r Reader) int {
 	if t := asTextReader(r); t != nil {
 		return max(t.revision, countsNoEmptyRows)
@@ -25,8 +28,8 @@ func OldestEqualCount(r Reader) int {
 	return 1
 }
 
-// RowsOf counts the rows of which r has made records so far, and those that it has skipped. Every other row is the
-// header, is empty, or has been returned as a *Malformed.
+// RowsOf returns the number of rows that r has converted to records so far, and the number that it has
+// skipped. All other rows were headers, were empty, or were returned as a *Malformed.
 func RowsOf(r Reader) (mapped, skipped int64) {
 	if t := asTextReader(r); t != nil {
 		return t.mapped, t.warnings.skipped
@@ -36,7 +39,8 @@ func RowsOf(r Reader) (mapped, skipped int64) {
 
 func (m *mapper) countedSince(revision int) { m.revision = max(m.revision, revision) }
 
-// spreadSince is countedSince for a change that matters only if each cell is a record.
+// spreadSince is like countedSince, for a change that affects the count only when each cell becomes its own
+// record.
 func (m *mapper) spreadSince(revision int) {
 	if m.Spread {
 		m.countedSince(revision)

@@ -7,20 +7,21 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// csvCells makes the cells of an exported CSV file, and counts those that its reader should know of.
+// csvCells encodes the cells of an exported CSV file, and counts the cells that need a warning.
 type csvCells struct {
-	plain             bool // without escapes
+	plain             bool // write cells without escapes
 	escaped, formulas int64
 }
 
-// WithoutEscapes makes a new writer of CSV write all cells as they stand. Other writers have no such escapes.
+// WithoutEscapes makes a CSV writer write all cells unescaped. Call it before the first write. It has no
+// effect on other writers.
 func WithoutEscapes(w Writer) {
 	if cells, ok := w.(interface{ dropEscapes() }); ok {
 		cells.dropEscapes()
 	}
 }
 
-// WarningsOf says what a writer has changed or missed.
+// WarningsOf returns a writer's warnings about data that it has changed or omitted.
 func WarningsOf(w Writer) []string {
 	if warner, ok := w.(interface{ Warnings() []string }); ok {
 		return warner.Warnings()
@@ -45,7 +46,8 @@ func (c *csvCells) csvText(b []byte) string {
 	return text
 }
 
-// Warnings counts the cells that were escaped, or else those that may be formulas.
+// Warnings reports how many cells were escaped or, without escapes, how many a spreadsheet might evaluate as
+// formulas.
 func (c *csvCells) Warnings() []string {
 	switch {
 	case c.escaped > 0:
