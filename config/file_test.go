@@ -38,7 +38,7 @@ func TestSettingsAsEditorsSaveThem(t *testing.T) {
 func TestUnreadableSettingsNameTheCause(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"A.TOML", "\ufeff[node]\rzoen = \"zh\"\r", "in line 2 is not a setting"},
-		{"a.toml", "[node]\nzone\u00a0= \"zh\"\n", "line 2 has a no-break space"},
+		{"a.toml", "[node]\nzone\u00a0= \"zh\"\n", "line 2 contains a no-break space"},
 		{"a.conf", "[node]\n", "must end in .toml"},
 		{"a.toml", strings.Repeat("#", maxFile+1), "line 1 is longer than the limit of 4 MiB"},
 	} {

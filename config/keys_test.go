@@ -27,8 +27,8 @@ func TestTypoInAnyKeyIsFoundWithItsLine(t *testing.T) {
 
 func TestAllValuesOfAWrongKindAreNamedAtOnce(t *testing.T) {
 	_, err := loadText(t, "a.toml", "[meta]\njoin = \"perhaps\"\n[node]\ndir = [\"a\"]")
-	require.ErrorContains(t, err, "meta.join in line 2 takes true or false")
-	require.ErrorContains(t, err, "node.dir in line 4 takes a text in quotes")
+	require.ErrorContains(t, err, "meta.join in line 2 must be true or false")
+	require.ErrorContains(t, err, "node.dir in line 4 must be a quoted string")
 }
 
 func TestUnknownKeyIsAnErrorWhereverItIsWritten(t *testing.T) {
@@ -49,7 +49,7 @@ func TestLineOfASettingInAFileAsPeopleWriteIt(t *testing.T) {
 		"dotted keys":         "rpc.listen = 'h:1'\n\n\nraft.listen = []",
 	} {
 		_, err := loadText(t, "a.toml", text)
-		require.ErrorContains(t, err, "raft.listen in line 4 takes a text", name)
+		require.ErrorContains(t, err, "raft.listen in line 4 must be a quoted string", name)
 	}
 }
 
@@ -58,6 +58,6 @@ func TestQuotesAreSuggestedOnlyWhereThereAreNone(t *testing.T) {
 	for value, hinted := range map[string]bool{`100ms`: true, `"100ms" x`: false} {
 		_, err := loadText(t, "a.toml", "[raft]\ntick = "+value)
 		require.ErrorContains(t, err, "raft.tick")
-		require.Equal(t, hinted, strings.Contains(err.Error(), "stand in quotes"), err)
+		require.Equal(t, hinted, strings.Contains(err.Error(), "must be quoted"), err)
 	}
 }

@@ -77,9 +77,9 @@ func readExpectations(t *testing.T) map[string]string {
 func TestWrongKindElsewhere(t *testing.T) {
 	t.Setenv("ARION_RAFT_ELECTION_TICKS", "ten")
 	_, err := Load("testdata/wrong_type.bad.toml", nil)
-	require.ErrorContains(t, err, "raft.election_ticks from ARION_RAFT_ELECTION_TICKS takes a whole number")
+	require.ErrorContains(t, err, "raft.election_ticks from ARION_RAFT_ELECTION_TICKS must be a whole number")
 	_, err = Load("", map[string]any{"raft.election_ticks": "ten"})
-	require.ErrorContains(t, err, "raft.election_ticks takes a whole number")
+	require.ErrorContains(t, err, "raft.election_ticks must be a whole number")
 }
 
 func TestMissingFile(t *testing.T) {

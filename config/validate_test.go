@@ -128,7 +128,7 @@ func TestMetaServerHasNoRaftAddressOfItsOwn(t *testing.T) {
 	for _, name := range []string{"raft.listen", "raft.advertise"} {
 		c, err := Load("samples/meta.toml", map[string]any{name: "10.0.0.1:7000"})
 		require.NoError(t, err)
-		require.ErrorContains(t, c.ValidateMeta(), name+" must stay empty")
+		require.ErrorContains(t, c.ValidateMeta(), name+" must be empty")
 	}
 }
 
@@ -152,6 +152,6 @@ func TestDataDirectoriesAsAFileListsThem(t *testing.T) {
 	require.Empty(t, Default().Replica.DataDirs.List())
 	for _, wrong := range []any{7, []any{"/a", 7}} {
 		_, err = Load("", map[string]any{"replica.data_dirs": wrong})
-		require.ErrorContains(t, err, "a list of texts")
+		require.ErrorContains(t, err, "a list of strings")
 	}
 }
