@@ -153,7 +153,8 @@ func (t *Transaction) Check() error {
 	case len(t.Parts) > limit:
 		return fmt.Errorf("%w: the transaction has %d hash keys, and the limit is %d", ErrTooLarge, len(t.Parts), limit)
 	case len(t.ID) > MaxTransactionIDLen:
-		return fmt.Errorf("%w: the id of the transaction has %d bytes, and the limit is %d", ErrInvalid, len(t.ID), MaxTransactionIDLen)
+		return fmt.Errorf("%w: the transaction id is %d bytes long, and the limit is %d", ErrInvalid, len(t.ID),
+			MaxTransactionIDLen)
 	}
 	size, seen := 0, make(map[string]bool, len(t.Parts))
 	for i := range t.Parts {
@@ -184,7 +185,7 @@ func (p *Part) defect() string {
 	case records && len(p.HashKey) == 0:
 		return "must not be empty"
 	case records && len(p.Ops) > 0:
-		return "has operations of both kinds"
+		return "mixes object operations with conditions or mutations"
 	case !p.validConditions():
 		return "has a malformed condition"
 	case slices.ContainsFunc(p.Do, func(m Mutation) bool { return !m.validInTxn() }):
