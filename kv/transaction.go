@@ -15,25 +15,29 @@ import (
 // The limits of a Transaction.
 const (
 	MaxTransactionKeys = 100
-	// MaxPipelineKeys takes the place of MaxTransactionKeys for a Transaction that is a Pipeline.
+	// MaxPipelineKeys replaces MaxTransactionKeys for a Transaction with Pipeline set.
 	MaxPipelineKeys = 256
-	// MaxTransactionBytes bounds the encoded parts, with a hash key counted once for each record that it names.
+	// MaxTransactionBytes is the maximum size of the encoded parts. A hash key counts once for every record
+	// that is accessed under it.
 	MaxTransactionBytes = 4 << 20
-	// MaxBatchKeys and MaxBatchBytes are the limits of a Transaction that is a Batch. All its bytes fit one log entry.
+	// MaxBatchKeys and MaxBatchBytes are the limits for a Transaction with Batch set. A batch of the maximum
+	// size still fits in one log entry.
 	MaxBatchKeys  = 10_000
 	MaxBatchBytes = 24 << 20
-	// MaxStepKeys bounds the parts of a KeyStep, and so the time for which it holds up its shard.
+	// MaxStepKeys is the maximum number of parts in a KeyStep. It limits how long one step can block its shard.
 	MaxStepKeys = 1024
-	// MaxTransactionResults bounds what a transaction returns, in bytes. It decides outcomes in apply.
+	// MaxTransactionResults is the maximum size in bytes of a transaction's results. Apply enforces it, so
+	// changing it would change the outcome of logged writes.
 	MaxTransactionResults = 16 << 20
 	MaxTransactionIDLen   = 128
-	// MaxRanges bounds the range deletes on one hash key. It decides outcomes in apply.
+	// MaxRanges is the maximum number of range deletes per hash key. Apply enforces it, so changing it would
+	// change the outcome of logged writes.
 	MaxRanges = 16
-	// KeepReceiptSec is for how long the outcome of a transaction with an id is remembered.
+	// KeepReceiptSec is how many seconds the outcome of a transaction with an ID is retained.
 	KeepReceiptSec = 10 * 60
 )
 
-// The errors of transactions. After each of them nothing has been changed.
+// Errors that a transaction can return. In each case, the transaction has changed nothing.
 var (
 	ErrTransactionLevel = fmt.Errorf("%w: transactions across hash keys need release level %d: upgrade all servers, then run cluster finalize",
 		ErrInvalid, release.Transactions.Level())
@@ -41,26 +45,30 @@ var (
 	ErrIDReused  = fmt.Errorf("%w: the id has been used for a different transaction, so this one needs another id", ErrInvalid)
 )
 
-// Transaction reads and changes several hash keys of one table of model records at one instant, if all its
-// conditions hold. It is no Write: a server divides it into steps. See docs/design/0049-transactions-on-records.md.
+// Transaction atomically reads and changes several hash keys of one table of the records model, provided that
+// all its conditions hold. It is not a Write: a server splits it into steps. See
+// docs/design/0049-transactions-on-records.md.
 type Transaction struct {
-	// ID, unless it is empty, gives the transaction one outcome, however often its user sends it within
-	// KeepReceiptSec. Any text will do, but NewTransactionID saves a step. It is ignored if no part writes.
+	// ID, if not empty, makes the transaction idempotent: if the same user sends it again within
+	// KeepReceiptSec, the first outcome is returned. Any string is allowed, but an ID from NewTransactionID
+	// saves one step. ID is ignored if no part writes.
 	ID string
-	// Parts have different hash keys.
+	// Parts must have distinct hash keys.
 	Parts []Part
-	// Pipeline marks independent commands that a front has joined, and can run one by one instead. It may have
-	// MaxPipelineKeys. It ends with object.TooMuch rather than change the expiry of a large hash key, or leave old
-	// values out of the feed.
+	// Pipeline marks a group of independent commands that a front has combined, and that it can run
+	// individually instead. A pipeline may have up to MaxPipelineKeys hash keys. It fails with object.TooMuch
+	// if it would have to change the expiry of a large hash key, or omit old values from the change feed.
 	Pipeline bool
-	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes, and needs release.Batches. It is not encoded.
+	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes. It requires release.Batches, and is not
+	// encoded.
 	Batch bool
 
 	asWritten map[itemPlace][]byte // see PartsAsWritten
 }
 
-// PartsAsWritten returns the parts with the updates of TransactionBuilder.WrittenAs, or nil if there are none.
-// Release 0.11 has sent a transaction in that form, so its receipt may have that fingerprint.
+// PartsAsWritten returns a copy of the parts in which updates are replaced by the forms passed to
+// TransactionBuilder.WrittenAs, or nil if there are no such updates. Release 0.11 sent transactions in that
+// form, so a stored receipt may have its fingerprint.
 func (t *Transaction) PartsAsWritten() []Part {
 	if len(t.asWritten) == 0 {
 		return nil
@@ -72,25 +80,28 @@ func (t *Transaction) PartsAsWritten() []Part {
 	return parts
 }
 
-// Part is what a Transaction does with one hash key. It has either Ops, or If and Do.
+// Part is the portion of a Transaction that applies to one hash key. It contains either Ops, or If and Do.
 type Part struct {
-	// HashKey may be empty only without If and Do.
+	// HashKey may only be empty if both If and Do are empty.
 	HashKey []byte
-	// If is evaluated before Do, but see Condition.After. Condition.Show is ignored, and integers are always decimal.
+	// If lists the conditions, which are evaluated before Do unless Condition.After is set. Condition.Show is
+	// ignored, and integers are always parsed as decimal.
 	If []Condition
-	// Do is carried out in order, as a branch of a Txn is.
+	// Do lists the mutations, which are applied in order, like a branch of a Txn.
 	Do []Mutation
-	// Ops are those of an Edit. A failed object.Guard among them ends the transaction as Unmet, and
-	// object.TooMuch as Invalid. Any other fault is only the result of its operation.
+	// Ops contains encoded operations, as in an Edit. If an object.Guard fails, the transaction ends with
+	// status Unmet. The fault object.TooMuch ends it with status Invalid. Any other fault only affects the
+	// result of its own operation.
 	Ops []byte
-	// Blind says that the results of Ops reveal no stored data, so that the right to write suffices.
+	// Blind is true if the results of Ops reveal no stored data, so that the caller only needs the right to
+	// write.
 	Blind bool
-	// Large tells the coordinator that Ops walk over more than object.LargeFields records, which it then keeps out
-	// of apply. It is not encoded.
+	// Large indicates that Ops iterate over more than object.LargeFields records, so the coordinator should do
+	// that work outside apply. It is not encoded.
 	Large bool
 }
 
-// VerdictOn returns what the results of a part's Ops mean for its transaction.
+// VerdictOn returns the transaction's verdict, given the results of one part's Ops.
 func VerdictOn(results object.Results) Verdict {
 	for i := 0; len(results) > 0; i++ {
 		switch _, fault := results.Cut(); fault {
@@ -112,7 +123,8 @@ func (p *Part) Writes() bool {
 	return anyChanges(p.Do)
 }
 
-// Reads reports whether the part needs the right to read. A mutation that may fail reveals something of its record.
+// Reads reports whether the part requires the right to read. That includes any mutation that can fail,
+// because a failure reveals information about the record.
 func (p *Part) Reads() bool {
 	if len(p.Ops) > 0 {
 		return !p.Blind || !p.Writes()
@@ -120,7 +132,7 @@ func (p *Part) Reads() bool {
 	return len(p.If) > 0 || len(p.Do) == 0 || MayFail(p.Do) || slices.ContainsFunc(p.Do, func(m Mutation) bool { return m.kind().returns })
 }
 
-// Bytes returns what the part counts towards MaxTransactionBytes.
+// Bytes returns the size of the part as counted against MaxTransactionBytes.
 func (p *Part) Bytes() int { return p.size() + len(p.HashKey)*(len(p.If)+len(p.Do)) }
 
 // Slot returns the slot of the part's hash key.
@@ -138,7 +150,7 @@ func anyWrites(parts []Part) bool {
 	return false
 }
 
-// Check returns an error that names what is wrong with the transaction, and wraps ErrTooLarge or ErrInvalid.
+// Check validates the transaction. The error describes the problem, and wraps ErrTooLarge or ErrInvalid.
 func (t *Transaction) Check() error {
 	limit, maxBytes := MaxTransactionKeys, MaxTransactionBytes
 	switch {
@@ -177,7 +189,7 @@ func (t *Transaction) Check() error {
 	return nil
 }
 
-// defect says what makes the part invalid, or returns "".
+// defect returns the reason why the part is invalid, or "" if it is valid.
 func (p *Part) defect() string {
 	switch records := len(p.If)+len(p.Do) > 0; {
 	case len(p.HashKey) > key.MaxHashKeyLen:
@@ -197,7 +209,8 @@ func (p *Part) defect() string {
 	return ""
 }
 
-// validConditions also requires that conditions between the mutations come in their order.
+// validConditions reports whether the part's conditions are valid. Conditions that are evaluated between
+// mutations must be listed in evaluation order.
 func (p *Part) validConditions() bool {
 	var done uint32
 	for _, c := range p.If {
@@ -212,8 +225,8 @@ func (p *Part) validConditions() bool {
 	return true
 }
 
-// FirstConditions returns the conditions that come before all mutations. To keep their indexes, it has a condition that
-// always holds in place of each other one. The caller must not change the result.
+// FirstConditions returns the conditions that are evaluated before all mutations. Every other condition is
+// replaced with one that always holds, so that indexes are preserved. The caller must not modify the result.
 func (p *Part) FirstConditions() []Condition {
 	if !slices.ContainsFunc(p.If, func(c Condition) bool { return c.After != 0 }) {
 		return p.If
@@ -227,7 +240,8 @@ func (p *Part) FirstConditions() []Condition {
 	return first
 }
 
-// CloneParts returns a copy whose conditions and mutations may be changed. It shares their bytes.
+// CloneParts returns a copy of parts whose conditions and mutations can be modified. The byte slices within
+// them are still shared.
 func CloneParts(parts []Part) []Part {
 	parts = slices.Clone(parts)
 	for i := range parts {
@@ -236,8 +250,8 @@ func CloneParts(parts []Part) []Part {
 	return parts
 }
 
-// NewTransactionID returns a random id for a transaction with these parts. It begins with their highest slot, so
-// that the outcome is kept in a shard which the transaction visits anyway.
+// NewTransactionID returns a random ID for a transaction with the given parts. The ID starts with the highest
+// slot of the parts, so that the outcome is stored in a shard that the transaction accesses anyway.
 func NewTransactionID(parts []Part) string {
 	var slot uint16
 	for i := range parts {
@@ -246,7 +260,7 @@ func NewTransactionID(parts []Part) string {
 	return fmt.Sprintf("%04x.%s", slot, rand.Text())
 }
 
-// SlotOfID returns the slot in which the outcome of a transaction is kept.
+// SlotOfID returns the slot that stores the outcome of the transaction with the given ID.
 func SlotOfID(id string) uint16 {
 	if len(id) > 4 && id[4] == '.' {
 		if b, err := hex.DecodeString(id[:4]); err == nil {
@@ -256,34 +270,34 @@ func SlotOfID(id string) uint16 {
 	return key.SlotOf(key.Hash([]byte(id), nil))
 }
 
-// Verdict is how a Transaction has ended.
+// Verdict is the outcome of a Transaction.
 type Verdict struct {
-	// Status is OK if all of it was done. Otherwise nothing was, and it is
-	//   - Unmet if condition Index of Part does not hold, or a Guard of that part has failed;
-	//   - Invalid, with a Fault;
-	//   - Late if a question about its id has arrived first, and so has cancelled it.
+	// Status is OK if the whole transaction was applied. Otherwise nothing was applied, and Status is one of:
+	//   - Unmet, if condition Index of Part does not hold, or a Guard in that part failed;
+	//   - Invalid, with the reason in Fault;
+	//   - Late, if a query for the outcome of its ID arrived first and cancelled it.
 	Status      Status
 	Part, Index int
-	// Fault is NotInteger, Overflow, TooLarge or a PatchFault for the item Index of Part, counted through If and then Do. It is
-	// TooMuch if the transaction reads or changes too many bytes.
+	// Fault is NotInteger, Overflow, TooLarge or a PatchFault if item Index of Part failed. Index counts the
+	// items of If first, then those of Do. Fault is TooMuch if the transaction reads or changes too many bytes.
 	Fault object.Fault
-	// Repeated says that this is the remembered outcome of an earlier request with the same id.
+	// Repeated is true if this is the stored outcome of an earlier request with the same ID.
 	Repeated bool
-	// Number is that of its changes in the feed; see feed.Txn.ID.
+	// Number identifies the transaction's changes in the change feed; see feed.Txn.ID.
 	Number uint64
-	// Results has one element for each part if the Status is OK. It is nil if the verdict is Repeated and
-	// the results were larger than MaxReceiptResults.
+	// Results has one element per part if Status is OK. It is nil if Repeated is set and the results were
+	// larger than MaxReceiptResults.
 	Results []PartResult
 }
 
-// MaxReceiptResults bounds the results that are remembered with an id, in bytes.
+// MaxReceiptResults is the maximum size in bytes of the results that are stored with an ID.
 const MaxReceiptResults = 16 << 10
 
-// PartResult is what a Part has read.
+// PartResult holds the data that a Part returned.
 type PartResult struct {
-	// Got has the record of each KindGet, and the record after each KindAdd, in their order. One that the
-	// transaction has written itself has version 0.
+	// Got contains, in order, the record read by each KindGet and the record produced by each KindAdd. A record
+	// that the transaction itself has written has version 0.
 	Got []Got
-	// Results are those of Ops; see object.Results.
+	// Results holds the results of Ops; see object.Results.
 	Results []byte
 }

@@ -6,15 +6,16 @@ import (
 	"strings"
 )
 
-// TransactionBuilder makes a Transaction of conditions and mutations that come in any order of their hash keys, and
-// translates its Verdict back into that order. It keeps the slices that it is given. The zero value is ready.
+// TransactionBuilder builds a Transaction from conditions and mutations, which may be added in any order
+// regardless of their hash keys. It also maps the Verdict back to the order in which they were added. It
+// retains the slices that are passed to it. The zero value is ready to use.
 type TransactionBuilder struct {
 	Transaction
 	partOf                map[string]int
 	conditions, mutations []itemPlace // in the order in which they were added
 }
 
-// itemPlace is where a condition is in the If of a part, or a mutation in its Do.
+// itemPlace is the position of a condition in Part.If, or of a mutation in Part.Do.
 type itemPlace struct{ part, index int }
 
 // If adds a condition.
@@ -24,8 +25,9 @@ func (b *TransactionBuilder) If(hashKey []byte, c Condition) {
 	b.Parts[i].If = append(b.Parts[i].If, c)
 }
 
-// Guard adds a condition that belongs to the next mutation of the hash key, and sees what the earlier ones have done.
-// A record gets its new version only at the commit, so a version other than 0 refers to the record as it was before.
+// Guard adds a condition for the next mutation of the hash key. The condition sees the effects of the earlier
+// mutations. However, a record only gets its new version at commit, so a condition on a non-zero version
+// refers to the record as it was before the transaction.
 func (b *TransactionBuilder) Guard(hashKey []byte, c Condition) {
 	i := b.part(hashKey)
 	earlier := b.Parts[i].Do
@@ -42,7 +44,8 @@ func (b *TransactionBuilder) Do(hashKey []byte, m Mutation) {
 	b.Parts[i].Do = append(b.Parts[i].Do, m)
 }
 
-// WrittenAs gives the last mutation, an update, its expr.Update.AsWritten. It ignores nil.
+// WrittenAs records the expr.Update.AsWritten form of the most recently added mutation, which must be an
+// update. It does nothing if update is nil.
 func (b *TransactionBuilder) WrittenAs(update []byte) {
 	if update == nil {
 		return
@@ -53,7 +56,8 @@ func (b *TransactionBuilder) WrittenAs(update []byte) {
 	b.asWritten[b.mutations[len(b.mutations)-1]] = update
 }
 
-// LastChange returns the last mutation that may change the record with a sort key, or nil.
+// LastChange returns the last mutation in list that may change the record with the given sort key, or nil if
+// there is none.
 func LastChange(list []Mutation, sortKey []byte) *Mutation {
 	for i := len(list) - 1; i >= 0; i-- {
 		if m := &list[i]; m.Kind == KindRemoveRange || (m.kind().changes && bytes.Equal(m.SortKey, sortKey)) {
@@ -75,12 +79,13 @@ func (b *TransactionBuilder) part(hashKey []byte) int {
 	return i
 }
 
-// FailedCondition returns the number of the condition, counted from 0, at which the transaction has ended, or -1.
+// FailedCondition returns the zero-based index, in the order added, of the condition at which the transaction
+// failed, or -1 if there is none.
 func (b *TransactionBuilder) FailedCondition(v *Verdict) int {
 	return slices.Index(b.conditions, itemPlace{v.Part, v.Index})
 }
 
-// FailedMutation is FailedCondition for the mutations.
+// FailedMutation is like FailedCondition, but for mutations.
 func (b *TransactionBuilder) FailedMutation(v *Verdict) int {
 	if v.Part < 0 || v.Part >= len(b.Parts) {
 		return -1
@@ -88,8 +93,8 @@ func (b *TransactionBuilder) FailedMutation(v *Verdict) int {
 	return slices.Index(b.mutations, itemPlace{v.Part, v.Index - len(b.Parts[v.Part].If)})
 }
 
-// Records returns the record of each KindGet and KindAdd of a transaction that was done, in their order. ok is false
-// if the verdict lacks any.
+// Records returns the record from each KindGet and KindAdd of a committed transaction, in the order in which
+// the mutations were added. ok is false if any is missing from the verdict.
 func (b *TransactionBuilder) Records(v *Verdict) (records []Got, ok bool) {
 	taken := make([]int, len(b.Parts))
 	for _, at := range b.mutations {
@@ -105,8 +110,8 @@ func (b *TransactionBuilder) Records(v *Verdict) (records []Got, ok bool) {
 	return records, true
 }
 
-// Detail returns the text of an error without the name of its class in front, for a front that states the class in
-// the terms of its own protocol.
+// Detail returns the message of err without the prefix that names its class. It is for fronts that report the
+// class with their own protocol's error codes.
 func Detail(err error) string {
 	if class := Class(err); class != nil {
 		return strings.TrimPrefix(err.Error(), class.Error()+": ")

@@ -8,18 +8,20 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Parts are encoded alike in a request and in the log. A count is a u32; see Decoder for the other terms.
+// Parts have the same encoding in requests and in the raft log. A count is a u32; see Decoder for the other
+// notation.
 //
 //	transaction: pipeline u8 │ id, block │ count │ parts
 //	part:        hash key, block │ blind u8 │ count │ conditions │ count │ mutations │ operations, block
-//	mutation:    3 add │ sort key, block │ expire u32 │ delta i64, or one of a Txn
+//	mutation:    3 add │ sort key, block │ expire u32 │ delta i64, or any mutation of a Txn
 
 // AppendTo appends the encoded transaction, which must have passed Check.
 func (t *Transaction) AppendTo(dst []byte) []byte {
 	return AppendParts(appendBlock(appendBool(dst, t.Pipeline), []byte(t.ID)), t.Parts)
 }
 
-// DecodeTransaction reads what Transaction.AppendTo wrote, and aliases b. It does not call Check. Errors wrap ErrWire.
+// DecodeTransaction decodes the output of Transaction.AppendTo. The result shares memory with b. It does not
+// call Check. Errors wrap ErrWire.
 func DecodeTransaction(b []byte) (Transaction, error) {
 	f := fieldsOf(b)
 	t := Transaction{Pipeline: f.flag(), ID: string(f.block()), Parts: f.parts(nil)}
@@ -29,7 +31,7 @@ func DecodeTransaction(b []byte) (Transaction, error) {
 	return t, nil
 }
 
-// AppendParts appends encoded parts with their count.
+// AppendParts appends the number of parts, followed by their encodings.
 func AppendParts(dst []byte, parts []Part) []byte {
 	be := binary.BigEndian
 	dst = be.AppendUint32(dst, uint32(len(parts)))
@@ -59,8 +61,8 @@ func (p *Part) size() int {
 	return n
 }
 
-// parts reads what AppendParts wrote. It gives up on more items than a valid transaction can have, since each
-// takes far more memory than bytes. It reuses the memory of spare.
+// parts decodes the output of AppendParts, reusing the memory of spare. It fails if there are more items than
+// a valid transaction can contain, because a decoded item takes far more memory than its encoding.
 func (f *fields) parts(spare []Part) (parts []Part) {
 	const maxItems = MaxTransactionBytes / (1 + blockLen)
 	items := 0
@@ -92,7 +94,7 @@ func (f *fields) parts(spare []Part) (parts []Part) {
 	return parts
 }
 
-// AppendTo appends the encoded verdict. Receipts store it. Numbers are unsigned varints.
+// AppendTo appends the encoded verdict. This encoding is stored in receipts. Numbers are unsigned varints.
 //
 //	status u8 │ fault u8 │ repeated u8 │ part │ index │ number │ count │ results
 //	result: count │ for each: exists u8 and a record as in a row │ length │ results of the operations
@@ -114,10 +116,10 @@ func (v *Verdict) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// DecodeVerdict reads what Verdict.AppendTo wrote, and aliases b. Errors wrap ErrWire.
+// DecodeVerdict decodes the output of Verdict.AppendTo. The result shares memory with b. Errors wrap ErrWire.
 func DecodeVerdict(b []byte) (Verdict, error) { return readVerdict(b, true) }
 
-// readVerdict validates the results without collecting them, unless keep is set.
+// readVerdict decodes a verdict. If keep is false, it validates the results but does not return them.
 func readVerdict(b []byte, keep bool) (Verdict, error) {
 	f := fieldsOf(b)
 	v := Verdict{
@@ -142,7 +144,7 @@ func readVerdict(b []byte, keep bool) (Verdict, error) {
 	return v, nil
 }
 
-// Size is about the bytes that the result takes; see MaxTransactionResults.
+// Size returns the approximate size of the result in bytes; see MaxTransactionResults.
 func (r *PartResult) Size() int {
 	const perRecord = 32
 	n := len(r.Results)

@@ -10,11 +10,12 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// Queries, records and outcomes are encoded when one server runs an operation for another. Servers of two
-// releases may exchange them during an upgrade, and outcomes are also stored for retries. Numbers
-// are unsigned varints, and a byte string is preceded by its length. Writes travel as they are logged.
+// This file encodes queries, records and outcomes, for when one server forwards an operation to another. The
+// encoding must stay compatible: servers of different releases exchange it during an upgrade, and outcomes
+// are stored for retries. Numbers are unsigned varints, and byte strings are length-prefixed. Writes are sent
+// in their raft log encoding.
 
-// ErrWire marks bytes that are not the encoding of a query, of rows or of an outcome.
+// ErrWire is returned for bytes that are not a valid encoding of a query, rows or an outcome.
 var ErrWire = errors.New("malformed message")
 
 // The first byte of an encoded query.
@@ -27,7 +28,7 @@ const (
 	wireSelect  = 6
 )
 
-// WantOf returns the options of a query that embeds a Want, and nil for any other.
+// WantOf returns the Want that is embedded in q, or nil if q has none.
 func WantOf(q Query) *Want {
 	if w, ok := q.(interface{ want() *Want }); ok {
 		return w.want()
@@ -37,8 +38,8 @@ func WantOf(q Query) *Want {
 
 func (w *Want) want() *Want { return w }
 
-// AppendQuery appends a query without its Want.As. It fails with ErrInvalid for one that has a
-// meaning only in this process, because it holds a function or concerns a server-side cursor.
+// AppendQuery appends the encoding of q, which omits Want.As. It returns ErrInvalid if q is only meaningful
+// in this process, because it contains a function or uses a server-side cursor.
 func AppendQuery(dst []byte, q Query) ([]byte, error) {
 	switch q := q.(type) {
 	case *Lookup:
@@ -83,12 +84,12 @@ func (w *Want) appendTo(dst []byte) []byte {
 
 func (f Filter) appendTo(dst []byte) []byte { return appendText(append(dst, byte(f.Match)), f.Pattern) }
 
-// appendCount appends a length or a limit. A negative limit means none, like 0.
+// appendCount appends a length or a limit. A negative limit is encoded as 0, which means unlimited.
 func appendCount(dst []byte, n int) []byte {
 	return binary.AppendUvarint(dst, uint64(min(max(n, 0), math.MaxInt32)))
 }
 
-// QueryDecoder decodes queries into memory of its own, so that the frequent kinds cost no allocation.
+// QueryDecoder decodes queries into reusable fields, so that decoding the common kinds does not allocate.
 type QueryDecoder struct {
 	lookup   Lookup
 	scan     Range
@@ -96,8 +97,8 @@ type QueryDecoder struct {
 	inspect  Inspect
 }
 
-// Decode reads what AppendQuery wrote. The result aliases b and the decoder, and is valid until the
-// next Decode. Errors wrap ErrWire.
+// Decode decodes the output of AppendQuery. The result shares memory with b and with the decoder, and is
+// valid until the next call to Decode. Errors wrap ErrWire.
 func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
 	f := fieldsOf(b)
 	switch f.Byte() {
@@ -148,7 +149,7 @@ func (d *QueryDecoder) readRange(f *fields) *Range {
 	return q
 }
 
-// find reads a Find, whose Where the caller has to set.
+// find decodes a Find. The caller must set its Where field.
 func (f *fields) find() *Find {
 	q := &Find{Want: f.want(), Slots: f.slots(), Index: f.Uint()}
 	copy(q.Lower[:], f.Bytes(bins.IndexValueLen))
@@ -163,16 +164,16 @@ func (f *fields) want() Want {
 
 func (f *fields) filter() Filter { return Filter{Match: Match(f.Byte()), Pattern: f.Field()} }
 
-// limit reads what appendCount wrote.
+// limit decodes a number written by appendCount.
 func (f *fields) limit() int { return int(f.UpTo(math.MaxInt32)) }
 
-// Row is a record with the part of its key that the query returns.
+// Row is a record together with the part of its key that the query returns.
 type Row struct {
 	Key []byte
 	Record
 }
 
-// RowEncoder is the Encoder whose output DecodeRows reads.
+// RowEncoder is an Encoder whose output can be decoded with DecodeRows.
 type RowEncoder struct{}
 
 // AppendRecord implements Encoder.
@@ -180,7 +181,7 @@ func (RowEncoder) AppendRecord(dst, key []byte, r *Record) []byte {
 	return appendRecord(appendText(dst, key), r)
 }
 
-// Overhead implements Encoder: two lengths, the expiry, the version and the time of the write.
+// Overhead implements Encoder. It covers two lengths, the expiry, the version and the write time.
 func (RowEncoder) Overhead() int { return 3*binary.MaxVarintLen32 + 2*binary.MaxVarintLen64 }
 
 func appendRecord(dst []byte, r *Record) []byte {
@@ -192,7 +193,8 @@ func (f *fields) record() Record {
 	return Record{Value: f.Field(), Expire: uint32(f.Uint()), Version: f.Uint(), WriteTimeMS: f.Uint()}
 }
 
-// DecodeRows appends the rows that a RowEncoder wrote to dst. They alias b. Errors wrap ErrWire.
+// DecodeRows decodes the output of a RowEncoder and appends the rows to dst. The rows share memory with b.
+// Errors wrap ErrWire.
 func DecodeRows(dst []Row, b []byte) ([]Row, error) {
 	f := fieldsOf(b)
 	for f.Len() > 0 {
@@ -204,8 +206,8 @@ func DecodeRows(dst []Row, b []byte) ([]Row, error) {
 	return dst, nil
 }
 
-// AppendOutcome appends the outcome of a client's write, without its Status. Fields that never leave
-// the shard are left out.
+// AppendOutcome appends the encoded outcome of a client's write. It omits Status, and the fields that are
+// only used within the shard.
 func AppendOutcome(dst []byte, o *Outcome) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Version), uint64(o.Sum))
 	dst = appendText(appendBool(appendBool(dst, o.Shown.Asked), o.Shown.Exists), o.Shown.Value)
@@ -226,7 +228,7 @@ func (o *Operated) appendTo(dst []byte) []byte {
 	for _, r := range o.Results {
 		dst = appendText(appendText(append(appendCount(dst, r.Op), r.Particle), []byte(r.Name)), r.Value)
 	}
-	if o.Subcode != 0 { // an optional last byte of the outcome
+	if o.Subcode != 0 { // an optional trailing byte
 		dst = append(dst, o.Subcode)
 	}
 	return dst
@@ -246,8 +248,8 @@ func (f *fields) operated() *Operated {
 	return o
 }
 
-// DecodeOutcome reads what AppendOutcome wrote into o, which then aliases b, except for its Steps. It
-// reuses the memory of o.Got. Errors wrap ErrWire.
+// DecodeOutcome decodes the output of AppendOutcome into o, reusing the memory of o.Got. Afterwards all of o
+// except Steps shares memory with b. Errors wrap ErrWire.
 func DecodeOutcome(o *Outcome, b []byte) (err error) {
 	f := fieldsOf(b)
 	*o = Outcome{

@@ -46,7 +46,7 @@ func (d *Drop) Within(slots key.Slots) bool { return slots.Holds(d.Slots) }
 // Within implements Write.
 func (x *Index) Within(slots key.Slots) bool { return slots.Holds(x.Slots) }
 
-// Within implements Write. Without a hash key, each sort key has a slot of its own.
+// Within implements Write. If the hash key is empty, each sort key determines its own slot.
 func (m *Mutate) Within(slots key.Slots) bool {
 	if len(m.HashKey) > 0 {
 		return ownsRecord(slots, m.HashKey, nil)

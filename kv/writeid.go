@@ -9,69 +9,76 @@ import (
 	"time"
 )
 
-// WriteID makes a write count once. A shard applies the first attempt that reaches its log, and gives that outcome to
-// all others. The zero value is no id. See docs/design/0060-write-ids.md.
+// WriteID makes a write idempotent. A shard applies the first attempt that reaches its log, and returns the
+// same outcome for all later attempts. The zero value means that the write has no ID. See
+// docs/design/0060-write-ids.md.
 type WriteID struct {
-	// Sender is random, and Sequence counts its writes.
+	// Sender is a random number that identifies the sender. Sequence numbers the sender's writes.
 	Sender, Sequence uint64
-	// SentMS is the cluster's time at the first attempt, and LifeSec for how long the id is valid from then on.
+	// SentMS is the cluster time of the first attempt. The ID is valid for LifeSec seconds from that time.
 	SentMS  uint64
 	LifeSec uint16
-	// Retry says that an earlier attempt may have been applied.
+	// Retry is true if an earlier attempt may have been applied.
 	Retry bool
-	// Owner stands for the user, or is 0 if the leader checks no logins.
+	// Owner identifies the user. It is 0 if the leader does not authenticate users.
 	Owner uint32
-	// Fingerprint, unless 0, marks an id of NamedID, and tells its request from others under the same name.
+	// Fingerprint is non-zero for an ID created by NamedID. It distinguishes the request from other requests
+	// with the same name.
 	Fingerprint uint64
 }
 
 const (
-	// MaxIDLife bounds how long a write is retried under its id.
+	// MaxIDLife is the maximum time for which a write is retried with the same ID.
 	MaxIDLife = KeepReceiptSec * time.Second
 	// MaxIDAheadMS is how far SentMS may be ahead of the shard's clock.
 	MaxIDAheadMS = 2_000
-	// MaxIDBehindMS is how far the first attempt may be behind that clock. An id outlives its deadline by as much.
+	// MaxIDBehindMS is how far SentMS of a first attempt may be behind the shard's clock. An ID remains valid
+	// for this long after the write's deadline.
 	MaxIDBehindMS = 15_000
 
 	maxIDLifeSec = KeepReceiptSec + MaxIDBehindMS/1000
 )
 
-// IDSource makes the ids of one sender. It is safe for concurrent use.
+// IDSource generates the write IDs of one sender. It is safe for concurrent use.
 type IDSource struct {
 	sender   uint64
 	sequence atomic.Uint64
 }
 
-// NewIDSource returns a source whose ids differ from all others.
+// NewIDSource returns an IDSource with a random identity, so that its IDs do not collide with those of other
+// sources.
 func NewIDSource() *IDSource {
 	s := &IDSource{sender: rand.Uint64()}
-	s.sequence.Store(uint64(rand.Uint32()) << 10) // which tells apart senders that have drawn the same number
+	s.sequence.Store(uint64(rand.Uint32()) << 10) // avoids collisions if two senders draw the same Sender
 	return s
 }
 
-// Next returns the id of a write that is sent at the cluster's time nowMS, and retried for as long as patience.
+// Next returns the ID for a new write. nowMS is the current cluster time, and patience is how long the write
+// may be retried.
 func (s *IDSource) Next(nowMS uint64, patience time.Duration) WriteID {
 	life := min(max(patience, 0)/time.Second+1+MaxIDBehindMS/1000, maxIDLifeSec)
 	return WriteID{Sender: s.sender, Sequence: s.sequence.Add(1), SentMS: nowMS, LifeSec: uint16(life)}
 }
 
-// NamedID returns the id for a name that a user has chosen. Its outcome is kept like the receipt of a transaction.
+// NamedID returns the write ID for a name chosen by the user. The outcome of the write is retained like the
+// receipt of a transaction.
 func NamedID(name string, fingerprint uint64) WriteID {
 	digest := sha256.Sum256([]byte(name))
 	return WriteID{Sender: binary.BigEndian.Uint64(digest[:]), Sequence: binary.BigEndian.Uint64(digest[8:]), Fingerprint: fingerprint | 1}
 }
 
-// IsZero reports whether there is no id.
+// IsZero reports whether the ID is unset.
 func (id WriteID) IsZero() bool { return id.LifeSec == 0 && !id.Named() }
 
-// Named reports whether the id is one of NamedID.
+// Named reports whether the ID was created by NamedID.
 func (id WriteID) Named() bool { return id.Fingerprint != 0 }
 
-// UntilMS returns the time from which on an id that is not named is too old.
+// UntilMS returns the time at which the ID expires. It does not apply to named IDs.
 func (id WriteID) UntilMS() uint64 { return id.SentMS + 1000*uint64(id.LifeSec) }
 
-// OwnedBy returns the id as the write of a user has it. Users may choose the same name, so those ids are kept apart.
-// Other ids keep their place, where a server that checks no logins finds them too.
+// OwnedBy returns the ID bound to the given user. Different users may choose the same name, so a named ID
+// gets a Sender that depends on the user. Other IDs only get an Owner, so that they are stored under the same
+// key, where a server that does not authenticate users also finds them.
 func (id WriteID) OwnedBy(user string) WriteID {
 	var buf [64]byte
 	digest := sha256.Sum256(append(binary.BigEndian.AppendUint64(buf[:0], id.Sender), user...))
@@ -88,14 +95,14 @@ const (
 	idFirst = 1
 	idRetry = 2
 	idNamed = 3
-	idOwned = 0x80 // is added to those
+	idOwned = 0x80 // a flag combined with the values above
 )
 
-// AppendTo appends an id that is not zero:
+// AppendTo appends the encoding of a non-zero ID:
 //
 //	form u8 │ sender u64 │ sequence u64 │ sent u48 │ life u16 │ owner u32, if idOwned
 //
-// A named id has its fingerprint u64 in place of sent and life.
+// A named ID has its fingerprint (u64) instead of sent and life.
 func (id WriteID) AppendTo(dst []byte) []byte {
 	form, last := byte(idFirst), id.SentMS<<16|uint64(id.LifeSec)
 	switch {
@@ -115,7 +122,8 @@ func (id WriteID) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// CutWriteID takes an id off b. ok is false if b does not begin with one.
+// CutWriteID decodes an ID from the start of b, and returns the remaining bytes. ok is false if b does not
+// start with a valid ID.
 func CutWriteID(b []byte) (id WriteID, rest []byte, ok bool) {
 	f := fieldsOf(b)
 	first := f.Byte()
@@ -132,11 +140,13 @@ func CutWriteID(b []byte) (id WriteID, rest []byte, ok bool) {
 	return id, f.Unread(), f.OK() && form >= idFirst && form <= idNamed && !id.IsZero() && id.LifeSec <= maxIDLifeSec
 }
 
-// UntimelyError refuses an attempt whose id is too old or too new by the shard's clock. If no earlier attempt can have
-// been applied, the sender corrects its clock and takes a new id. Otherwise the outcome is unknown.
+// UntimelyError is returned for an attempt whose ID is too old or too far in the future according to the
+// shard's clock. If no earlier attempt can have been applied, the sender corrects its clock and retries with
+// a new ID. Otherwise the outcome of the write is unknown.
 type UntimelyError struct{ NowMS uint64 }
 
-// RetryMS returns a SentMS for the next attempt. It is after NowMS, to which the clock may just have been set back.
+// RetryMS returns the SentMS to use for the next attempt. It is later than NowMS, because the shard's clock
+// may just have been set back to NowMS.
 func (e *UntimelyError) RetryMS() uint64 { return e.NowMS + 1 }
 
 // ErrUntimely is wrapped by every UntimelyError.
@@ -146,13 +156,15 @@ func (*UntimelyError) Error() string { return ErrUntimely.Error() }
 
 func (*UntimelyError) Unwrap() error { return ErrUntimely }
 
-// ErrIDTaken refuses a write whose id belongs to another request or user.
+// ErrIDTaken is returned for a write whose ID was already used by another request or another user.
 var ErrIDTaken = fmt.Errorf("%w: the id has been used for another request", ErrInvalid)
 
-// ErrResultsLost answers the repetition of a write with a NamedID that has read more than MaxReceiptResults.
+// ErrResultsLost is returned when a write with a NamedID is repeated, and the results of the first attempt
+// were larger than MaxReceiptResults and were therefore not stored.
 var ErrResultsLost = fmt.Errorf("%w: the request with this id was done, but what it has read was too large to be kept", ErrTooLarge)
 
-// EndSlotOf returns where a write that covers a whole shard keeps the end of its slots, and nil for any other write.
+// EndSlotOf returns a pointer to the end of the slot range of a write that covers a whole shard. It returns
+// nil for any other write.
 func EndSlotOf(w Write) *uint32 {
 	switch w := w.(type) {
 	case *Wipe:

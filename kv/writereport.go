@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// This file has what each kind of Write reports about itself; see Operation.
+// This file implements Operation, and Write.Space, for each kind of Write.
 
 // Place implements Operation.
 func (p *Put) Place() Place { return placeOfKey(p.Key) }
@@ -40,7 +40,7 @@ func (*Add) Space() Space { return Space{} }
 
 // Place implements Operation.
 func (m *Mutate) Place() Place {
-	if len(m.HashKey) == 0 { // then each sort key has a slot of its own
+	if len(m.HashKey) == 0 { // each sort key then determines its own slot
 		return Place{HashKey: m.HashKey, Scope: OneHashKey}
 	}
 	return placeOfHashKey(m.HashKey)
@@ -63,7 +63,7 @@ func (t *Txn) Place() Place {
 // Visit implements Operation.
 func (t *Txn) Visit(v Visitor) { v.Key(AsHashKey, t.HashKey) }
 
-// Space implements Write. Only the larger branch counts, since only one is carried out.
+// Space implements Write. It counts the larger branch, because only one branch is executed.
 func (t *Txn) Space() Space {
 	then, otherwise := spaceOf(t.Then), spaceOf(t.Else)
 	return Space{ValueBytes: max(then.ValueBytes, otherwise.ValueBytes), Frees: then.Frees && otherwise.Frees}
@@ -75,7 +75,7 @@ func (e *Edit) Place() Place { return placeOfHashKey(e.HashKey) }
 // Visit implements Operation.
 func (e *Edit) Visit(v Visitor) { v.Key(AsHashKey, e.HashKey) }
 
-// Space implements Write. Only apply knows the size of the values; see LimitValues.
+// Space implements Write. The sizes of the values are only known during apply; see LimitValues.
 func (e *Edit) Space() Space {
 	traits, _ := object.Check(e.Ops)
 	return Space{Frees: !traits.Grows}
@@ -127,7 +127,7 @@ func (o *Operate) Space() Space {
 	return Space{ValueBytes: binBytes(o.Ops), Frees: o.Mode&RemoveRecord != 0}
 }
 
-// binBytes is the sum of the values that encoded operations write or add to bins.
+// binBytes returns the total size of the values that the encoded operations write, append or prepend to bins.
 func binBytes(ops []byte) (n int) {
 	for op, rest, ok := CutOp(ops); ok; op, rest, ok = CutOp(rest) {
 		if op.Code == bins.OpWrite || op.Code == bins.OpAppend || op.Code == bins.OpPrepend {
@@ -172,7 +172,7 @@ func (d *Duplicate) Visit(v Visitor) {
 	if len(d.Copied.To) > 0 {
 		v.Reach(Reach{Kind: DeletesMissing, Span: Span{Lower: d.Copied.From, Upper: d.Copied.To}})
 	}
-	_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is not Valid
+	_ = d.Each(func(_ uint64, c *feed.Change) error { // Valid rejects a malformed page
 		switch c.Kind {
 		case feed.Put, feed.Remove:
 			v.Key(AsStored, c.Key)
@@ -186,5 +186,5 @@ func (d *Duplicate) Visit(v Visitor) {
 	})
 }
 
-// Space implements Write. The sending cluster has limited the values.
+// Space implements Write. The source cluster has already enforced the value size limit.
 func (*Duplicate) Space() Space { return Space{} }
