@@ -8,24 +8,26 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// maxGeoNesting bounds the levels of arrays and objects in GeoJSON, including its properties.
+// maxGeoNesting is the maximum nesting depth of arrays and objects in GeoJSON, including within its
+// properties.
 const maxGeoNesting = 10_000
 
-// geometry has the members of a GeoJSON object that say where it is.
+// geometry holds the members of a GeoJSON object that describe its shape and location.
 type geometry struct {
 	kind        string
 	coordinates expr.JSON
 }
 
-// geoReader reads GeoJSON by rules on which logged conditions depend. Names match in any case, the last of two members
-// with one name counts, and null stands for an absent text or object, an empty array, or zero.
+// geoReader parses GeoJSON. Conditions in the raft log depend on its exact rules, so they must not change.
+// Member names are case-insensitive, and the last of several members with the same name wins. null is treated
+// as a missing string or object, an empty array, or zero.
 type geoReader struct {
 	bad bool // a value had the wrong type, or a number was too large
 }
 
-// newPlace parses a GeoJSON Point, Polygon or MultiPolygon, or Aerospike's AeroCircle, optionally
-// wrapped in a Feature. It returns nil for anything else. Positions are [longitude, latitude] in
-// degrees. Rings need not repeat their first corner, and are not checked for crossing themselves.
+// newPlace parses a GeoJSON Point, Polygon or MultiPolygon, or Aerospike's AeroCircle, optionally wrapped in
+// a Feature. It returns nil for anything else. Positions are [longitude, latitude] in degrees. A ring does
+// not have to repeat its first vertex, and is not checked for self-intersection.
 func newPlace(text []byte) *place {
 	object, ok := expr.ParseJSON(text, maxGeoNesting)
 	if !ok {
@@ -80,7 +82,8 @@ func (r *geoReader) place(shape geometry) *place {
 	return nil
 }
 
-// circle reads a position and a radius. Of further elements, it only checks the numbers.
+// circle parses a position and a radius. Additional elements are ignored, except that any numbers in them
+// must be valid.
 func (r *geoReader) circle(coordinates expr.JSON) *place {
 	parts := slices.Collect(coordinates.Elements())
 	if len(parts) < 2 || parts[1].IsNull() {

@@ -6,17 +6,19 @@ func (c *collection) unorderedList() bool { return c.kind == kindList && c.flags
 
 func (c *collection) orderedList() bool { return c.kind == kindList && c.flags&ordered != 0 }
 
-// matchRun is the range of indexes [from, to) at which an ordered list has one value.
+// matchRun is the index range [from, to) of equal values in an ordered list.
 type matchRun struct{ from, to int }
 
-// returnsEachMatch reports whether a return type gives an item for each match of each requested value. The others,
-// and all inverted ones, treat the values as a set.
+// returnsEachMatch reports whether a return type yields one item per match of each requested value, even if a
+// value is requested twice. All other return types, including the inverted ones, treat the requested values
+// as a set.
 func returnsEachMatch(returns int64) bool {
 	return returns == returnValue || (returns >= returnIndex && returns <= returnReverseRank)
 }
 
-// inRequestOrder returns the values or positions of runs, which may repeat. The positions within a run always ascend.
-// A short request can repeat a large element many times, so each item is charged before it is copied.
+// inRequestOrder returns the values or positions of the given runs, which may contain duplicates. Positions
+// within a run are always ascending. A short request can repeat a large element many times, so each item is
+// charged to the budget before it is copied.
 func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint8) {
 	list := collection{kind: kindList}
 	for _, r := range runs {
@@ -37,11 +39,11 @@ func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint
 	return list.value(), OK
 }
 
-// inOrderOfOriginal arranges several results from an unordered list. Aerospike documents their order as
-// undefined, but programs have come to depend on it.
+// inOrderOfOriginal puts the results from an unordered list in the order in which Aerospike returns them.
+// Aerospike documents the order as undefined, but applications depend on it.
 //
-// Values that were picked by rank begin with the one that is furthest from the nearer end. Their indexes, and
-// the values of an inverted selection, go by index.
+// Values selected by rank start with the value that is furthest from the nearer end of the ranking. Their
+// indexes, and the values of an inverted selection, are ordered by index.
 func (c *collection) inOrderOfOriginal(p pick, returns int64, a *arguments) pick {
 	if a.level1 || !c.unorderedList() || len(p.at) < 2 {
 		return p
@@ -62,7 +64,7 @@ func (c *collection) inOrderOfOriginal(p pick, returns int64, a *arguments) pick
 	return p
 }
 
-// descendingRuns sorts numbers in place, and then reverses each run of consecutive ones.
+// descendingRuns sorts numbers in place, and then reverses each run of consecutive integers.
 func descendingRuns(numbers []int) []int {
 	slices.Sort(numbers)
 	for from, to := 0, 1; to <= len(numbers); to++ {

@@ -2,24 +2,26 @@ package bins
 
 import "github.com/arionkv/arion/kv/unicode15/regex"
 
-// Meter adds up the work of one write: of its filter and of its operations. The prices of a budget cannot change, and
-// are far too low for some patterns. So a Meter also counts what patterns really take, and limits that. A nil Meter
-// counts and limits nothing.
+// Meter measures the total work of one write, including its filter and its operations. The costs that a
+// budget charges cannot be changed, and are far too low for some regular expressions. Meter therefore also
+// measures and limits the actual cost of regular expressions. A nil Meter measures nothing and imposes no
+// limit.
 type Meter struct {
 	spent    budget
 	patterns regex.Work
 }
 
-// These decide outcomes, and must never change.
+// The outcome of logged writes depends on these values, so they must never change.
 const (
-	// maxPatternWork is about two seconds.
+	// maxPatternWork is the limit on regular expression work per write. It corresponds to about two seconds.
 	maxPatternWork regex.Work = 1 << 31
-	// Up to estimatedPatternWork, searches are not counted but charged for their worst case, at perSearchStep.
+	// While the total stays within estimatedPatternWork, a search is not measured. It is charged for its worst
+	// case instead, at perSearchStep per step.
 	estimatedPatternWork regex.Work = 1 << 26
 	perSearchStep                   = 32
 )
 
-// Work returns about the nanoseconds that the write has taken.
+// Work returns the approximate cost of the write so far, in nanoseconds.
 func (m *Meter) Work() int {
 	if m == nil {
 		return 0
@@ -27,17 +29,18 @@ func (m *Meter) Work() int {
 	return int(m.spent) + int(m.patterns)
 }
 
-// Exceeded reports whether a pattern was given up. The write must then fail, whatever its result.
+// Exceeded reports whether the limit on regular expression work was exceeded. If so, the write must fail,
+// regardless of its result.
 func (m *Meter) Exceeded() bool { return m != nil && m.patterns > maxPatternWork }
 
-// addSpent counts what has been spent of a full budget.
+// addSpent adds the work that was consumed from a budget that started at maxWork.
 func (m *Meter) addSpent(left *budget) {
 	if m != nil {
 		m.spent += maxWork - max(*left, 0)
 	}
 }
 
-// addPattern counts work on a pattern, and reports whether it was within the limit.
+// addPattern adds regular expression work, and reports whether the total is still within the limit.
 func (m *Meter) addPattern(work regex.Work) bool {
 	if m != nil {
 		m.patterns += work
@@ -45,13 +48,14 @@ func (m *Meter) addPattern(work regex.Work) bool {
 	return !m.Exceeded()
 }
 
-// estimates reports whether a search of at most so many steps can do without a count, and charges it if so.
+// estimates reports whether a search of at most the given number of steps is cheap enough to run without
+// being measured. If so, it charges the worst-case cost.
 func (m *Meter) estimates(steps int) bool {
 	worst := regex.Work(steps) * perSearchStep
 	return m == nil || (m.patterns+worst <= estimatedPatternWork && m.addPattern(worst))
 }
 
-// match reports whether a text has a match.
+// match reports whether re matches text, and charges the work. It returns false if the limit is exceeded.
 func (m *Meter) match(re *matcher, text []byte) bool {
 	if m.estimates(re.worstSteps(len(text))) {
 		return re.Match(text)
@@ -63,7 +67,8 @@ func (m *Meter) match(re *matcher, text []byte) bool {
 	return m.addPattern(work) && found
 }
 
-// mayFind charges the search for so many matches, and reports whether it may be made.
+// mayFind charges the cost of searching text for the given number of matches, and reports whether the search
+// is within the limit.
 func (m *Meter) mayFind(re *matcher, text string, matches int) bool {
 	if m.estimates(re.worstSteps(len(text)) * min(matches, len(text)+1)) {
 		return true
@@ -71,7 +76,7 @@ func (m *Meter) mayFind(re *matcher, text string, matches int) bool {
 	return !m.Exceeded() && m.addPattern(re.parsed.WorkToFind([]byte(text), matches, maxPatternWork-m.patterns))
 }
 
-// MayHavePatterns reports whether an operation is of a kind that can run patterns.
+// MayHavePatterns reports whether op is a kind of operation that can evaluate regular expressions.
 func MayHavePatterns(op Op) bool {
 	switch op.Code {
 	case OpCDTRead, OpCDTModify:

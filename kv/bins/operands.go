@@ -2,8 +2,9 @@ package bins
 
 import "errors"
 
-// Aerospike refuses an expression that applies an operation to an operand of the wrong declared type. In the raft log
-// such an expression is valid and evaluates to unknown, so the check is made before a request is accepted.
+// Aerospike rejects an expression that applies an operation to an operand of the wrong declared type. In the
+// raft log, such an expression is valid and evaluates to unknown, so the check runs before a request is
+// accepted.
 
 var (
 	errNotCollection = errors.New("the operand of a list or map operation must be a list or a map")
@@ -13,12 +14,12 @@ var (
 	errNotBoolean    = errors.New("the filter is not a boolean expression")
 )
 
-// checkOperand returns an error if no value of type is can be the operand of a call to module.
+// checkOperand returns an error if a call to module cannot take an operand of the given type.
 func checkOperand(module int64, request []byte, is dataType) error {
 	_, number := call(request)
 	collection := is == typeList || is == typeMap
 	switch {
-	case is == typeUnknown, is == typeNil: // nil stands for a missing value, which some operations create
+	case is == typeUnknown, is == typeNil: // nil represents a missing value, which some operations create
 	case collection && (module == moduleCDT || number == inPath):
 	case module == moduleCDT:
 		return errNotCollection
@@ -30,8 +31,8 @@ func checkOperand(module int64, request []byte, is dataType) error {
 	return nil
 }
 
-// NewClientFilter is NewFilter for a filter that a client has just sent. It also checks the types of operands. Every
-// error stands for the result Parameter.
+// NewClientFilter is like NewFilter, for a filter that was just received from a client. In addition it checks
+// the operand types. Every error corresponds to the result code Parameter.
 func NewClientFilter(expression []byte) (*Filter, error) {
 	c, valid := compile(expression, new(maxWork))
 	switch {
@@ -45,17 +46,17 @@ func NewClientFilter(expression []byte) (*Filter, error) {
 	return &Filter{c}, nil
 }
 
-// CheckOperands returns an error if an expression applies an operation to an operand of the wrong type. It does not
-// report other faults.
+// CheckOperands returns an error if the expression applies an operation to an operand of the wrong type. It
+// does not report any other errors in the expression.
 func CheckOperands(expression []byte) error {
 	c, _ := compile(expression, new(maxWork))
 	return c.mistyped
 }
 
-// CheckOps is CheckOperands for the expressions in the operations of a request. Like Apply, it has one budget for all
-// of them.
+// CheckOps runs the check of CheckOperands on the expressions in a request's operations. As in Apply, all of
+// them share one work budget.
 func CheckOps(ops []Op) error {
-	var s *scope // most requests have no expression
+	var s *scope // allocated lazily, since most requests have no expression
 	for _, op := range ops {
 		if !MayHavePatterns(op) || op.Code == OpTextRead || op.Code == OpTextModify {
 			continue
@@ -70,7 +71,7 @@ func CheckOps(ops []Op) error {
 	return nil
 }
 
-// checkOp checks an operation that is an expression or a selection.
+// checkOp checks the operand types in an expression operation or a path selection.
 func (s *scope) checkOp(op Op) error {
 	if op.Code == OpExpRead || op.Code == OpExpWrite {
 		a := listed(op.Value)

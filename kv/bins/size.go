@@ -2,18 +2,18 @@ package bins
 
 import "encoding/binary"
 
-// The size of a record, as filters, functions and statistics tell it, is the space that the original
-// would take for it on a device. Applications have their thresholds from there.
+// The record size that filters, functions and statistics report is the space that the record would take on an
+// Aerospike storage device. Applications have chosen their thresholds based on those sizes.
 const (
-	sizeOfHeader = 35 + 4 // in front of a record, and behind it
+	sizeOfHeader = 35 + 4 // header and trailer of a record
 	sizeOfExpiry = 4
 	sizeUnit     = 16
 )
 
-// Size adds up the size of a record.
+// Size computes the size of a record from its bins.
 type Size struct{ bins, bytes int }
 
-// AddBin counts a bin.
+// AddBin adds the size of one bin.
 func (s *Size) AddBin(nameLen int, particle byte, data []byte) {
 	s.bins++
 	s.bytes += 1 + nameLen + 1
@@ -31,13 +31,13 @@ func (s *Size) AddBin(nameLen int, particle byte, data []byte) {
 	}
 }
 
-// AddBins counts the stored bins of a record, and reports whether they are well formed.
+// AddBins adds the sizes of a record's stored bins, and reports whether they are well formed.
 func (s *Size) AddBins(stored []byte) bool {
 	return Each(stored, func(name []byte, particle byte, data []byte) { s.AddBin(len(name), particle, data) })
 }
 
-// Total returns the size in bytes, given the lengths of the set's name and of the stored user key. It is 0
-// without bins.
+// Total returns the record's size in bytes, given the lengths of the set name and the stored user key. It
+// returns 0 if there are no bins.
 func (s *Size) Total(setLen, keyLen int, expires bool) int {
 	if s.bins == 0 {
 		return 0

@@ -2,9 +2,9 @@ package bins
 
 import "bytes"
 
-// Clients may send an expression as source text, [128, text]. The evaluator does not know that form:
-// a front compiles the text before the expression is evaluated or logged. This file has what such a
-// compiler needs from the evaluator.
+// Clients may send an expression as source text, in the form [128, text]. The evaluator does not support that
+// form, so a front compiles the text before the expression is evaluated or logged. This file contains the
+// helpers that such a compiler needs from the evaluator.
 
 const codeSource = 128
 
@@ -27,7 +27,7 @@ func Source(expression []byte) (text []byte, ok bool) {
 	return nil, false
 }
 
-// A SourceRole says where a source text stands.
+// A SourceRole specifies the context in which a source text appears.
 type SourceRole uint8
 
 const (
@@ -39,11 +39,11 @@ const (
 	ChangeSource
 )
 
-// A SourceCompiler returns the expression for a source text.
+// A SourceCompiler compiles a source text into an encoded expression.
 type SourceCompiler func(text []byte, role SourceRole) ([]byte, error)
 
-// Expression returns e with its source texts compiled, including those in the paths that it
-// selects by. It returns e itself if there are none, and leaves malformed input to the evaluator.
+// Expression returns e with all its source texts compiled, including those in path selections. It returns e
+// itself if e contains no source text. Malformed input is left for the evaluator to reject.
 func (compile SourceCompiler) Expression(e []byte) ([]byte, error) {
 	if text, ok := Source(e); ok {
 		return compile(text, WholeSource)
@@ -53,7 +53,7 @@ func (compile SourceCompiler) Expression(e []byte) ([]byte, error) {
 	return r.result(e)
 }
 
-// Op is like Expression for the value of an operation.
+// Op is like Expression, but compiles the source texts in the value of an operation.
 func (compile SourceCompiler) Op(op *Op) ([]byte, error) {
 	r := sourceReplacer{compile: compile}
 	switch op.Code {
@@ -68,8 +68,9 @@ func (compile SourceCompiler) Op(op *Op) ([]byte, error) {
 	return r.result(op.Value)
 }
 
-// A sourceReplacer visits the parts of one encoded value from left to right. A part keeps the
-// capacity of the whole, from which its offset follows.
+// A sourceReplacer visits the parts of an encoded value from left to right, and collects the source texts to
+// replace. Each part is a subslice whose capacity extends to the end of the value, so its offset can be
+// computed from its capacity.
 type sourceReplacer struct {
 	compile      SourceCompiler
 	replacements []replacement
@@ -83,7 +84,7 @@ func cutKeepingCapacity(b []byte) (v, rest []byte) {
 	return b[:len(v)], rest
 }
 
-// eachPart calls do for the elements of b, if that is a list.
+// eachPart calls do for each element of b. It does nothing if b is not a list.
 func eachPart(b []byte, do func(i int, part []byte)) {
 	h := next(b)
 	for i, rest := 0, b[h.size:]; h.kind == kindList && i < h.count && len(rest) > 0; i++ {
@@ -106,7 +107,8 @@ func (r *sourceReplacer) whole(e []byte, role SourceRole, depth int) {
 	}
 }
 
-// expression looks for selections inside e. Every encoding of their number contains the byte 254.
+// expression searches e for path selections. Every encoding of a selection's opcode contains the byte 254, so
+// an expression without that byte is skipped.
 func (r *sourceReplacer) expression(e []byte, depth int) {
 	const quote, callCode, requestAt = 126, 127, 3
 	if depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
@@ -125,7 +127,8 @@ func (r *sourceReplacer) expression(e []byte, depth int) {
 	})
 }
 
-// request looks for texts in a selection, or in the expressions among the arguments of another operation.
+// request searches for source texts in a path selection, or in the expression arguments of any other
+// operation.
 func (r *sourceReplacer) request(b []byte, depth int) {
 	const stepsAt, innerAt, changeAt = 1, 2, 3
 	_, number := call(b)
@@ -171,16 +174,16 @@ func (r *sourceReplacer) result(whole []byte) ([]byte, error) {
 	return append(out, whole[done:]...), nil
 }
 
-// Compare orders two valid elements of a list, as an ordered list does.
+// Compare compares two valid list elements, using the sort order of an ordered list.
 func Compare(a, b []byte) int { return compare(a, b) }
 
-// A Validator checks constants that would make an expression unknown for every record. Its checks
-// share the budget of one request. The zero Validator is ready to use.
+// A Validator detects invalid constants, which would make an expression evaluate to unknown for every record.
+// All its checks share the work budget of one request. The zero value is ready to use.
 type Validator struct {
 	spent budget
 }
 
-// Pattern reports whether the operations on strings accept a regular expression.
+// Pattern reports whether pattern is a regular expression that the string operations accept.
 func (v *Validator) Pattern(pattern string, flags int64) bool {
 	left := maxWork - v.spent
 	c := textCall{args: new(arguments), left: &left}

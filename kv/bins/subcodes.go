@@ -1,7 +1,8 @@
 package bins
 
-// Subcodes refine a result code, and are numbered by the protocol. A number has a meaning only together with its result
-// code. They are part of a write's outcome, so changing where one is reported needs a release level.
+// A subcode refines a result code. The protocol defines the numbers, and each is only meaningful together
+// with its result code. Subcodes are part of a write's outcome, so any change to when one is reported
+// requires a new release level.
 
 // The subcodes of Parameter.
 const (
@@ -15,7 +16,7 @@ const (
 	SubPattern       uint8 = 10
 )
 
-// SubNoSketch is the subcode of BinNotFound for an operation that cannot create a sketch.
+// SubNoSketch is the subcode of BinNotFound for a HyperLogLog operation that cannot create a missing sketch.
 const SubNoSketch uint8 = 1
 
 // The subcodes of NotApplicable.
@@ -33,13 +34,15 @@ const (
 	SubBase64          uint8 = 13
 )
 
-// SubUTF8 is a subcode of both Parameter, for an argument, and NotApplicable, for a bin.
+// SubUTF8 reports invalid UTF-8. It is a subcode of Parameter for an argument, and of NotApplicable for a
+// bin.
 const SubUTF8 uint8 = 11
 
 // Status is a result code with its subcode, which is 0 if there is none.
 type Status struct{ Code, Subcode uint8 }
 
-// fail records the cause of an operation's failure and returns code. The first cause is kept. s may be nil.
+// fail records the cause of an operation's failure, and returns code. Only the first cause is kept. s may be
+// nil.
 func (s *Status) fail(code, subcode uint8) uint8 {
 	if s != nil && s.Code == OK {
 		*s = Status{code, subcode}
@@ -47,7 +50,7 @@ func (s *Status) fail(code, subcode uint8) uint8 {
 	return code
 }
 
-// of returns code with the recorded subcode. A cause that was recorded for another code has been superseded.
+// of returns a Status for code. It includes the recorded subcode only if that was recorded for the same code.
 func (s *Status) of(code uint8) Status {
 	if s.Code == code {
 		return *s
@@ -55,7 +58,7 @@ func (s *Status) of(code uint8) Status {
 	return Status{Code: code}
 }
 
-// reject marks the arguments as malformed, for a reason that has a subcode.
+// reject marks the arguments as malformed, and records subcode as the reason.
 func (a *arguments) reject(subcode uint8) {
 	if !a.bad {
 		a.bad = true
