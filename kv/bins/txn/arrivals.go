@@ -14,10 +14,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// skewSec is how far the clocks of the sending cluster's servers are assumed to differ at most.
+// skewSec is the assumed maximum clock skew between the servers of the source cluster.
 const skewSec = 10
 
-// Reasons for which Arrivals cannot tell which transactions are torn.
+// Errors that explain why Arrivals cannot determine which transactions are torn.
 var (
 	ErrNoNotes = errors.New("no duplication has left notes of transactions in the table: nothing was sent to it for a week, " +
 		"it was restored to a moment, or this cluster was at release level 0")
@@ -26,46 +26,48 @@ var (
 	ErrUnmarked = errors.New("changes arrived without the marks of their transactions, as in a full copy, and not all of its shards have got past them")
 )
 
-// Arrivals finds the transactions of which a duplication may have delivered only a part. Give Take the
-// ProgressNotes of all shards of the receiving table, then the notes that Marks asks for, and call Torn.
-// The zero value is ready for use.
+// Arrivals finds torn transactions: those that a duplication may have delivered only in part. To use it, pass
+// the ProgressNotes of all shards of the receiving table to Take, then pass the notes in the range that Marks
+// returns, and finally call Torn. The zero value is ready to use.
 //
-// A transaction is whole if as many of its records have arrived as its commit lists, or if all shards
-// of the sender have settled the time up to its deadline.
+// A transaction is complete if the number of its records that have arrived equals the number listed in its
+// commit, or if all shards of the sender have reported a settled time past its deadline.
 type Arrivals struct {
 	senders map[uint64]*progress
 	txns    map[arrivalID]*arrival
 }
 
-// progress is what the notes say about one sending table.
+// progress is the duplication progress of one source table, according to the notes.
 type progress struct {
 	unmarkedMS uint64
-	settledMS  []uint64 // by slot
-	openSec    uint32   // transactions with an earlier deadline are whole
+	settledMS  []uint64 // indexed by slot
+	openSec    uint32   // transactions with an earlier deadline are complete
 }
 
 type arrivalID struct{ sender, id uint64 }
 
 type arrival struct {
 	deadline uint32
-	listed   int             // records that its commit lists; 0 if that has not arrived
+	listed   int             // number of records in the commit; 0 until the commit arrives
 	records  map[string]bool // by stored key: whether the write has arrived
-	partial  map[string]bool // and whether only a part of it has
+	partial  map[string]bool // by stored key: whether only part of the write has arrived
 }
 
-// Torn is a transaction that has changed some records here, and may lack others.
+// Torn is a transaction that has changed some records in this table, while its changes to others may be
+// missing.
 type Torn struct {
 	ID uint64
-	// Arrived are the stored keys of all records that it has changed here. Missing are those that it
-	// is known to have locked, and has not changed here. In a table of model records, each is a slot and a hash key.
-	// A large hash key is in both lists while its changes arrive.
+	// Arrived lists the stored keys of all records that the transaction has changed in this table. Missing
+	// lists the records that it is known to have locked but has not changed here. In a table of the records
+	// model, each entry is a slot followed by a hash key. A large hash key is in both lists while its changes
+	// are still arriving.
 	Arrived, Missing []string
-	// AllNamed says that it has no other records. Otherwise Missing may lack some, of which nothing
-	// has arrived.
+	// AllNamed is true if Arrived and Missing together list all of the transaction's records. Otherwise there
+	// may be more missing records, for which nothing has arrived.
 	AllNamed bool
 }
 
-// Take reads a note of the shard that has some slots. Errors wrap ErrMalformed.
+// Take processes one note from the shard that holds the given slots. Errors wrap ErrMalformed.
 func (a *Arrivals) Take(shard key.Slots, name, value []byte) error {
 	if a.senders == nil {
 		a.senders, a.txns = map[uint64]*progress{}, map[arrivalID]*arrival{}
@@ -81,7 +83,7 @@ func (a *Arrivals) Take(shard key.Slots, name, value []byte) error {
 	return nil
 }
 
-// HasSenders reports whether the ProgressNotes name any sending table.
+// HasSenders reports whether the progress notes mention any source table.
 func (a *Arrivals) HasSenders() bool { return len(a.senders) > 0 }
 
 func (a *Arrivals) takeProgress(shard key.Slots, name []byte, ms uint64) {
@@ -96,7 +98,7 @@ func (a *Arrivals) takeProgress(shard key.Slots, name []byte, ms uint64) {
 		p.unmarkedMS = max(p.unmarkedMS, ms)
 		return
 	}
-	// A note from before a split also speaks of slots for which another shard answers now.
+	// A note written before a split also covers slots that now belong to another shard. Skip those slots.
 	for slot := max(be.Uint32(name[9:]), shard.From); slot < min(be.Uint32(name[13:]), shard.To, key.SlotCount); slot++ {
 		p.settledMS[slot] = max(p.settledMS[slot], ms)
 	}
@@ -127,8 +129,9 @@ func (a *Arrivals) takeMark(shard key.Slots, name []byte, records uint64, hashKe
 	}
 }
 
-// Marks encloses the names of the notes that Torn needs. nowMS is the time of the receiving cluster. It
-// fails if the notes cannot tell, with one of the three reasons above.
+// Marks returns the range of note names that Torn needs. nowMS is the current time in the receiving cluster.
+// If the notes are not sufficient to find torn transactions, the error wraps ErrNoNotes, ErrNotReported or
+// ErrUnmarked.
 func (a *Arrivals) Marks(nowMS uint64) (from, to []byte, err error) {
 	if len(a.senders) == 0 {
 		return nil, nil, ErrNoNotes
@@ -147,11 +150,11 @@ func (a *Arrivals) Marks(nowMS uint64) (from, to []byte, err error) {
 		p.openSec = uint32(max(int64(settled/1000)-key.EpochUnix-skewSec, 0))
 		oldest = min(oldest, p.openSec)
 	}
-	// A shard whose clock is behind may have given its lock an earlier deadline than the others.
+	// A shard with a slow clock may have given its lock an earlier deadline than the other shards did.
 	return marksFrom(oldest - min(oldest, skewSec)), []byte{markNote + 1}, nil
 }
 
-// Torn returns the transactions that are not known to be whole, ordered by their ids.
+// Torn returns the transactions that are not known to be complete, sorted by ID.
 func (a *Arrivals) Torn() []Torn {
 	var all []Torn
 	for id, t := range a.txns {

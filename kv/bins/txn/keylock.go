@@ -10,25 +10,29 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// In a table of model records, a lock covers a hash key, and a monitor lists hash keys. Both have the heads of
-// their kinds with another format. A string is a length, as a uvarint, and as many bytes.
+// In a table of the records model, a lock covers a hash key, and a monitor lists hash keys. Both start with
+// the usual header of a lock or monitor, but with a different format number. A string is a uvarint length
+// followed by that many bytes.
 //
 //	lock:    head │ home u16 BE │ hold u8 │ writes u8 │ hash key, string │ effects
 //	effect:  kind u8 │ sort key, string │ value, string │ expire │ own expiry │ key's expiry, uvarints
 //	monitor: head │ verdict, string │ hash keys, strings
 const keyFormat = 2
 
-// LockName takes the place of a stored key for the lock on a hash key: its slot, and a digest of fixed length.
+// LockName returns the name of the lock on a hash key, which is used in place of a stored key. It consists of
+// the hash key's slot and a fixed-length digest.
 func LockName(hashKey []byte) []byte {
 	digest := sha256.Sum256(hashKey)
 	name := binary.BigEndian.AppendUint16(make([]byte, 0, kv.MonitorNameLen), key.SlotOf(key.Hash(hashKey, nil)))
 	return append(name, digest[:kv.DigestLen]...)
 }
 
-// MarkKey returns the key by which marks name a hash key: the stored key of its record with the empty sort key.
+// MarkKey returns the key that identifies a hash key in transaction marks: the stored key of the hash key
+// with an empty sort key.
 func MarkKey(hashKey []byte) []byte { return key.AppendStored(nil, hashKey, nil) }
 
-// MarkKeyOf returns the MarkKey that covers a stored key, and aliases it. A record without a hash key is its own.
+// MarkKeyOf returns the MarkKey for the hash key of a stored key. The result shares memory with stored. If
+// the hash key is empty, the result is stored itself.
 func MarkKeyOf(stored []byte) []byte {
 	if _, hashKey, sortKey, err := key.DecodeStored(stored); err == nil && len(hashKey) > 0 {
 		return stored[:len(stored)-len(sortKey)]
@@ -36,13 +40,14 @@ func MarkKeyOf(stored []byte) []byte {
 	return stored
 }
 
-// KeyLock is the part of a Lock on a hash key. Lock.Row has its encoded effects.
+// KeyLock holds the fields of a Lock that are specific to a lock on a hash key. The encoded effects are in
+// Lock.Row.
 type KeyLock struct {
 	HashKey []byte
-	// Home and HoldSec are those of the kv.KeyStep.
+	// Home and HoldSec are copied from the kv.KeyStep.
 	Home    uint16
 	HoldSec uint8
-	// Writes is false if the transaction only reads the hash key, so that readers need not care.
+	// Writes is false if the transaction only reads the hash key. Readers can then ignore the lock.
 	Writes bool
 }
 
@@ -64,11 +69,12 @@ func cutKeyLock(b []byte) (k *KeyLock, rest []byte, ok bool) {
 	return k, rest, ok && len(k.HashKey) <= key.MaxHashKeyLen
 }
 
-// KeyMonitor is the part of a Monitor in a table of model records.
+// KeyMonitor holds the fields of a Monitor that are specific to tables of the records model.
 type KeyMonitor struct {
-	// Verdict is the encoded outcome of the commit, for a coordinator that has missed the answer.
+	// Verdict is the encoded outcome of the commit. It is kept for a coordinator that did not receive the
+	// reply.
 	Verdict []byte
-	// HashKeys are those that may still have to be rolled forward.
+	// HashKeys lists the hash keys that may still need to be rolled forward.
 	HashKeys [][]byte
 }
 
@@ -90,19 +96,21 @@ func decodeKeyMonitor(b []byte) (k *KeyMonitor, ok bool) {
 	return k, ok
 }
 
-// Effect is a provisional change within a hash key. It depends neither on the time nor on other records, so it
-// means the same whenever the lock is rolled forward.
+// Effect is a provisional change within a hash key. It does not depend on the current time or on other
+// records, so the result is the same no matter when the lock is rolled forward.
 type Effect struct {
-	// Kind is kv.KindPut, kv.KindRemove, kv.KindRemoveRange with the end as its Value, or kv.KindExpire; see ExpiryEffect.
+	// Kind is kv.KindPut, kv.KindRemove, kv.KindRemoveRange (Value is then the end of the range), or
+	// kv.KindExpire (see ExpiryEffect).
 	Kind           kv.Kind
 	SortKey, Value []byte
-	// Expire is final: 0 means never. It is ignored if Exact is set.
+	// Expire is the record's resulting expiry, where 0 means never. It is ignored if Exact is set.
 	Expire uint32
 	Exact  object.Expiry
 }
 
-// ExpiryEffect returns the effect that replaces the expiry of a hash key in all its stored fields. Times are Unix
-// milliseconds, or 0 for never. Exact.KeyMS is the new expiry, and Exact.OwnMS holds the result of ExtendsMS.
+// ExpiryEffect returns an effect that changes a hash key's expiry from formerMS to keyMS in all its stored
+// fields. Times are Unix milliseconds, and 0 means never. The effect stores the new expiry in Exact.KeyMS,
+// and the value that ExtendsMS returns in Exact.OwnMS.
 func ExpiryEffect(formerMS, keyMS uint64) *Effect {
 	e := &Effect{Kind: kv.KindExpire, Exact: object.Expiry{KeyMS: keyMS}}
 	if keyMS == 0 || formerMS < keyMS {
@@ -111,7 +119,8 @@ func ExpiryEffect(formerMS, keyMS uint64) *Effect {
 	return e
 }
 
-// ExtendsMS returns the expiry that an ExpiryEffect postpones or removes, and otherwise 0.
+// ExtendsMS returns the former expiry if e is an ExpiryEffect that postpones or removes it. Otherwise it
+// returns 0.
 func (e *Effect) ExtendsMS() uint64 {
 	if e.Kind != kv.KindExpire {
 		return 0
@@ -119,7 +128,7 @@ func (e *Effect) ExtendsMS() uint64 {
 	return e.Exact.OwnMS
 }
 
-// Span returns the stored keys that a kv.KindRemoveRange deletes.
+// Span returns the range of stored keys that an effect of kind kv.KindRemoveRange deletes.
 func (e *Effect) Span(hashKey []byte) kv.Span {
 	s := kv.ObjectSpan(hashKey, e.SortKey)
 	if len(e.Value) > 0 {
@@ -128,9 +137,9 @@ func (e *Effect) Span(hashKey []byte) kv.Span {
 	return s
 }
 
-// AppendEffects appends the stored form of effects.
+// AppendEffects appends the stored encoding of effects.
 func AppendEffects(dst []byte, effects []Effect) []byte {
-	const usualRest = 12 // of an effect with one expiry
+	const usualRest = 12 // overhead of an effect with one expiry
 	size := 0
 	for i := range effects {
 		size += len(effects[i].SortKey) + len(effects[i].Value) + usualRest
@@ -144,7 +153,7 @@ func AppendEffects(dst []byte, effects []Effect) []byte {
 	return dst
 }
 
-// DecodeEffects reads what AppendEffects wrote, and aliases b.
+// DecodeEffects decodes the output of AppendEffects. The result shares memory with b.
 func DecodeEffects(b []byte) (effects []Effect, _ error) {
 	for len(b) > 0 {
 		e, ok := Effect{Kind: kv.Kind(b[0])}, false
@@ -161,7 +170,7 @@ func DecodeEffects(b []byte) (effects []Effect, _ error) {
 			return nil, ErrMalformed
 		}
 		e.Expire, e.Exact = uint32(times[0]), object.Expiry{OwnMS: times[1], KeyMS: times[2]}
-		if len(effects) == cap(effects) { // append would copy a long list five times over
+		if len(effects) == cap(effects) { // double it; append would copy a long list about five times
 			effects = slices.Grow(effects, len(effects)+1)
 		}
 		effects = append(effects, e)

@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// A shard that receives a duplication keeps notes of the sender's transactions. Each has a name and a
-// number, its value. Integers are big-endian, and times are those of the sender.
+// A shard that receives duplicated changes stores notes about the sender's transactions. Each note has a name
+// and a numeric value. Integers are big-endian, and times are on the sender's clock. The names and values
+// are:
 //
 //	'a' │ sender u64 │ slots, 2 × u32                              Supply
 //	'b' │ sender u64 │ slots, 2 × u32                              kv.Track.UnmarkedMS
@@ -19,7 +20,7 @@ import (
 //	's' │ sender u64 │ slots, 2 × u32                              kv.Track.SettledMS
 //	't' │ deadline u32 │ sender u64 │ id u64 │ step u8 │ stored key   feed.Txn.Records
 //
-// The first four are too short for a compaction to take their end for a stored key.
+// The first four names are short enough that a compaction cannot mistake their suffix for a stored key.
 const (
 	supplyNote   = 'a'
 	unmarkedNote = 'b'
@@ -30,27 +31,32 @@ const (
 	markNameLen     = 1 + 4 + 8 + 8 + 1 + key.SlotLen + kv.DigestLen
 )
 
-// How long notes are kept after they were last written.
+// Retention periods of notes, measured from their last write.
 const (
-	// KeepMarksSec applies to the marks of transactions.
+	// KeepMarksSec is the retention period of transaction marks.
 	KeepMarksSec = 24 * 60 * 60
-	// KeepSettledSec is shorter, so that a sender's progress never outlives the marks that it needs.
+	// KeepSettledSec is the retention period of a sender's progress. It is shorter than KeepMarksSec, so that
+	// the progress never outlives the marks that it depends on.
 	KeepSettledSec = KeepMarksSec - 60*60
-	// KeepSenderSec applies to UnmarkedNote, by which a silent sender is still known to have existed.
+	// KeepSenderSec is the retention period of an UnmarkedNote. That note is the remaining evidence of a sender
+	// that has stopped sending.
 	KeepSenderSec = 7 * KeepMarksSec
 )
 
-// UnmarkedNote names the time up to which changes of a table may have come without their marks.
+// UnmarkedNote returns the name of the note that holds the time up to which a source table's changes may have
+// arrived without transaction marks.
 func UnmarkedNote(sender uint64, s key.Slots) []byte { return progressNote(unmarkedNote, sender, s) }
 
-// DividedNote is an UnmarkedNote that concerns one page, and lasts until the rest of that page has arrived. Readers do
-// not tell the two apart. The top bit keeps its name from being the name of any slots.
+// DividedNote returns the name of a variant of UnmarkedNote for a single page that is delivered in pieces.
+// The note exists until the rest of the page has arrived. Readers treat both variants alike. The top bit of
+// the hash is set so that the name cannot collide with the name for a slot range.
 func DividedNote(sender uint64, page []byte) []byte {
 	be := binary.BigEndian
 	return be.AppendUint64(be.AppendUint64([]byte{unmarkedNote}, sender), xxhash.Sum64(page)|1<<63)
 }
 
-// SettledNote names the time before which all locks in some slots of a table have had their effect here.
+// SettledNote returns the name of the note that holds the settled time for the given slots of a source table.
+// The changes of all locks taken before that time have been applied here.
 func SettledNote(sender uint64, s key.Slots) []byte { return progressNote(settledNote, sender, s) }
 
 func progressNote(kind byte, sender uint64, s key.Slots) []byte {
@@ -58,28 +64,31 @@ func progressNote(kind byte, sender uint64, s key.Slots) []byte {
 	return be.AppendUint32(be.AppendUint32(be.AppendUint64([]byte{kind}, sender), s.From), s.To)
 }
 
-// MarkNote names a step of a transaction on a record or monitor.
+// MarkNote returns the name of the note for one step of a transaction on a record or a monitor.
 func MarkNote(sender uint64, stored []byte, mark feed.Txn) []byte {
 	be := binary.BigEndian
 	name := be.AppendUint64(be.AppendUint64(marksFrom(mark.Deadline), sender), mark.ID)
 	return append(append(name, byte(mark.Step)), stored...)
 }
 
-// partly is the value of the MarkNote of a hash key that is rolled forward, while some of its changes have yet to arrive.
+// partly is the value of a MarkNote for a hash key that has been rolled forward, but whose changes have not
+// all arrived yet.
 const partly = 1
 
-// Partly returns the mark that a duplication sends in place of a feed.RolledForward until all its changes are sent.
+// Partly returns the mark that a duplication sends instead of a feed.RolledForward mark until it has sent all
+// of the mark's changes.
 func Partly(mark feed.Txn) feed.Txn {
 	mark.Records = partly
 	return mark
 }
 
-// NoteKey returns what takes the place of a stored key in the MarkNote of a table of model records, and the hash key,
-// which follows the number in the note's value. stored is the key of the mark, and must be well formed.
+// NoteKey converts the key of a mark in a table of the records model. It returns the name to use in place of
+// a stored key in the MarkNote, and the hash key, which is stored after the number in the note's value.
+// stored must be well formed.
 func NoteKey(stored []byte) (name, hashKey []byte) {
 	_, hashKey, _, _ = key.DecodeStored(stored)
 	name = LockName(hashKey)
-	copy(name, stored[:key.SlotLen]) // the mark of a commit has a slot and no hash key
+	copy(name, stored[:key.SlotLen]) // a commit's mark has a slot but no hash key
 	return name, hashKey
 }
 
@@ -87,5 +96,5 @@ func marksFrom(deadline uint32) []byte {
 	return binary.BigEndian.AppendUint32([]byte{markNote}, deadline)
 }
 
-// ProgressNotes enclose the names of the notes of unmarked and settled times.
+// ProgressNotes returns the range of names that contains every UnmarkedNote and SettledNote.
 func ProgressNotes() (from, to []byte) { return []byte{unmarkedNote}, []byte{markNote} }

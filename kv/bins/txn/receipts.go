@@ -6,24 +6,26 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Supply is what a shard knows of the receipts that another table has made lately. It is the value of a SupplyNote, so
-// the numbers are on disk.
+// Supply describes whether a shard has received the recent transaction receipts of a source table. It is the
+// value of a SupplyNote, so the numbers are stored on disk and must not change.
 type Supply uint64
 
-// The supplies.
+// The values of Supply.
 const (
-	// SupplyEnded says that the table takes no writes, and that all its receipts are here.
+	// SupplyEnded means that the source table no longer accepts writes, and that all its receipts have arrived.
 	SupplyEnded Supply = iota
-	// SupplyRuns says that its receipts are here up to the time of its SettledNote.
+	// SupplyRuns means that the receipts have arrived up to the time in the source table's SettledNote.
 	SupplyRuns
-	// SupplyMissing says that its transactions have come without their receipts.
+	// SupplyMissing means that the source table's transactions arrived without their receipts.
 	SupplyMissing
 )
 
-// SupplyNote names the Supply of some slots of a table. The sender 0 stands for the source of a restore.
+// SupplyNote returns the name of the note that holds the Supply for the given slots of a source table. Sender
+// 0 represents the source of a restore.
 func SupplyNote(sender uint64, s key.Slots) []byte { return progressNote(supplyNote, sender, s) }
 
-// Supplies finds out whether a shard has all receipts of a slot. Give Take the live notes within SupplyNotes.
+// Supplies determines whether a shard has all transaction receipts for a slot. Pass every live note in the
+// range SupplyNotes to Take, and then call Complete.
 type Supplies struct {
 	Slot    uint16
 	senders map[uint64]supplier
@@ -34,10 +36,11 @@ type supplier struct {
 	version, settledMS uint64
 }
 
-// SupplyNotes enclose the names of the notes that Supplies needs.
+// SupplyNotes returns the range of note names that Supplies needs.
 func SupplyNotes() (from, to []byte) { return []byte{supplyNote}, []byte{markNote} }
 
-// Take reads a note and its version. After a split several notes of a sender speak of the slot, and the newest counts.
+// Take processes one note with its version. After a split, several notes from one sender may cover the slot;
+// the newest one wins.
 func (s *Supplies) Take(name, value []byte, version uint64) error {
 	if len(name) != progressNameLen || len(value) != 8 {
 		return ErrMalformed
@@ -59,7 +62,7 @@ func (s *Supplies) Take(name, value []byte, version uint64) error {
 	return nil
 }
 
-// Complete reports whether all receipts that were made before a time are known to be here.
+// Complete reports whether all receipts that were created before beforeMS are known to have arrived.
 func (s *Supplies) Complete(beforeMS uint64) bool {
 	for _, sender := range s.senders {
 		if sender.supply == SupplyMissing || sender.supply == SupplyRuns && sender.settledMS < beforeMS {
