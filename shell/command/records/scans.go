@@ -85,7 +85,7 @@ func outputFlags(f *pflag.FlagSet) {
 
 func countFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
-	f.BoolP("precise", "c", false, "ignored; the count is always exact")
+	f.BoolP("precise", "c", false, "accepted for compatibility with old scripts; the count is always exact")
 	f.BoolP("diff_hash_key", "d", false, "also count the distinct hash keys")
 	f.BoolP("stat_size", "a", false, "also show the total size of keys and values")
 	f.IntP("max_batch_count", "b", 0, "ignored; accepted for compatibility with old scripts")

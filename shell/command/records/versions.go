@@ -12,7 +12,7 @@ import (
 )
 
 func detailedFlag(f *pflag.FlagSet) {
-	f.Bool("detailed", false, "also show version, time of the last write and expiry")
+	f.Bool("detailed", false, "also show the version, last write time and expiry")
 }
 
 // runGetDetailed shows a record with its version, which is what --if_version takes. Both use calls
@@ -58,11 +58,11 @@ func unmet(c *cli.Run, err error) error {
 }
 
 func otherVersion(c *cli.Run) error {
-	return c.Negative(cli.CodeNotMet, render.Summary{Text: "The record has another version"})
+	return c.Negative(cli.CodeNotMet, render.Summary{Text: "The record has a different version"})
 }
 
 func generationFlag(f *pflag.FlagSet) {
-	f.Uint16("if_generation", 0, "only if the record has this generation; 0 = only if there is none")
+	f.Uint16("if_generation", 0, "apply only if the record has this generation; 0 = only if the record does not exist")
 }
 
 // ifGeneration returns the value of --if_generation, or nil without the flag. Zero cannot stand for
