@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-const updateHelp = `update <hash_key> <sort_key> changes one record; update [table] --where changes every matching record.
+const updateHelp = `update <hash_key> <sort_key> changes one record; update [table] --where changes all matches.
 SQL syntax: ` + updateForm + `. Without where, it asks for confirmation.
 changes (applied atomically and in order; other fields and the expiry are unchanged):
   --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
