@@ -15,8 +15,8 @@ func detailedFlag(f *pflag.FlagSet) {
 	f.Bool("detailed", false, "also show the version, last write time and expiry")
 }
 
-// runGetDetailed shows a record with its version, which is what --if_version takes. Both use calls
-// that only Arion has, while a plain get and set also work with Apache Pegasus.
+// runGetDetailed shows a record together with its version, which can be passed to --if_version. Both features
+// use calls that only Arion supports, whereas a plain get or set also works with Apache Pegasus.
 func runGetDetailed(ctx context.Context, c *cli.Run) error {
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		r, err := t.GetRecord(ctx, hashKey, sortKey)
@@ -30,11 +30,12 @@ func runGetDetailed(ctx context.Context, c *cli.Run) error {
 }
 
 func ifVersion(c *cli.Run) int64 {
-	version, _ := c.Flags.GetInt64("if_version") // pflag has parsed it
+	version, _ := c.Flags.GetInt64("if_version") // pflag has already validated the flag
 	return version
 }
 
-// writeIfVersion applies m if the record has the version of --if_version; 0 means that it does not exist.
+// writeIfVersion applies m only if the record's version equals --if_version. Version 0 means that the record
+// must not exist.
 func writeIfVersion(ctx context.Context, c *cli.Run, t *client.Table, hashKey, sortKey []byte, m client.Mutation) error {
 	r, err := t.Txn(hashKey).If(client.HasVersion(sortKey, uint64(ifVersion(c)))).Then(m).Commit(ctx)
 	if err != nil {
@@ -46,7 +47,8 @@ func writeIfVersion(ctx context.Context, c *cli.Run, t *client.Table, hashKey, s
 	return c.Answered(cli.SummaryWith("OK", "version", int64(r.Version)))
 }
 
-// unmet ends the result with a negative answer if err is one, and otherwise gives err.
+// unmet reports client.ErrNotFound and client.ErrVersion as a negative result rather than as an error. It
+// returns any other err unchanged.
 func unmet(c *cli.Run, err error) error {
 	switch {
 	case errors.Is(err, client.ErrNotFound):
@@ -65,12 +67,12 @@ func generationFlag(f *pflag.FlagSet) {
 	f.Uint16("if_generation", 0, "apply only if the record has this generation; 0 = only if the record does not exist")
 }
 
-// ifGeneration returns the value of --if_generation, or nil without the flag. Zero cannot stand for
-// its absence, because it is the condition that the record does not exist.
+// ifGeneration returns the value of --if_generation, or nil if the flag is not set. Zero cannot mean "not
+// set", because it is the condition that the record does not exist.
 func ifGeneration(c *cli.Run) *uint16 {
 	if !c.Flags.Changed("if_generation") {
 		return nil
 	}
-	g, _ := c.Flags.GetUint16("if_generation") // pflag has parsed it
+	g, _ := c.Flags.GetUint16("if_generation") // pflag has already validated the flag
 	return &g
 }

@@ -14,20 +14,24 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// This file gives expressions to the verbs on one hash key, whose plain requests cannot carry a filter, and to transactions.
+// This file adds filter expressions to transactions and to the commands on one hash key, whose ordinary
+// requests cannot carry a filter.
 
-// rangeLimit is the number of records that the servers would give a plain multi_get_range.
+// rangeLimit returns the maximum number of records that the servers would return for an unfiltered
+// multi_get_range.
 func rangeLimit(ctx context.Context, c *cli.Run) int {
 	if limit := c.FlagInt("max_count"); limit > 0 {
 		return limit
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	values, _ := c.Session.SettingsOf(ctx, c.Session.Table) // without them, the result says whether it is complete
+	// on error use the default; the result still reports whether it is complete
+	values, _ := c.Session.SettingsOf(ctx, c.Session.Table)
 	return max(values.MultiGetRows, setting.DefaultMultiGetRows)
 }
 
-// showFilteredRange shows what a plain multi_get_range would, of the records that pass the selection's expression.
+// showFilteredRange implements multi_get_range with a filter expression. It scans for matching records, and
+// applies the same limits and order as an unfiltered multi_get_range.
 func showFilteredRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	selected.NoValue = c.FlagOn("no_value")
 	s, err := selected.Narrow(newScanner(ctx, c, selected))
@@ -53,17 +57,17 @@ func showFilteredRange(ctx context.Context, c *cli.Run, selected walk.Selection)
 	return showRecords(c, selected.HashKey, got, selected.NoValue)
 }
 
-// countRecords counts the records of a hash key that pass a filter, which may be nil.
+// countRecords counts the records of a hash key that match where, which may be nil.
 func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *expr.Filter) (int64, error) {
 	if where == nil {
 		return t.SortKeyCount(ctx, hashKey)
 	}
-	hashKey = append([]byte{}, hashKey...) // nil would be the whole table
+	hashKey = append([]byte{}, hashKey...) // a nil hash key would select the whole table
 	n, err := t.QueryCount(ctx, client.Query{HashKey: hashKey, Where: where.String()})
 	if !errors.Is(err, client.ErrNotSupported) {
 		return n, err
 	}
-	// A scanner tests the values itself if the servers are too old.
+	// The servers are too old for queries. Fall back to a scanner, which evaluates the filter in the client.
 	s, err := t.Scan(hashKey, client.Range{}, client.ScanOptions{NoValue: true}).Where(where.String())
 	if err != nil {
 		return 0, err
@@ -81,7 +85,7 @@ func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *e
 	}
 }
 
-// filterCheck reads the operand of a transaction's check "where".
+// filterCheck parses the operand of a "where" check in a transaction. place names the step in error messages.
 func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (client.Check, error) {
 	filter, err := p.Filter(place, parse.Text(arg))
 	if err != nil {
@@ -90,7 +94,8 @@ func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (c
 	return client.Matches(sortKey, filter.String()), nil
 }
 
-// updateMutation reads the changes of a transaction's step "update".
+// updateMutation parses the changes of an "update" step in a transaction. place names the step in error
+// messages.
 func updateMutation(p *cli.Parameters, place string, sortKey []byte, arg string) (client.Mutation, error) {
 	changes, err := p.Update(place, parse.Text(arg))
 	if err != nil {
