@@ -24,22 +24,26 @@ func renameWarnings(tables []admin.Table, from, to string) (warnings []string) {
 		return nil
 	}
 	if number := tables[i].Envs[setting.RedisDatabase]; number != "" {
-		warnings = append(warnings, fmt.Sprintf("Redis database %s stays with this table as %s, even if another takes the name %s; "+
-			"table swap replaces a table for all clients", number, cli.Quoted(to), cli.Quoted(from)))
+		warnings = append(warnings, fmt.Sprintf("Redis database %s stays with this table under its new name %s, even if "+
+			"another table takes the name %s; use table swap to replace a table for all clients", number, cli.Quoted(to),
+			cli.Quoted(from)))
 	}
 	if tables[i].Envs[setting.DuplicateTo] != "" {
-		warnings = append(warnings, fmt.Sprintf("the duplications stay with this table as %s, even if another takes the name %s", cli.Quoted(to), cli.Quoted(from)))
+		warnings = append(warnings, fmt.Sprintf(
+			"the duplications stay with this table under its new name %s, even if another table takes the name %s",
+			cli.Quoted(to), cli.Quoted(from)))
 	}
 	return warnings
 }
 
 func dropWarnings(t admin.Table) (warnings []string) {
 	if number := t.Envs[setting.RedisDatabase]; number != "" {
-		warnings = append(warnings, fmt.Sprintf("Redis database %s goes with this table: its clients get errors until another table has %s=%[1]s",
-			number, setting.RedisDatabase))
+		warnings = append(warnings,
+			fmt.Sprintf("Redis database %s is dropped with this table: its clients get errors until another table has %s=%[1]s",
+				number, setting.RedisDatabase))
 	}
 	if t.Envs[setting.DuplicateTo] != "" {
-		warnings = append(warnings, "the duplications of this table stop, and its duplicates keep their records")
+		warnings = append(warnings, "the duplications of this table stop; the copies in other clusters keep their records")
 	}
 	return warnings
 }
@@ -54,6 +58,7 @@ func recallWarnings(tables []admin.Table, id int32) []string {
 	if holder == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("the table comes back without Redis database %s, which belongs to %s now; table swap exchanges the two",
+	return []string{fmt.Sprintf(
+		"the table is recalled without Redis database %s, which now belongs to %s; use table swap to exchange the two tables",
 		number, cli.Quoted(holder))}
 }

@@ -16,11 +16,13 @@ import (
 )
 
 // The -a flag names the table for those who come from admin-cli.
-func tableFlag(f *pflag.FlagSet) { f.StringP("table_name", "a", "", "the table, as admin-cli has it") }
+func tableFlag(f *pflag.FlagSet) {
+	f.StringP("table_name", "a", "", "table name (for compatibility with admin-cli)")
+}
 
 func doubleFlags(f *pflag.FlagSet) {
 	tableFlag(f)
-	f.IntP("new_partition_count", "p", 0, "partitions afterwards: twice the present number")
+	f.IntP("new_partition_count", "p", 0, "new number of partitions, which must be twice the current number")
 }
 
 // onTable returns the run function of a verb whose table is -a, argument 0, or the table in use.
@@ -73,7 +75,7 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 			count = 2 * t.Partitions
 		}
 		return cli.Plan{Act: fmt.Sprintf("give table %s %s instead of %d", cli.Quoted(table), plural.Count(count, "partition"), t.Partitions),
-			Radius: "no data moves; there is no way back", Object: table}
+			Radius: "no data is moved; this cannot be undone", Object: table}
 	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DoublePartitions(ctx, table, count); err != nil {
@@ -87,7 +89,8 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 func CompactVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "compact start [table]", Short: "compact a table in the background; permanent records get its default_ttl, unless --keep_permanent is given",
+			Use: "compact start [table]", Short: "compact a table in the background; records without an expiry get the " +
+				"default_ttl, unless --keep_permanent is given",
 			Example: "compact start temp --dry-run\ncompact start temp --keep_permanent --wait --dry-run",
 			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: onTable(runCompact), Changes: true,
 			Related: []string{"compact status"},
@@ -101,11 +104,14 @@ func CompactVerbs() []cli.Verb {
 
 func compactFlags(f *pflag.FlagSet) {
 	tableFlag(f)
-	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
-	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
-	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well; that is done unless -b=false is given")
-	f.Bool("keep_permanent", false, "only free space: do not give the table's default_ttl to the records that have no expiry")
-	f.BoolP("wait", "w", false, "wait until it is done, and show its progress")
+	f.IntP("target_level", "l", -1, "level to compact into; -1 lets the server choose")
+	f.IntP("max_concurrent_running_count", "c", 0,
+		"maximum number of shards to compact concurrently on each node; 0 = no limit")
+	f.BoolP("bottommost_level_compaction", "b", false,
+		"also rewrite the bottommost level; this is done unless -b=false is given")
+	f.Bool("keep_permanent", false,
+		"only reclaim space: do not apply the table's default_ttl to records without an expiry")
+	f.BoolP("wait", "w", false, "wait until the compaction has finished, and show progress")
 }
 
 // runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.
@@ -119,9 +125,10 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	var plan cli.Plan
 	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		settings, _ = setting.Parse(t.Envs) // what does not parse is not in force
-		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}
+		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; this causes heavy disk I/O"}
 		if !c.FlagOn("keep_permanent") && givesDefaultTTL(&settings) {
-			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+"; --keep_permanent compacts without that"
+			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+
+				"; use --keep_permanent to prevent this"
 		}
 		return plan
 	})
@@ -135,7 +142,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return start(ctx, a) }); err != nil {
 			return err
 		}
-		text := "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows how far"
+		text := "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows the progress"
 		if c.FlagOn("wait") {
 			if err := a.WaitStarted(ctx, admin.JobCompact, table); err != nil {
 				c.PrintWarnings(warningsOf(plan.Removes)) // the compaction goes on
@@ -152,7 +159,8 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 func runCompactStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	n, err := a.CompactionProgress(ctx, table)
 	if errors.Is(err, admin.ErrState) {
-		return c.Done(cli.SummaryWith("no compaction of "+cli.Quoted(table)+" is running, apart from automatic ones, which are not shown", "running", false))
+		return c.Done(cli.SummaryWith("no compaction of "+cli.Quoted(table)+
+			" is running; automatic compactions are not shown", "running", false))
 	}
 	if err != nil {
 		return err

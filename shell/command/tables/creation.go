@@ -23,7 +23,7 @@ const wholeTimeout = 3 * time.Second
 // checkCreation is the dry run of create. It corrects the plan if the table exists.
 func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o admin.CreateOptions) error {
 	if o.Partitions&(o.Partitions-1) != 0 || o.Partitions == 1 && cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) == cli.ModelRecords {
-		return cli.Usagef("the number of partitions must be a power of two, and at least 2 for the model records")
+		return cli.Usagef("the number of partitions must be a power of two, and at least 2 for the records model")
 	}
 	if err := checkReplicaCount(c, o.Replicas); err != nil {
 		return err
@@ -39,9 +39,11 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 		return c.WouldFail(fmt.Sprintf("table %s exists with %s and the model %s", cli.Quoted(name), shape, t.Model()), "table show "+cli.AsWord(name)+" describes it")
 	}
 	if differences := o.Differences(*t); len(differences) > 0 {
-		return c.WouldFail("table "+cli.Quoted(name)+" exists with "+strings.Join(differences, "; "), "envs set changes its settings")
+		return c.WouldFail("table "+cli.Quoted(name)+" exists with "+strings.Join(differences, "; "),
+			"use envs set to change its settings")
 	}
-	p.Act, p.Unchecked = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape), "whether it serves"
+	p.Act, p.Unchecked = fmt.Sprintf("leave table %s unchanged, because it already exists with %s", cli.Quoted(name),
+		shape), "whether the table is available"
 	return nil
 }
 
@@ -68,7 +70,8 @@ func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 	}
 	o.Replicas = 1
 	if id, whole, err = createTable(ctx, c, name, o); err == nil {
-		_, _ = fmt.Fprintln(c.Session.Printer.Err, "the table has one replica, because this cluster has one replica server: its records are lost with that disk")
+		_, _ = fmt.Fprintln(c.Session.Printer.Err, "the table has only one replica, because this cluster has one "+
+			"replica server: if that server's disk fails, the records are lost")
 	}
 	return id, whole, err
 }
@@ -149,14 +152,16 @@ func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTableNotFound):
 		return &cli.Refusal{Exit: cli.ExitFailed, Code: "GIVEN_UP", What: "create table " + cli.Quoted(name),
-			Cause: "its partitions made no progress for a minute, and the meta servers took it away again",
-			Try:   "doctor and node list show what is wrong with the replica servers; then create it again"}
+			Cause: "its partitions made no progress for a minute, so the meta servers dropped the table",
+			Try:   "run doctor and node list to find the problem with the replica servers, then create the table again"}
 	case errors.Is(err, client.ErrTimeout) && ctx.Err() == nil:
 		if t := underway(ctx, c, name); t != nil {
 			return &cli.Refusal{Exit: cli.ExitInDoubt, Code: "UNFINISHED", What: "create table " + cli.Quoted(name),
-				Cause: fmt.Sprintf("it is %s, and not all of its replicas are at work yet; that goes on without this command", t.Status),
-				Try:   "table list -s all shows when it is available, table show " + cli.Quoted(name) + " its replicas"}
+				Cause: fmt.Sprintf(
+					"the table is %s, and not all of its replicas are running yet; creation continues in the background", t.Status),
+				Try: "table list -s all shows when it is available, and table show " + cli.Quoted(name) + " shows its replicas"}
 		}
 	}
-	return c.AfterStart(err, "table "+cli.Quoted(name)+" is being created, but was not seen to serve", "table list -s all shows when it is available")
+	return c.AfterStart(err, "table "+cli.Quoted(name)+" is being created, but its availability could not be confirmed",
+		"table list -s all shows when it is available")
 }

@@ -22,7 +22,7 @@ func splitPartitionFlags(f *pflag.FlagSet) {
 
 func splitCancelFlags(f *pflag.FlagSet) {
 	tableFlag(f)
-	f.IntP("old_partition_count", "p", 0, "the count to go back to")
+	f.IntP("old_partition_count", "p", 0, "the previous partition count to revert to")
 }
 
 // runSplitStatus asks the servers, because those of Apache Pegasus may really be splitting.
@@ -81,21 +81,21 @@ func controlSplit(what admin.SplitControl, word string) func(context.Context, *c
 func FormerSplitVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "split start [table] [new_count]", Short: "deprecated: the same as table double",
+			Use: "split start [table] [new_count]", Short: "deprecated: same as table double",
 			Example: "split start temp --dry-run", Max: 2, Flags: doubleFlags, Run: onTable(runDouble), Changes: true,
 		}, {
-			Use: "split status [table]", Short: "deprecated: a doubling is finished as soon as table double answers",
+			Use: "split status [table]", Short: "deprecated: doubling is complete as soon as table double returns",
 			Example: "split status temp", Aliases: []string{"partition_split query"}, Max: 1, Flags: tableFlag, Run: inspectTable(runSplitStatus),
 		}, {
-			Use: "split pause [table] [partition]", Short: "deprecated: a doubling is finished before it could be paused",
+			Use: "split pause [table] [partition]", Short: "deprecated: doubling completes immediately and cannot be paused",
 			Example: "split pause temp --dry-run", Aliases: []string{"partition_split pause"},
 			Max: 2, Flags: splitPartitionFlags, Run: controlSplit(admin.SplitPause, "pause"), Changes: true,
 		}, {
-			Use: "split resume [table] [partition]", Short: "deprecated: a doubling is never paused",
+			Use: "split resume [table] [partition]", Short: "deprecated: doubling is never paused",
 			Example: "split resume temp --dry-run", Aliases: []string{"partition_split restart", "split restart"},
 			Max: 2, Flags: splitPartitionFlags, Run: controlSplit(admin.SplitRestart, "resume"), Changes: true,
 		}, {
-			Use: "split cancel [table]", Short: "deprecated: a doubling is finished before it could be cancelled",
+			Use: "split cancel [table]", Short: "deprecated: doubling completes immediately and cannot be cancelled",
 			Example: "split cancel temp --dry-run", Aliases: []string{"partition_split cancel"},
 			Max: 1, Flags: splitCancelFlags, Run: controlSplit(admin.SplitCancel, "cancel"), Changes: true,
 		},

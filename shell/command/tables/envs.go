@@ -26,29 +26,30 @@ func EnvVerbs() []cli.Verb {
 			Aliases: []string{"get_app_envs", "envs", "table_env list", "table_env ls"}, Max: 1, Flags: cli.JSONFlag, Run: inspectTable(runGetEnvs),
 			Related: []string{"envs list"},
 		}, {
-			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table; user_specified_compaction and a one-time compaction can remove existing records",
+			Use: "envs set <env> <value> [env value ...]", Short: "change the table's settings; user_specified_compaction " +
+				"and a one-time compaction can remove existing records",
 			Example: "envs set default_ttl 86400 --dry-run\nset_app_envs business.info 'team blue' --dry-run",
 			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Details: tableFirst, Run: afterTable(runSetEnvs), Changes: true,
 			Next: nextInSetEnvs, Related: []string{"envs list"},
 		}, {
-			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
+			Use: "envs del <env> [env ...]", Short: "delete settings of the table, restoring their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
 			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited,
-			Details: "The name of a table may stand before the settings, unless another table is in use.",
+			Details: "A table name may precede the settings, unless another table is in use.",
 			Run:     runDelEnvs, Changes: true,
 		}, {
 			Use: "envs clear [table]", Short: "delete all settings of the table, or those with a prefix",
 			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
 			Aliases: []string{"clear_app_envs", "table_env clear"}, Max: 1, Flags: clearFlags, Run: runClearEnvs, Changes: true,
 		}, {
-			Use: "envs list [env]", Short: "list every setting that a table can have, with its meaning",
+			Use: "envs list [env]", Short: "list all available table settings and their meanings",
 			Example: "envs list\nenvs list default_ttl\nenvs list --like throttling",
 			Max:     1, Run: runKnownEnvs,
 		},
 	}
 }
 
-const tableFirst = "The name of a table may stand before the settings."
+const tableFirst = "A table name may precede the settings."
 
 // nextInSetEnvs completes the name of a setting wherever no value is due.
 func nextInSetEnvs(args []string) []string {
@@ -157,10 +158,12 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 			Try:  command + cli.AsWord(first) + ", or " + command + cli.AsWord(table),
 		}
 	case isTable:
-		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q; to change the table %[1]q, "+
-			"give --table %[3]s", first, table, cli.AsWord(first))})
+		c.PrintWarnings([]string{fmt.Sprintf(
+			"%q is treated as a setting of table %q; to change the table %[1]q, use --table %[3]s", first, table,
+			cli.AsWord(first))})
 	default:
-		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q, which lacks it", first, table)})
+		c.PrintWarnings([]string{fmt.Sprintf("%q is treated as a setting of table %q, which has no such setting", first,
+			table)})
 	}
 	return table, keys, nil
 }
@@ -188,8 +191,8 @@ func runDelEnvs(ctx context.Context, c *cli.Run) error {
 }
 
 func clearFlags(f *pflag.FlagSet) {
-	f.BoolP("all", "a", false, "all of them")
-	f.StringP("prefix", "p", "", "those whose key begins with it and a dot")
+	f.BoolP("all", "a", false, "delete all settings")
+	f.StringP("prefix", "p", "", "delete the settings whose names start with this prefix followed by a dot")
 }
 
 // runClearEnvs needs exactly one of --all and --prefix. To the servers an empty prefix means all
@@ -198,11 +201,11 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	prefix := c.FlagText("prefix")
 	if c.FlagOn("all") == (prefix != "") {
-		return cli.Usagef("give either --all or --prefix; help envs clear")
+		return cli.Usagef("specify either --all or --prefix; see help envs clear")
 	}
 	what := "delete every setting"
 	if prefix != "" {
-		what += " below " + cli.Quoted(prefix)
+		what += " with the prefix " + cli.Quoted(prefix)
 	}
 	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
 	return onEnvs(ctx, c, what, nil, below, true, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
@@ -266,7 +269,7 @@ func endsWith(envs map[string]string, goes func(key string) bool) (ends []string
 	v, _ := setting.Parse(envs) // what does not parse is not in force
 	for _, d := range v.Duplicates {
 		if goes(setting.DuplicateTo) {
-			ends = append(ends, fmt.Sprintf("the duplication to %s of %s", cli.Quoted(d.Table), strings.Join(d.Metas, ",")))
+			ends = append(ends, fmt.Sprintf("the duplication to %s on %s", cli.Quoted(d.Table), strings.Join(d.Metas, ",")))
 		}
 	}
 	if kept := v.Changes.Keep > 0; kept && v.Changes.Archive != "" && (goes(setting.ArchiveChanges) || goes(setting.KeepChanges)) {
@@ -276,7 +279,7 @@ func endsWith(envs map[string]string, goes func(key string) bool) (ends []string
 		ends = append(ends, "the change feed")
 	}
 	if rule := envs[setting.DenyClients]; rule != "" && goes(setting.DenyClients) {
-		ends = append(ends, "the denial "+rule)
+		ends = append(ends, "the deny rule "+rule)
 	}
 	if v.Audit.Covers(true) && goes(setting.AuditName) {
 		ends = append(ends, "the audit log")

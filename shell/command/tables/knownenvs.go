@@ -37,7 +37,7 @@ func unknownEnv(name string) error {
 			best, distance = s.Name, min(d, distance)
 		}
 	}
-	advice := "envs list shows them all"
+	advice := "envs list shows all settings"
 	if best != "" {
 		advice = "did you mean " + best + "? " + advice
 	}
@@ -52,7 +52,7 @@ func checkEnvs(envs map[string]string) error {
 		}
 		envs[name] = duration.InSetting(name, envs[name])
 		if err := setting.Check(name, envs[name]); err != nil {
-			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " explains it"}
+			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " describes the valid values"}
 		}
 	}
 	return nil

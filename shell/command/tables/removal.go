@@ -42,7 +42,8 @@ func removedBy(envs, sets map[string]string, deletes func(key string) bool) stri
 	before, after := beforeAndAfter(envs, sets, deletes)
 	var effects []string
 	if !after.Rules.None() && (before.Rules.None() || before.Rules.Digest != after.Rules.Digest) {
-		effects = append(effects, "existing records that match the rules are deleted or get another TTL, soon and then daily")
+		effects = append(effects,
+			"existing records that match the rules will be deleted or get a new TTL, shortly after the change and then daily")
 	}
 	// The meta server adds the order for a new trigger time, unless the request has an order of its own.
 	once := &after.Compaction.Once
@@ -71,7 +72,7 @@ func warningsOf(removes string) []string {
 // for the TTL. The trigger time comes from the local clock.
 func compactOnly(ctx context.Context, a *admin.Admin, table string, v *setting.Values, o admin.CompactOptions) error {
 	if v.Compaction.Disabled {
-		return errors.New("the table's env " + setting.CompactDisabled + " forbids it")
+		return errors.New("the table setting " + setting.CompactDisabled + " disables manual compaction")
 	}
 	envs := map[string]string{
 		setting.CompactOnce:       strconv.FormatInt(time.Now().Unix(), 10),

@@ -44,10 +44,11 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 	}
 	n, err := strconv.Atoi(c.Text(1))
 	if err != nil || n < 1 {
-		return cli.Usagef(fmt.Sprintf("%q is not a number of replicas", c.Text(1)))
+		return cli.Usagef(fmt.Sprintf("%q is not a valid number of replicas", c.Text(1)))
 	}
 	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
-		p := cli.Plan{Act: fmt.Sprintf("change the replicas of table %s from %d to %d", cli.Quoted(table), t.Replicas, n), Radius: Radius(ctx, a, t)}
+		p := cli.Plan{Act: fmt.Sprintf("change the replica count of table %s from %d to %d", cli.Quoted(table), t.Replicas,
+			n), Radius: Radius(ctx, a, t)}
 		if n < t.Replicas {
 			p.Object = table
 		}
@@ -70,7 +71,7 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 // checkReplicaCount fails a dry run with a count that no table can have.
 func checkReplicaCount(c *cli.Run, n int) error {
 	if n < 0 || n > admin.MaxReplicas {
-		return c.WouldFail(fmt.Sprintf("a table has 1 to %d replicas, not %d", admin.MaxReplicas, n), "")
+		return c.WouldFail(fmt.Sprintf("a table must have 1 to %d replicas, not %d", admin.MaxReplicas, n), "")
 	}
 	return nil
 }

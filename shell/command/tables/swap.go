@@ -22,8 +22,9 @@ const swapTimeout = 2 * time.Minute
 const buildTimeout = 5 * time.Minute
 
 func swapFlags(fs *pflag.FlagSet) {
-	fs.Bool("no_wait", false, "swap at once, also while an index of either table is being built")
-	fs.String("token", "", "make the swap with this token unless it is made already; --dry-run and errors print it")
+	fs.Bool("no_wait", false, "swap immediately, even if an index of either table is still being built")
+	fs.String("token", "",
+		"perform the swap with this token unless it has already been done; --dry-run and errors print the token")
 }
 
 func runSwap(ctx context.Context, c *cli.Run) error {
@@ -38,7 +39,7 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 		} else {
 			swap, err = a.PlanSwap(ctx, c.Text(0), c.Text(1))
 		}
-		radius := "the clients of each get the other's records; token " + swap.Token
+		radius := "the clients of each table will see the other table's records; token " + swap.Token
 		token := []render.Field{{Name: "token", Value: swap.Token}}
 		return cli.Plan{Act: "swap " + both, Radius: radius, Object: c.Text(0), Notes: swap.Notes, Fields: token}, err
 	}
@@ -51,8 +52,8 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 		_, err := a.ApplySwap(ctx, swap)
 		if admin.IsUnknownOutcome(err) || errors.Is(err, admin.ErrUnfinished) {
 			again := fmt.Sprintf("table swap %s %s --token %s", cli.AsWord(c.Text(0)), cli.AsWord(c.Text(1)), swap.Token)
-			return &cli.Refusal{Code: "UNFINISHED", What: "the swap of " + both + " is not confirmed", Cause: err.Error(),
-				Try: again + " completes it; without the token it may swap them back", Exit: cli.ExitHalfDone(err)}
+			return &cli.Refusal{Code: "UNFINISHED", What: "the swap of " + both + " could not be confirmed", Cause: err.Error(),
+				Try: again + " completes it; without the token, the command may swap the tables back", Exit: cli.ExitHalfDone(err)}
 		}
 		if err != nil {
 			return err
@@ -70,7 +71,7 @@ func awaitBuilds(ctx context.Context, c *cli.Run) error {
 	}
 	deadline := time.Now().Add(buildTimeout)
 	for _, job := range builds {
-		c.Say("waiting for %s; --no_wait swaps without it", job.Name())
+		c.Say("waiting for %s; use --no_wait to swap without waiting", job.Name())
 		err := c.AdministerFor(ctx, time.Until(deadline), func(ctx context.Context, a *admin.Admin) error {
 			return a.WaitJob(ctx, job.Kind, job.Object)
 		})

@@ -47,16 +47,16 @@ func TableVerbs() []cli.Verb {
 			Example: "table partitions temp\ntable partitions temp --sort leader -o csv",
 			Aliases: []string{"table_partitions"}, Max: 1, Run: inspectTable(showPartitions),
 		}, {
-			Use: "table create <table>", Short: "create a table and wait until it is complete",
+			Use: "table create <table>", Short: "create a table and wait until it is ready",
 			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400\ntable create ledger --shards 4",
 			Aliases: []string{"create"}, Min: 1, Max: 1, Flags: createFlags, Run: runCreate, Changes: true,
 		}, {
-			Use: "table drop <table>", Short: "drop a table; it can be recalled for a while",
+			Use: "table drop <table>", Short: "drop a table; it can be restored with table recall for a limited time",
 			Example: "table drop users --dry-run\ndrop users --reserve 1d",
 			Aliases: []string{"drop"}, Min: 1, Max: 1, Flags: dropFlags, Run: runDrop, Changes: true,
 			Related: []string{"table recall"},
 		}, {
-			Use: "table recall <table> [new_name]", Short: "bring a dropped table back, by its name or its id",
+			Use: "table recall <table> [new_name]", Short: "restore a dropped table, given its name or id",
 			Example: "table list -s dropped\nrecall 3 users --dry-run",
 			Aliases: []string{"recall"}, Min: 1, Max: 2, Run: runRecall, Changes: true,
 		}, {
@@ -65,12 +65,12 @@ func TableVerbs() []cli.Verb {
 			Aliases: []string{"rename"}, Min: 2, Max: 2, Run: runRename, Changes: true,
 			Related: []string{"table swap"},
 		}, {
-			Use: "table swap <table> <other_table>", Short: "exchange two tables in one step, for the clients of every protocol",
+			Use: "table swap <table> <other_table>", Short: "atomically exchange two tables, for clients of every protocol",
 			Example: "table swap users users_then --dry-run\ntable swap users users_then --dry-run -o json",
 			Min:     2, Max: 2, Flags: swapFlags, Run: runSwap, Changes: true,
 			Related: []string{"backup restore", "table rename"},
 		}, {
-			Use: "table double [table] [new_count]", Short: "double the partitions of a table, by which clients address it",
+			Use: "table double [table] [new_count]", Short: "double the number of partitions by which clients address a table",
 			Example: "table double temp --dry-run\npartition-split start -a temp -p 16 --dry-run",
 			Aliases: []string{"partition_split start"}, Max: 2, Flags: doubleFlags, Run: onTable(runDouble), Changes: true,
 			Related: []string{"shard split"},
@@ -80,16 +80,17 @@ func TableVerbs() []cli.Verb {
 			Aliases: []string{"get_replica_count", "set_replica_count"}, Min: 1, Max: 2, Run: runReplicaCount, Changes: true,
 			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 1 },
 		}, {
-			Use: "table idempotent <table> [true|false]", Short: "show or change whether atomic writes are logged as plain ones",
+			Use:     "table idempotent <table> [true|false]",
+			Short:   "show or change whether atomic writes are logged as plain writes",
 			Example: "table idempotent temp\ntable idempotent temp true --dry-run",
 			Aliases: []string{"get_atomic_idempotent"}, Min: 1, Max: 2, Run: runIdempotent, Changes: true,
 			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 1 },
 		}, {
-			Use: "enable_atomic_idempotent <table>", Short: "the same as table idempotent <table> true",
+			Use: "enable_atomic_idempotent <table>", Short: "same as table idempotent <table> true",
 			Example: "enable_atomic_idempotent temp --dry-run\nenable_atomic_idempotent temp --dry-run -o json",
 			Min:     1, Max: 1, Run: switchIdempotent(true), Changes: true,
 		}, {
-			Use: "disable_atomic_idempotent <table>", Short: "the same as table idempotent <table> false",
+			Use: "disable_atomic_idempotent <table>", Short: "same as table idempotent <table> false",
 			Example: "disable_atomic_idempotent temp --dry-run\ndisable_atomic_idempotent temp --dry-run -o json",
 			Min:     1, Max: 1, Run: switchIdempotent(false), Changes: true,
 		},
@@ -98,10 +99,10 @@ func TableVerbs() []cli.Verb {
 
 func lsFlags(f *pflag.FlagSet) {
 	f.StringP("status", "s", "available", "all, available, creating, dropping or dropped")
-	f.BoolP("all", "a", false, "the same as -s all")
-	f.Bool("drop", false, "the same as -s dropped")
+	f.BoolP("all", "a", false, "same as -s all")
+	f.Bool("drop", false, "same as -s dropped")
 	f.BoolP("detailed", "d", false, "count the unhealthy partitions")
-	f.StringP("app_name_pattern", "p", "", "tables whose name matches")
+	f.StringP("app_name_pattern", "p", "", "only tables whose names match this pattern; see --match_type")
 	f.StringP("match_type", "m", "all", "all, exact, anywhere, prefix or postfix")
 	cli.JSONFlag(f)
 }
@@ -214,14 +215,15 @@ func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table strin
 }
 
 func createFlags(f *pflag.FlagSet) {
-	f.IntP("partition_count", "p", admin.DefaultPartitions, "number of partitions, a power of two from 2, which limits the number of shards; an ordered table has 1 by default")
-	f.IntP("replica_count", "r", 3, "number of replicas; 1 by default if the only replica server listens on loopback")
-	f.BoolP("fail_if_exist", "f", false, "fail when the table is there already")
-	f.String("model", "", "the kind of its records, which cannot be changed later: records (the default), ordered or bins")
+	f.IntP("partition_count", "p", admin.DefaultPartitions, "number of partitions, a power of two of at least 2; "+
+		"also the maximum number of shards; default 1 for an ordered table")
+	f.IntP("replica_count", "r", 3, "number of replicas; defaults to 1 if the only replica server listens on loopback")
+	f.BoolP("fail_if_exist", "f", false, "fail if the table already exists")
+	f.String("model", "", "data model, which cannot be changed later: records (the default), ordered or bins")
 	cli.Choices(f, "model", cli.ModelRecords, cli.ModelOrdered, cli.ModelBins)
-	f.Int("shards", 0, "number of shards to begin with, a power of two; by default the servers choose")
-	f.String("ikv", "", "make it a store for IKV's clients, whose documents have this `field` as their primary key")
-	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2; may be repeated")
+	f.Int("shards", 0, "initial number of shards, a power of two; by default the servers choose")
+	f.String("ikv", "", "configure the table as a store for IKV clients, with this `field` as the documents' primary key")
+	f.StringP("envs", "e", "", "table settings, as k1=v1,k2=v2; may be repeated")
 }
 
 // runCreate creates a table. An existing one that has what the flags ask for is a success unless --fail_if_exist
@@ -229,9 +231,9 @@ func createFlags(f *pflag.FlagSet) {
 func runCreate(ctx context.Context, c *cli.Run) error {
 	if strings.EqualFold(c.Called+" "+c.Text(0), "create table") {
 		if c.Session.Interactive {
-			return cli.Usagef("the name is missing; create table <name>")
+			return cli.Usagef("the table name is missing; use create table <name>")
 		}
-		c.PrintWarnings([]string{`the new table is called "table"; create table <name> gives it another name`})
+		c.PrintWarnings([]string{`the new table is named "table"; to choose another name, use create table <name>`})
 	}
 	envs, err := parseEnvs(c)
 	if err != nil {
@@ -264,11 +266,12 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if !whole {
-		_, _ = fmt.Fprintln(c.Session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
+		_, _ = fmt.Fprintln(c.Session.Printer.Err, "some of the table's replicas have not started yet; they will start "+
+			"automatically, and doctor shows what they are waiting for")
 	}
 	state, fields := " is ready", []render.Field{{Name: "table_id", Value: id}}
 	if before != nil && before.ID == id {
-		state, fields = " existed already, and is ready", append(fields, render.Field{Name: "existed", Value: true})
+		state, fields = " already exists, and is ready", append(fields, render.Field{Name: "existed", Value: true})
 	}
 	return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(name)+state, fmt.Sprintf("create table %s succeed", cli.Quoted(name))), Fields: fields})
 }
@@ -291,11 +294,11 @@ func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 		return nil
 	}
 	if c.FlagText("ikv") == "" || cmp.Or(envs[setting.ModelName], "records") != "records" {
-		return cli.Usagef("--ikv needs the name of a field, and a table of model records")
+		return cli.Usagef("--ikv needs a field name, and a table with the records model")
 	}
 	for name, value := range setting.OfStore(c.FlagText("ikv")) {
 		if envs[name] = cmp.Or(envs[name], value); name == setting.PrimaryKey && envs[name] != value {
-			c.PrintWarnings([]string{"the field of --ikv has no effect beside " + name})
+			c.PrintWarnings([]string{"the field given with --ikv has no effect, because it is overridden by " + name})
 		}
 	}
 	return nil
@@ -317,7 +320,7 @@ func parseEnvs(c *cli.Run) (map[string]string, error) {
 		case !ok && last != "": // the comma belongs to the value, as in 3:00,21:00
 			envs[last] += "," + pair
 		default:
-			return nil, cli.Usagef(fmt.Sprintf("--envs has %q, which is not key=value", pair))
+			return nil, cli.Usagef(fmt.Sprintf("--envs contains %q, which is not key=value", pair))
 		}
 	}
 	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
@@ -325,7 +328,8 @@ func parseEnvs(c *cli.Run) (map[string]string, error) {
 }
 
 func dropFlags(f *pflag.FlagSet) {
-	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled, such as 3600 or 2d; 0 = the meta servers' meta.drop_reserve")
+	f.Int64P("reserve_seconds", "r", 0,
+		"how long the table can still be recalled, such as 3600 or 2d; 0 uses the meta servers' meta.drop_reserve")
 }
 
 // runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as
@@ -333,7 +337,7 @@ func dropFlags(f *pflag.FlagSet) {
 func runDrop(ctx context.Context, c *cli.Run) error {
 	reserve, _ := c.Flags.GetInt64("reserve_seconds") // parsed by pflag
 	if reserve < 0 || reserve > math.MaxUint32 {
-		return cli.Usagef(fmt.Sprintf("--reserve_seconds is not between 0 and %d", uint32(math.MaxUint32)))
+		return cli.Usagef(fmt.Sprintf("--reserve_seconds must be between 0 and %d", uint32(math.MaxUint32)))
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
 	var warnings []string
@@ -370,7 +374,7 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	warnings := recallWarnings(visibleTables(ctx, c), id)
-	if allowed, err := c.Proceed(cli.Plan{Act: fmt.Sprintf("bring table %d back", id), Notes: warnings}); !allowed {
+	if allowed, err := c.Proceed(cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: warnings}); !allowed {
 		return err
 	}
 	return c.AdministerFor(ctx, createTimeout, func(ctx context.Context, a *admin.Admin) error {
@@ -380,8 +384,9 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 		}
 		if err := a.WaitServing(ctx, t.Name); err != nil {
 			c.PrintWarnings(warnings)
-			return &cli.Refusal{Code: "UNFINISHED", What: "table " + cli.Quoted(t.Name) + " is recalled, but was not seen to serve", Cause: err.Error(),
-				Try: "doctor tells what it waits for", Exit: cli.ExitHalfDone(err)}
+			return &cli.Refusal{Code: "UNFINISHED", What: "table " + cli.Quoted(t.Name) +
+				" was recalled, but its availability could not be confirmed", Cause: err.Error(),
+				Try: "run doctor to see what the table is waiting for", Exit: cli.ExitHalfDone(err)}
 		}
 		return c.DoneWithWarnings(render.Summary{
 			Text:   c.Wording("table "+cli.Quoted(t.Name)+" is back", fmt.Sprintf("recall table %d succeed, it is %s", id, cli.Quoted(t.Name))),
@@ -407,9 +412,11 @@ func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	case len(found) == 0 && notID == nil:
 		return 0, &cli.Refusal{Code: cli.CodeNotFound, What: fmt.Sprintf("no dropped table has the id %d", id), Try: "ls -s dropped shows the ids", Exit: cli.ExitNotFound}
 	case len(found) == 0:
-		return 0, cli.Usagef("no table " + cli.Quoted(name) + " has been dropped; ls -s dropped shows those that can be recalled")
+		return 0,
+			cli.Usagef("no table " + cli.Quoted(name) + " has been dropped; ls -s dropped shows the tables that can be recalled")
 	case len(found) > 1:
-		return 0, cli.Usagef(fmt.Sprintf("%d tables %s have been dropped; say which by its id: %s; ls -s dropped -o wide tells them apart",
+		return 0, cli.Usagef(fmt.Sprintf(
+			"%d tables named %s have been dropped; specify one by its id: %s; ls -s dropped -o wide shows their details",
 			len(found), cli.Quoted(name), strings.Join(cli.Mapped(found, func(t admin.Table) string { return fmt.Sprint(t.ID) }), ", ")))
 	}
 	return found[0].ID, nil
@@ -438,7 +445,8 @@ func runRename(ctx context.Context, c *cli.Run) error {
 	}
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
 	warnings := renameWarnings(visibleTables(ctx, c), c.Text(0), c.Text(1))
-	plan := cli.Plan{Act: act, Radius: "running clients of Pegasus keep using it under the old name until they restart", Object: c.Text(0), Notes: warnings}
+	plan := cli.Plan{Act: act, Radius: "running Pegasus clients keep using the table under its old name until they " +
+		"restart", Object: c.Text(0), Notes: warnings}
 	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 // TableStatVerbs show what tables and shards do.
 func TableStatVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "table stat [table]", Short: "show size, writes and lag of tables, or of the shards of one",
+		Use: "table stat [table]", Short: "show the size, write rate and lag of each table, or of each shard of one table",
 		Example: "table stat\ntable stat temp --sort -writes\napp_stat -a temp -o csv",
 		Aliases: []string{"app_stat", "table_stat", "partition_stat"}, Max: 1, Flags: statFlags, Run: runTableStat,
 		Related: []string{"top", "data_size"},
@@ -79,7 +79,7 @@ func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 			render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag,
 			render.Size(parts.Feed), render.Size(parts.AllIndexes()), t.Partitions)
 	}
-	return c.Done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
+	return c.Done(render.Summary{Text: "writes are log entries per second; concurrent writes are batched into one entry"})
 }
 
 // shardStats repeats the members of tableStats in each row, for scripts that give --table and read those.

@@ -25,6 +25,6 @@ func mentionTroubles(ctx context.Context, c *cli.Run, a *admin.Admin, tables ...
 		}
 	}
 	if len(names) > 0 {
-		c.Say("some shards of %s are not healthy; cluster status says what they lack", strings.Join(names, ", "))
+		c.Say("some shards of %s are not healthy; run cluster status for details", strings.Join(names, ", "))
 	}
 }
