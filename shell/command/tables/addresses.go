@@ -10,9 +10,11 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// Redis's clients and duplicates do not find a table by its name. This file warns when a command parts them from it.
+// Redis clients and duplications are tied to a table's identity rather than its name. This file warns when
+// renaming, dropping or recalling a table affects them.
 
-// visibleTables lists all tables for a warning. A user who may not list them can still run the command.
+// visibleTables lists all tables for use in warnings. It ignores errors, so that a user who may not list
+// tables can still run the command.
 func visibleTables(ctx context.Context, c *cli.Run) []admin.Table {
 	tables, _ := listTables(ctx, c, admin.StatusUnknown)
 	return tables

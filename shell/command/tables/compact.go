@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// The -a flag names the table for those who come from admin-cli.
+// tableFlag adds the -a flag, which names the table as in Pegasus's admin-cli.
 func tableFlag(f *pflag.FlagSet) {
 	f.StringP("table_name", "a", "", "table name (for compatibility with admin-cli)")
 }
@@ -25,7 +25,8 @@ func doubleFlags(f *pflag.FlagSet) {
 	f.IntP("new_partition_count", "p", 0, "new number of partitions, which must be twice the current number")
 }
 
-// onTable returns the run function of a verb whose table is -a, argument 0, or the table in use.
+// onTable returns a run function that calls run with the table given by -a or the first argument, or else
+// with the current table.
 func onTable(run func(ctx context.Context, c *cli.Run, table string) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		table, err := c.TableArgument(0)
@@ -39,14 +40,15 @@ func onTable(run func(ctx context.Context, c *cli.Run, table string) error) func
 	}
 }
 
-// inspectTable is onTable for a verb that only queries the cluster.
+// inspectTable is like onTable, but for a read-only command that needs an admin client.
 func inspectTable(show func(context.Context, *cli.Run, *admin.Admin, string) error) func(context.Context, *cli.Run) error {
 	return onTable(func(ctx context.Context, c *cli.Run, table string) error {
 		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error { return show(ctx, c, a, table) })
 	})
 }
 
-// numberArgument is argument n as a number, or the flag, or the flag's default.
+// numberArgument parses argument n as a number. If the argument is absent, it returns the value of the named
+// flag or that flag's default.
 func numberArgument(c *cli.Run, n int, flag string) (int, error) {
 	if n >= len(c.Args) {
 		return c.FlagInt(flag), nil
@@ -62,9 +64,9 @@ func numberArgument(c *cli.Run, n int, flag string) (int, error) {
 	return value, nil
 }
 
-// runDouble doubles the partitions of a table. That changes only the routing table: the shards and
-// their data stay as they are. The request carries the new count rather than a factor, so repeating
-// it cannot double twice.
+// runDouble doubles the number of partitions of a table. This changes only the routing table; the shards and
+// their data are unaffected. The request carries the new count rather than a factor, so a repeated request
+// cannot double twice.
 func runDouble(ctx context.Context, c *cli.Run, table string) error {
 	count, err := numberArgument(c, 1, "new_partition_count")
 	if err != nil {
@@ -85,7 +87,7 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 	})
 }
 
-// CompactVerbs rewrite the data of a table.
+// CompactVerbs returns the commands that start and monitor manual compactions.
 func CompactVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -114,9 +116,10 @@ func compactFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until the compaction has finished, and show progress")
 }
 
-// runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.
+// runCompact starts a manual compaction, which continues whether or not the shell waits for it.
 func runCompact(ctx context.Context, c *cli.Run, table string) error {
-	// Most expired records lie in the last level, and nothing else would free their space.
+	// Compact the bottommost level by default: most expired records are there, and nothing else would reclaim
+	// their space.
 	bottommost := c.FlagOn("bottommost_level_compaction") || !c.Flags.Changed("bottommost_level_compaction")
 	options := admin.CompactOptions{
 		TargetLevel: c.FlagInt("target_level"), MaxRunning: c.FlagInt("max_concurrent_running_count"), Bottommost: bottommost,
@@ -124,7 +127,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	var settings setting.Values
 	var plan cli.Plan
 	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
-		settings, _ = setting.Parse(t.Envs) // what does not parse is not in force
+		settings, _ = setting.Parse(t.Envs) // settings that fail to parse are not in effect
 		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; this causes heavy disk I/O"}
 		if !c.FlagOn("keep_permanent") && givesDefaultTTL(&settings) {
 			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+
@@ -145,7 +148,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 		text := "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows the progress"
 		if c.FlagOn("wait") {
 			if err := a.WaitStarted(ctx, admin.JobCompact, table); err != nil {
-				c.PrintWarnings(warningsOf(plan.Removes)) // the compaction goes on
+				c.PrintWarnings(warningsOf(plan.Removes)) // the compaction continues in the background
 				return err
 			}
 			text = "compaction of " + cli.Quoted(table) + " is done"
@@ -154,8 +157,8 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	})
 }
 
-// runCompactStatus shows the share of the table's replicas that have been compacted since the last
-// request. It counts replicas and not bytes, and stays below 100 while one of them is down.
+// runCompactStatus shows the percentage of the table's replicas that have been compacted since the last
+// request. It counts replicas rather than bytes, so it stays below 100 while a replica is down.
 func runCompactStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	n, err := a.CompactionProgress(ctx, table)
 	if errors.Is(err, admin.ErrState) {

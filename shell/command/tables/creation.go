@@ -16,11 +16,12 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// wholeTimeout is how long create waits for all replicas before it settles for a table that serves.
-// A replica that was placed on a server that has just died will not come up until it is replaced.
+// wholeTimeout is how long create waits for all replicas to start before it accepts a table that is merely
+// available. A replica placed on a server that has just died does not start until it is replaced.
 const wholeTimeout = 3 * time.Second
 
-// checkCreation is the dry run of create. It corrects the plan if the table exists.
+// checkCreation performs the dry run of create. If the table already exists, it updates p to show that
+// nothing would change.
 func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o admin.CreateOptions) error {
 	if o.Partitions&(o.Partitions-1) != 0 || o.Partitions == 1 && cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) == cli.ModelRecords {
 		return cli.Usagef("the number of partitions must be a power of two, and at least 2 for the records model")
@@ -47,7 +48,8 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 	return nil
 }
 
-// onlyAsGiven replaces the defaults in o by what the existing table has, if there is one.
+// onlyAsGiven replaces the partition and replica counts in o with those of the existing table, unless the
+// user specified them. existing may be nil.
 func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin.CreateOptions {
 	if existing != nil && !c.Flags.Changed("partition_count") && existing.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) {
 		o.Partitions = existing.Partitions
@@ -58,9 +60,9 @@ func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin
 	return o
 }
 
-// createToFit is create, but settles for one replica on a cluster that cannot have more, unless the
-// user has named a number. It asks for the usual number first, because the meta servers then wait for
-// nodes that are still starting.
+// createToFit is like createTable, but falls back to one replica on a standalone server if the user did not
+// specify a replica count. It requests the default count first, because the meta servers then wait for nodes
+// that are still starting.
 func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	id, whole, err = createTable(ctx, c, name, o)
 	var refused *admin.Error
@@ -76,8 +78,9 @@ func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 	return id, whole, err
 }
 
-// standalone reports whether the cluster has a single replica server, on loopback, as the packaged
-// settings have it. A server with another address may be the first of several machines.
+// standalone reports whether the cluster has a single replica server that listens on loopback, as in the
+// packaged default configuration. A single server with any other address may be the first of several
+// machines.
 func standalone(ctx context.Context, c *cli.Run) bool {
 	var nodes []admin.Node
 	err := c.AdministerFor(ctx, c.Session.Timeout, func(ctx context.Context, a *admin.Admin) (err error) {
@@ -91,9 +94,9 @@ func standalone(ctx context.Context, c *cli.Run) bool {
 	return err == nil && addr.Addr().IsLoopback()
 }
 
-// createTable creates a table and waits until it serves requests. whole reports whether all its replicas
-// are running too. On a busy cluster the request may time out while the creation goes on, so after
-// a timeout create looks for a table of the requested shape and keeps waiting if there is one.
+// createTable creates a table and waits until it serves requests. whole reports whether all its replicas are
+// also running. On a busy cluster the request may time out although the creation continues, so after a
+// timeout createTable looks for a table that matches the request, and keeps waiting if it finds one.
 func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	err = c.AdministerFor(ctx, createCalls*c.Session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		id, err = a.CreateTable(ctx, name, o)
@@ -118,14 +121,14 @@ func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 	return id, err == nil, unfinished(ctx, c, name, err)
 }
 
-// isAsAsked reports whether t has the partitions, replicas and model of the request. Other settings
+// isAsAsked reports whether t has the partition count, replica count and model requested in o. Other settings
 // are not compared.
 func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
 	return t.Partitions == o.Partitions && t.Replicas == o.Replicas &&
 		t.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords)
 }
 
-// listTables lists the tables in a state, within the time of one command.
+// listTables lists the tables with status s, under the command timeout.
 func listTables(ctx context.Context, c *cli.Run, s admin.Status) (tables []admin.Table, err error) {
 	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		tables, err = a.ListTables(ctx, s)
@@ -134,8 +137,8 @@ func listTables(ctx context.Context, c *cli.Run, s admin.Status) (tables []admin
 	return tables, err
 }
 
-// underway returns the table of that name in any state but dropped. It returns nil if there is none
-// or the lookup fails.
+// underway returns the table with the given name in any state except dropped. It returns nil if there is no
+// such table or the lookup fails.
 func underway(ctx context.Context, c *cli.Run, name string) (found *admin.Table) {
 	tables, _ := listTables(ctx, c, admin.StatusUnknown)
 	for _, t := range tables {
@@ -146,8 +149,9 @@ func underway(ctx context.Context, c *cli.Run, name string) (found *admin.Table)
 	return found
 }
 
-// unfinished translates an error from waiting for a new table. The creation was accepted by then,
-// so "not found" means that the meta servers gave it up, and a timeout that it is still going on.
+// unfinished translates an error from waiting for a new table. The meta servers have already accepted the
+// creation, so "not found" means that they have abandoned it, and a timeout means that it is still in
+// progress.
 func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTableNotFound):

@@ -25,7 +25,8 @@ func splitCancelFlags(f *pflag.FlagSet) {
 	f.IntP("old_partition_count", "p", 0, "the previous partition count to revert to")
 }
 
-// runSplitStatus asks the servers, because those of Apache Pegasus may really be splitting.
+// runSplitStatus shows the state of a partition split. Arion never has one in progress, but it queries the
+// servers because Apache Pegasus may.
 func runSplitStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {
@@ -77,7 +78,8 @@ func controlSplit(what admin.SplitControl, word string) func(context.Context, *c
 	})
 }
 
-// FormerSplitVerbs keep the split commands of the first release working. The help lists none of them.
+// FormerSplitVerbs returns the deprecated split commands of the first release. They still work, but are
+// hidden from the help.
 func FormerSplitVerbs() []cli.Verb {
 	return []cli.Verb{
 		{

@@ -1,2 +1,2 @@
-// Package tables has the commands that create, change and describe tables.
+// Package tables implements the shell commands that create, change and describe tables.
 package tables

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// EnvVerbs change the settings of the current table.
+// EnvVerbs returns the commands that show and change a table's settings, which Pegasus calls envs.
 func EnvVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -51,7 +51,7 @@ func EnvVerbs() []cli.Verb {
 
 const tableFirst = "A table name may precede the settings."
 
-// nextInSetEnvs completes the name of a setting wherever no value is due.
+// nextInSetEnvs returns the setting names as completions, unless the next argument must be a value.
 func nextInSetEnvs(args []string) []string {
 	if len(args) > 0 && setting.Find(args[len(args)-1]) != nil {
 		return nil
@@ -59,13 +59,15 @@ func nextInSetEnvs(args []string) []string {
 	return cli.Mapped(setting.All, func(s setting.Setting) string { return s.Name })
 }
 
-// afterTable lets a table precede the settings that are the arguments of a verb.
+// afterTable wraps a command whose arguments are settings, so that it accepts an optional table name before
+// them.
 func afterTable(run func(context.Context, *cli.Run) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		if len(c.Args) == 1 || setting.Find(c.Text(0)) != nil {
 			return run(ctx, c)
 		}
-		// Before a known setting, a word without a dot is a table even if there is none: a misspelt one must not mean the table in use.
+		// A word without a dot before a known setting is treated as a table name even if no such table exists, so
+		// that a misspelt name cannot change the current table instead.
 		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || underway(ctx, c, c.Text(0)) != nil {
 			c.NamesTable(c.Text(0))
 			defer c.Session.UseTable(c.Text(0))()
@@ -89,8 +91,8 @@ func runGetEnvs(ctx context.Context, c *cli.Run, a *admin.Admin, table string) e
 	return c.Done(render.Summary{})
 }
 
-// runSetEnvs validates all pairs and sends them in one request, so that either all take effect or
-// none.
+// runSetEnvs validates all name-value pairs and sends them in one request, so that they are applied
+// atomically.
 func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	if len(c.Args)%2 != 0 {
 		return cli.Usagef(fmt.Sprintf("setting %q has no value; usage: envs set [table] <env> <value> ...", c.Text(len(c.Args)-1)))
@@ -108,9 +110,10 @@ func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// switchedOff selects the settings whose new values end their work, as deleting them would.
+// switchedOff returns a predicate that matches the settings in envs whose new value disables a feature, just
+// as deleting the setting would.
 func switchedOff(envs map[string]string) func(key string) bool {
-	v, _ := setting.Parse(envs) // checkEnvs has accepted each
+	v, _ := setting.Parse(envs) // already validated by checkEnvs
 	off := map[string]bool{
 		setting.KeepChanges:    v.Changes.Keep == 0,
 		setting.ArchiveChanges: v.Changes.Archive == "",
@@ -123,10 +126,13 @@ func switchedOff(envs map[string]string) func(key string) bool {
 	}
 }
 
-// settingsToDelete decides whether the first argument is a table. Unknown settings can be deleted too, so while a table
-// is in use the word has two readings. It then counts as a setting. If it also names a table, a person at the prompt
-// has to choose. So does a script, if the table in use would lose something that setting it again cannot bring back.
-// A table that is in use only by default gives way to the named one, unless it has one of the settings.
+// settingsToDelete returns the table and the settings that the arguments of envs del name. Unknown settings
+// can be deleted too, so while a table is in use, the first argument could be either a table or a setting. By
+// default it is treated as a setting.
+//
+// If it is also the name of a table, an interactive user must disambiguate with --table. So must a script, if
+// deleting the settings from the current table would do permanent damage. If the current table is only a
+// default and has none of the settings, the named table is used instead.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
@@ -168,10 +174,12 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	return table, keys, nil
 }
 
-// losesForGood reports whether deleting settings would remove records, or end a feed, an index or a protection.
+// losesForGood reports whether deleting the settings keys would cause a loss that setting them again cannot
+// undo: removing records, or disabling a change feed, an index or a protection.
 func losesForGood(envs map[string]string, keys []string) bool {
 	named := func(key string) bool { return slices.Contains(keys, key) }
-	if named(setting.RecordIndexesName) && envs[setting.RecordIndexesName] != "" { // perhaps of a later release
+	// even if it does not parse: it may come from a later release
+	if named(setting.RecordIndexesName) && envs[setting.RecordIndexesName] != "" {
 		return true
 	}
 	return len(endsWith(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
@@ -195,8 +203,8 @@ func clearFlags(f *pflag.FlagSet) {
 	f.StringP("prefix", "p", "", "delete the settings whose names start with this prefix followed by a dot")
 }
 
-// runClearEnvs needs exactly one of --all and --prefix. To the servers an empty prefix means all
-// settings, which an unset variable must not bring about.
+// runClearEnvs deletes settings, and requires exactly one of --all and --prefix. The servers treat an empty
+// prefix as "all settings", so an empty --prefix, as from an unset variable, is rejected.
 func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	prefix := c.FlagText("prefix")
@@ -214,8 +222,8 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// envsGone shows what the server says it took away. It lists keys on lines of
-// their own.
+// envsGone formats the result of deleting settings. hint is the server's reply, which lists the deleted keys
+// one per line, and pegasus is the message for Pegasus-compatible output.
 func envsGone(c *cli.Run, pegasus, hint string) string {
 	text := c.Wording("OK", pegasus)
 	if strings.HasPrefix(hint, "deleted keys") {
@@ -227,10 +235,10 @@ func envsGone(c *cli.Run, pegasus, hint string) string {
 	return text
 }
 
-// onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
-// plan. deletes selects the settings that go; the plan then names the work that ends with
-// them, and so does a remark afterwards. If naming is set, an interactive user must confirm by typing
-// the table's name. sets holds the settings that get a value, and f returns the text of the result.
+// onEnvs runs f as a change to the settings of the current table, and prints the text that f returns. what
+// describes the change in the plan. sets holds the settings that get a new value, and deletes matches the
+// settings that are removed. Features that the change disables are listed in the plan and again afterwards.
+// If naming is set, an interactive user must confirm by typing the table's name.
 func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string, deletes func(key string) bool, naming bool,
 	f func(ctx context.Context, a *admin.Admin, table string) (string, error),
 ) error {
@@ -263,10 +271,10 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 	})
 }
 
-// endsWith names the work and the protection that a table loses with the settings that goes
-// selects. Setting them again does not bring back what was missed meanwhile.
+// endsWith describes the features and protections that a table loses if the settings matched by goes are
+// deleted. Restoring the settings later does not recover what was missed in the meantime.
 func endsWith(envs map[string]string, goes func(key string) bool) (ends []string) {
-	v, _ := setting.Parse(envs) // what does not parse is not in force
+	v, _ := setting.Parse(envs) // settings that fail to parse are not in effect
 	for _, d := range v.Duplicates {
 		if goes(setting.DuplicateTo) {
 			ends = append(ends, fmt.Sprintf("the duplication to %s on %s", cli.Quoted(d.Table), strings.Join(d.Metas, ",")))
@@ -287,7 +295,7 @@ func endsWith(envs map[string]string, goes func(key string) bool) (ends []string
 	return ends
 }
 
-// endedIndexes names the indexes that a change of the settings drops, or defines anew.
+// endedIndexes describes the indexes that a change of settings would drop or redefine.
 func endedIndexes(envs, sets map[string]string, deletes func(key string) bool) (ends []string) {
 	before, after := beforeAndAfter(envs, sets, deletes)
 	kept := slices.Concat(after.Indexes, after.RecordIndexes)

@@ -28,8 +28,8 @@ func runKnownEnvs(_ context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// unknownEnv makes the error for a misspelt setting. It suggests a name that is at most three edits
-// away, or one whose prefix, such as "replica.", was left out.
+// unknownEnv returns the error for an unknown setting. It suggests a setting whose name is within an edit
+// distance of three, or that matches once a prefix such as "replica." is added.
 func unknownEnv(name string) error {
 	best, distance := "", 4
 	for _, s := range setting.All {
@@ -44,7 +44,8 @@ func unknownEnv(name string) error {
 	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
 }
 
-// checkEnvs validates table settings before they are sent. It also modifies envs; see duration.InSetting.
+// checkEnvs validates table settings before they are sent. It also normalises durations in envs; see
+// duration.InSetting.
 func checkEnvs(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
 		if setting.Find(name) == nil {
@@ -58,7 +59,7 @@ func checkEnvs(envs map[string]string) error {
 	return nil
 }
 
-// addEnv adds a setting, with a warning if that replaces another value.
+// addEnv sets envs[name] to value, and warns if that overrides a different value given earlier.
 func addEnv(c *cli.Run, envs map[string]string, name, value string) {
 	if first, given := envs[name]; given && first != value {
 		c.PrintWarnings([]string{cli.Overridden(name)})

@@ -13,10 +13,11 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Some changes of settings make existing records vanish, although their names do not say so. This file
-// finds out which, so that the commands can announce it.
+// Some changes to a table's settings cause existing records to be deleted or to expire, which is not obvious
+// from the settings' names. This file detects such changes so that commands can warn about them.
 
-// givesDefaultTTL reports whether a one-time compaction gives an expiry to the table's permanent records.
+// givesDefaultTTL reports whether a one-time compaction would apply the table's default TTL to records that
+// have no expiry.
 func givesDefaultTTL(v *setting.Values) bool {
 	return v.DefaultTTL > 0 && v.Model == setting.ModelRecords
 }
@@ -25,19 +26,20 @@ func permanentRecordsExpire(ttlSeconds uint32) string {
 	return "all permanent records get the default_ttl, and expire after " + (time.Duration(ttlSeconds) * time.Second).String()
 }
 
-// beforeAndAfter parses the settings of a table as they are, and as a change would leave them.
+// beforeAndAfter returns the parsed settings of a table before and after a change that applies sets and
+// removes the settings matched by deletes.
 func beforeAndAfter(envs, sets map[string]string, deletes func(key string) bool) (before, after setting.Values) {
 	changed := map[string]string{}
 	maps.Copy(changed, envs)
 	maps.DeleteFunc(changed, func(key, _ string) bool { return deletes(key) })
 	maps.Copy(changed, sets)
-	before, _ = setting.Parse(envs) // what does not parse is not in force
+	before, _ = setting.Parse(envs) // settings that fail to parse are not in effect
 	after, _ = setting.Parse(changed)
 	return before, after
 }
 
-// removedBy says which existing records vanish if a table with the settings envs gets those of sets, and
-// loses those that deletes selects. It returns "" if none do.
+// removedBy describes the existing records that would be deleted or expire if a table with the settings envs
+// applied sets and removed the settings matched by deletes. It returns "" if there are none.
 func removedBy(envs, sets map[string]string, deletes func(key string) bool) string {
 	before, after := beforeAndAfter(envs, sets, deletes)
 	var effects []string
@@ -45,13 +47,14 @@ func removedBy(envs, sets map[string]string, deletes func(key string) bool) stri
 		effects = append(effects,
 			"existing records that match the rules will be deleted or get a new TTL, shortly after the change and then daily")
 	}
-	// The meta server adds the order for a new trigger time, unless the request has an order of its own.
+	// When the trigger time changes, the meta server adds a TTL order (an instruction to apply the default
+	// TTL), unless the request contains its own.
 	once := &after.Compaction.Once
 	if _, explicit := sets[setting.CompactOnceTTL]; !explicit && once.AtUnixSec != before.Compaction.Once.AtUnixSec {
 		once.TTL = setting.TTLOrder{Seconds: after.DefaultTTL, AtUnixSec: once.AtUnixSec}
 	}
 	pending := after
-	if once.TTL != before.Compaction.Once.TTL { // a new order counts even while compactions are held back
+	if once.TTL != before.Compaction.Once.TTL { // a new TTL order takes effect even while compactions are disabled
 		pending.Compaction.Disabled, pending.Compaction.MaxRunning = false, setting.Unbounded
 	}
 	if pending.OrdersTTL(math.MaxInt64) && (!before.OrdersTTL(math.MaxInt64) || once.TTL != before.Compaction.Once.TTL) {
@@ -67,9 +70,9 @@ func warningsOf(removes string) []string {
 	return []string{removes}
 }
 
-// compactOnly starts a compaction that leaves permanent records as they are. The request of
-// StartCompaction has no field for that, so this writes the same settings, together with an empty order
-// for the TTL. The trigger time comes from the local clock.
+// compactOnly starts a compaction that does not apply the default TTL to permanent records. The
+// StartCompaction request has no field for that, so compactOnly writes the equivalent table settings
+// directly, together with an empty TTL order. The trigger time comes from the local clock.
 func compactOnly(ctx context.Context, a *admin.Admin, table string, v *setting.Values, o admin.CompactOptions) error {
 	if v.Compaction.Disabled {
 		return errors.New("the table setting " + setting.CompactDisabled + " disables manual compaction")

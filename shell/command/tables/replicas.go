@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Radius describes the size of a table for a plan. The byte count is omitted if it cannot be
-// obtained, so that this never prevents the command itself.
+// Radius describes the size of a table for use in a plan. The byte count is omitted if it cannot be obtained,
+// so that a failure here never blocks the command itself.
 func Radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	text := fmt.Sprintf("%s of %s", plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica"))
 	nodes, err := a.NodeReports(ctx, admin.Detail{})
@@ -26,8 +26,8 @@ func Radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	return text
 }
 
-// runReplicaCount shows or sets the wanted number of replicas; the meta servers add or remove them
-// afterwards. Only a reduction must be confirmed at the prompt.
+// runReplicaCount shows or sets a table's replication factor. The meta servers add or remove replicas in the
+// background afterwards. Only a reduction needs confirmation at the prompt.
 func runReplicaCount(ctx context.Context, c *cli.Run) error {
 	table := c.Text(0)
 	if len(c.Args) == 1 {
@@ -68,7 +68,7 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// checkReplicaCount fails a dry run with a count that no table can have.
+// checkReplicaCount fails a dry run if n is outside the range of valid replica counts.
 func checkReplicaCount(c *cli.Run, n int) error {
 	if n < 0 || n > admin.MaxReplicas {
 		return c.WouldFail(fmt.Sprintf("a table must have 1 to %d replicas, not %d", admin.MaxReplicas, n), "")

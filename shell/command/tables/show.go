@@ -16,11 +16,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// factTimeout bounds the search for one fact of table show, which is often run because something does not answer.
-// A long timeout extends it.
+// factTimeout is the timeout for fetching each detail of table show. It is short because the command is often
+// run when a server is unresponsive. A long session timeout extends it.
 const factTimeout = time.Second
 
-// showTable describes a table. The formats that scripts read by position keep to the facts of the catalog.
+// showTable describes a table. Output formats that scripts read by position include only the basic properties
+// from the catalog.
 func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) error {
 	t, err := a.GetTable(ctx, name)
 	if err != nil {
@@ -51,11 +52,11 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	return p.Done()
 }
 
-// unknown is a fact that could not be found out. Programs get null.
+// unknown returns the cell for a detail that could not be fetched. It is null in machine-readable output.
 func unknown(err error) cli.Listing { return cli.Listing{Lines: []string{"unknown: " + err.Error()}} }
 
-// shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are unknown
-// if the servers do not tell, or the user may not ask.
+// shardsOf returns the number of shards of t, and their total size counting one replica of each. Both are
+// unknown if the servers do not respond or the user lacks the right to query them.
 func shardsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (count, size any) {
 	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
@@ -70,7 +71,7 @@ func shardsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (c
 	return len(shards), render.Size(sum)
 }
 
-// settingsOf leaves out the settings that indexesOf explains.
+// settingsOf lists the settings of t, except for the index definitions, which indexesOf shows.
 func settingsOf(t admin.Table) cli.Listing {
 	envs := make(map[string]string)
 	var lines []string
@@ -82,7 +83,7 @@ func settingsOf(t admin.Table) cli.Listing {
 	return cli.Listing{Lines: lines, Data: envs}
 }
 
-// items collects the lines of a cli.Listing, and an object for each.
+// items builds a cli.Listing, with a line of text and a JSON object for each item.
 type items struct {
 	lines   []string
 	objects []any
@@ -93,18 +94,18 @@ func (i *items) add(line string, object any) {
 }
 
 func (i *items) listing() cli.Listing {
-	return cli.Listing{Lines: i.lines, Data: append([]any{}, i.objects...)} // never null, which means unknown
+	return cli.Listing{Lines: i.lines, Data: append([]any{}, i.objects...)} // never null, because null means unknown
 }
 
 func indexesOf(t admin.Table) cli.Listing {
-	values, _ := setting.Parse(t.Envs) // what does not parse is not in force
+	values, _ := setting.Parse(t.Envs) // settings that fail to parse are not in effect
 	var all items
 	for _, x := range values.IndexesInForce() {
 		if x.Fields == nil {
 			all.add(x.Name+" on "+x.Bin, map[string]string{"name": x.Name, "bin": x.Bin})
 		}
 	}
-	declared, _ := t.Indexes() // the meta server has checked the list
+	declared, _ := t.Indexes() // already validated by the meta server
 	for _, d := range declared {
 		line := d.Name + " on " + strings.Join(d.Paths, ", ")
 		if d.SortKeyPrefix != "" {
@@ -133,7 +134,8 @@ func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) an
 	return all.listing()
 }
 
-// lastBackupOf has an item for each plan that covers the table, and has failed or has run since the table's creation.
+// lastBackupOf lists the last backup of each plan that covers t. A plan is included only if its last attempt
+// failed, or if it has completed a backup since t was created.
 func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
 	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()

@@ -15,10 +15,11 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// swapTimeout is beyond the time after which admin.ApplySwap gives up by itself.
+// swapTimeout is longer than the internal timeout of admin.ApplySwap.
 const swapTimeout = 2 * time.Minute
 
-// buildTimeout bounds the wait for indexes, since a build may be held up for good, as by a full disk.
+// buildTimeout limits the wait for index builds, which may be blocked indefinitely, for example by a full
+// disk.
 const buildTimeout = 5 * time.Minute
 
 func swapFlags(fs *pflag.FlagSet) {
@@ -62,8 +63,9 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// awaitBuilds waits for the indexes of both tables that are known to be unfinished. A table that does not answer must
-// not hold up the swap that replaces it, so the plan's notes report such an index.
+// awaitBuilds waits for the index builds that are known to be in progress on either table. An unresponsive
+// table must not block the swap that replaces it, so errors are ignored, and the plan's notes report any
+// unfinished index.
 func awaitBuilds(ctx context.Context, c *cli.Run) error {
 	var builds []admin.Job
 	for _, table := range c.Texts(0) {
@@ -84,7 +86,8 @@ func awaitBuilds(ctx context.Context, c *cli.Run) error {
 
 func buildsOf(ctx context.Context, c *cli.Run, table string) (builds []admin.Job) {
 	limit := patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout)
-	_ = c.AdministerFor(ctx, limit, func(ctx context.Context, a *admin.Admin) error { // see awaitBuilds
+	// errors are ignored; see awaitBuilds
+	_ = c.AdministerFor(ctx, limit, func(ctx context.Context, a *admin.Admin) error {
 		all, err := a.Indexes(ctx, table)
 		for _, x := range all {
 			job, _ := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object)

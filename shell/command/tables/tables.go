@@ -21,15 +21,15 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// createTimeout bounds the wait for a new table's partitions: each elects a
-// leader, which takes a second or two on a busy cluster.
+// createTimeout limits the wait for a new table's partitions to become available. Each must elect a leader,
+// which takes a second or two on a busy cluster.
 const createTimeout = time.Minute
 
-// createCalls is how many times longer than another command creating may take: the
-// servers answer once every partition exists.
+// createCalls is the factor by which the timeout is extended for creating a table, because the servers reply
+// only after every partition exists.
 const createCalls = 3
 
-// TableVerbs administer tables.
+// TableVerbs returns the commands that administer tables.
 func TableVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -107,7 +107,8 @@ func lsFlags(f *pflag.FlagSet) {
 	cli.JSONFlag(f)
 }
 
-// tableStates are the values of --status. To the meta servers StatusUnknown means no filter.
+// tableStates maps the values of --status to table statuses. The meta servers treat StatusUnknown as "no
+// filter".
 var tableStates = map[string]admin.Status{
 	"all":       admin.StatusUnknown,
 	"available": admin.StatusAvailable,
@@ -156,8 +157,8 @@ func runLs(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// nameFilter returns the filter of -p and -m. The pattern has no effect with the default type
-// "all".
+// nameFilter returns the table name filter given by -p and -m. The pattern has no effect with the default
+// match type, "all".
 func nameFilter(c *cli.Run) (func(string) bool, error) {
 	kind, pattern := c.FlagText("match_type"), []byte(c.FlagText("app_name_pattern"))
 	matches := cli.Matcher(kind, pattern)
@@ -170,8 +171,8 @@ func nameFilter(c *cli.Run) (func(string) bool, error) {
 	return func(name string) bool { return kind == "all" || matches([]byte(name)) }, nil
 }
 
-// showHealth counts the partitions of each available table that lack a replica (unhealthy), a
-// leader with a majority (write_unhealthy), or a leader (read_unhealthy).
+// showHealth prints, for each available table, the number of partitions that are missing a replica
+// (unhealthy), that have no leader with a quorum (write_unhealthy), and that have no leader (read_unhealthy).
 func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.Table) error {
 	c.Columns("table_id", "table", "?partitions", "?fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
 	sick := 0
@@ -226,8 +227,8 @@ func createFlags(f *pflag.FlagSet) {
 	f.StringP("envs", "e", "", "table settings, as k1=v1,k2=v2; may be repeated")
 }
 
-// runCreate creates a table. An existing one that has what the flags ask for is a success unless --fail_if_exist
-// is given, so that a setup script can run again.
+// runCreate creates a table. It also succeeds if a table that matches the flags already exists, unless
+// --fail_if_exist is given, so that setup scripts can be rerun.
 func runCreate(ctx context.Context, c *cli.Run) error {
 	if strings.EqualFold(c.Called+" "+c.Text(0), "create table") {
 		if c.Session.Interactive {
@@ -247,7 +248,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	}
 	name, partitions := c.Text(0), c.FlagInt("partition_count")
 	if envs[setting.ModelName] == cli.ModelOrdered && !c.Flags.Changed("partition_count") {
-		partitions = 1 // clients in Python and in other languages find each other's records only so
+		partitions = 1 // with more partitions, Python clients and other clients would not find each other's records
 	}
 	act := fmt.Sprintf("create table %s with %s of %s", cli.Quoted(name), plural.Count(partitions, "partition"), plural.Count(c.FlagInt("replica_count"), "replica"))
 	o := admin.CreateOptions{Partitions: partitions, Replicas: c.FlagInt("replica_count"), Envs: envs, FailIfExists: c.FlagOn("fail_if_exist")}
@@ -260,7 +261,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	if allowed, err := c.Proceed(p); !allowed {
 		return err
 	}
-	before := underway(ctx, c, name) // the servers' reply does not say whether they have made the table
+	before := underway(ctx, c, name) // the servers' reply does not show whether the table already existed
 	id, whole, err := createToFit(ctx, c, name, onlyAsGiven(c, o, before))
 	if err != nil {
 		return err
@@ -276,7 +277,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(name)+state, fmt.Sprintf("create table %s succeed", cli.Quoted(name))), Fields: fields})
 }
 
-// addEnvOfFlag adds the setting that a flag stands for, if that is given.
+// addEnvOfFlag copies the value of flag to the table setting name in envs, if the flag is set.
 func addEnvOfFlag(c *cli.Run, envs map[string]string, flag, name string) error {
 	if !c.Flags.Changed(flag) {
 		return nil
@@ -288,7 +289,7 @@ func addEnvOfFlag(c *cli.Run, envs map[string]string, flag, name string) error {
 	return nil
 }
 
-// addStoreEnvs adds the settings that --ikv stands for. Those of --envs take precedence.
+// addStoreEnvs adds the table settings implied by --ikv to envs. Settings given with --envs take precedence.
 func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 	if !c.Flags.Changed("ikv") {
 		return nil
@@ -304,8 +305,8 @@ func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 	return nil
 }
 
-// parseEnvs reads and validates k1=v1,k2=v2. A value may contain commas, as long as the text after
-// them has no equals sign.
+// parseEnvs parses and validates --envs, which has the form k1=v1,k2=v2. A value may contain commas, provided
+// that the text after each comma contains no equals sign.
 func parseEnvs(c *cli.Run) (map[string]string, error) {
 	text, envs := c.FlagText("envs"), make(map[string]string)
 	if text == "" {
@@ -332,10 +333,10 @@ func dropFlags(f *pflag.FlagSet) {
 		"how long the table can still be recalled, such as 3600 or 2d; 0 uses the meta servers' meta.drop_reserve")
 }
 
-// runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as
-// irreversible, and scripts need no --yes.
+// runDrop drops a table. The data is kept for the reserve time, so a drop is not considered irreversible and
+// scripts do not need --yes.
 func runDrop(ctx context.Context, c *cli.Run) error {
-	reserve, _ := c.Flags.GetInt64("reserve_seconds") // parsed by pflag
+	reserve, _ := c.Flags.GetInt64("reserve_seconds") // pflag has already validated the flag
 	if reserve < 0 || reserve > math.MaxUint32 {
 		return cli.Usagef(fmt.Sprintf("--reserve_seconds must be between 0 and %d", uint32(math.MaxUint32)))
 	}
@@ -343,8 +344,8 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 	var warnings []string
 	recallBy := cli.AsWord(c.Text(0))
 	look := cli.TablePlan(c.Text(0), func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
-		options.ID = t.ID         // the confirmation may take long
-		if cli.IsNumber(t.Name) { // recall would take the name for the id of another table
+		options.ID = t.ID         // pin the id, in case the name is reused during the confirmation
+		if cli.IsNumber(t.Name) { // recall would treat a numeric name as the id of another table
 			recallBy = fmt.Sprint(t.ID)
 		}
 		left := "it can be recalled for 7 days"
@@ -366,8 +367,8 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runRecall brings a dropped table back and waits until every partition has a leader. It does not
-// wait for all replicas, since a node may have died since the drop.
+// runRecall restores a dropped table and waits until every partition has a leader. It does not wait for all
+// replicas, since a node may have died since the drop.
 func runRecall(ctx context.Context, c *cli.Run) error {
 	id, err := droppedID(ctx, c)
 	if err != nil {
@@ -395,9 +396,9 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// droppedID returns the id of the dropped table that the first argument names. A number is always taken
-// for an id, which only a dry run checks, as in needsTable. Several tables of one name may have been dropped,
-// and then the error lists their ids instead of choosing one.
+// droppedID returns the id of the dropped table named by the first argument. A number is always treated as an
+// id, and is checked only in a dry run, as in needsTable. If several dropped tables have the name, it returns
+// an error that lists their ids instead of choosing one.
 func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	name := c.Text(0)
 	id, notID := strconv.ParseInt(name, 10, 32)
@@ -422,8 +423,8 @@ func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	return found[0].ID, nil
 }
 
-// needsTable fails a dry run whose table does not exist. A real run leaves the check to the meta
-// servers, which make it atomically with the change.
+// needsTable fails a dry run if the table does not exist. A real run leaves this check to the meta servers,
+// which perform it atomically with the change.
 func needsTable(ctx context.Context, c *cli.Run, name string) error {
 	if !c.FlagOn("dry_run") {
 		return nil
@@ -434,8 +435,8 @@ func needsTable(ctx context.Context, c *cli.Run, name string) error {
 	})
 }
 
-// runRename changes only the name: the table keeps its id and its data. The session's current table
-// is not adjusted, so a script can put another table in its place and go on.
+// runRename renames a table, which keeps its id and its data. The session's current table name is not
+// updated, so that a script can put another table under the old name and continue with that table.
 func runRename(ctx context.Context, c *cli.Run) error {
 	if err := needsTable(ctx, c, c.Text(0)); err != nil {
 		return err
@@ -450,8 +451,8 @@ func runRename(ctx context.Context, c *cli.Run) error {
 	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}
-	// The client caches the id of a table by its name, and replica servers go by the id. With that
-	// cache the old name would still reach this table, even after a rename whose answer was lost.
+	// Close the session's client, which caches table ids by name. Replica servers identify tables by id, so the
+	// cache would let the old name reach this table. This also applies if the rename's reply is lost.
 	defer c.Session.Close()
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.RenameTable(ctx, c.Text(0), c.Text(1)); err != nil {

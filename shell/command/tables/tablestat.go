@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// TableStatVerbs show what tables and shards do.
+// TableStatVerbs returns the command that shows statistics for tables and shards.
 func TableStatVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "table stat [table]", Short: "show the size, write rate and lag of each table, or of each shard of one table",
@@ -31,8 +31,8 @@ func statFlags(f *pflag.FlagSet) {
 	cli.JSONFlag(f)
 }
 
-// runTableStat compares two snapshots of the replicas' reports. Its write rates come from the
-// applied index of each leader, so they count log entries and not requests.
+// runTableStat computes statistics from two snapshots of the replicas' reports. Write rates are derived from
+// each leader's applied index, so they count log entries rather than requests.
 func runTableStat(ctx context.Context, c *cli.Run) error {
 	only, err := c.ArgumentOrFlag(0, "app_name")
 	if err != nil {
@@ -59,7 +59,7 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 				return shardStats(c, &t, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
 			}
 		}
-		// The table is not in the snapshot. Asking for it yields the usual error for a missing one.
+		// The table is not in the snapshot. Look it up to get the standard error for a missing table.
 		_, err = a.GetTable(ctx, only)
 		return err
 	})
@@ -82,7 +82,8 @@ func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 	return c.Done(render.Summary{Text: "writes are log entries per second; concurrent writes are batched into one entry"})
 }
 
-// shardStats repeats the members of tableStats in each row, for scripts that give --table and read those.
+// shardStats prints one row per shard of t. Each row also repeats the table-level columns of tableStats, for
+// scripts that pass --table and read those columns.
 func shardStats(c *cli.Run, t *ops.Table, rates ops.Rates, size ops.TableSize) error {
 	former := []string{"partition", "table", "shards", "partitions", "led", "all_replicas_bytes", "hottest"}
 	sum := size.Total()

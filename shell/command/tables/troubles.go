@@ -10,13 +10,13 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// mentionTroubles tells somebody at a terminal which of the tables have unhealthy shards, since the listed
-// replicas are those that a table is meant to have.
+// mentionTroubles prints a note, on a terminal only, that names the tables with unhealthy shards. The listing
+// itself shows only the configured replica counts, which would hide the problem.
 func mentionTroubles(ctx context.Context, c *cli.Run, a *admin.Admin, tables ...admin.Table) {
 	if p := c.Session.Printer; !p.People() || p.Screen == nil {
 		return
 	}
-	repairs, _ := a.Repairs(ctx) // the listing is true without them
+	repairs, _ := a.Repairs(ctx) // the note is optional, so ignore errors
 	var names []string
 	for _, t := range tables {
 		prefix := strconv.Itoa(int(t.ID)) + "."
