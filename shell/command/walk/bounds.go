@@ -15,8 +15,8 @@ var boundNames = []string{"from", "to", "below"}
 // BoundFlags adds the bounds of a range of sort keys.
 func BoundFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first sort key of the range")
-	f.String("to", "", "last sort key of the range")
-	f.String("below", "", "sort key before which the range ends")
+	f.String("to", "", "last sort key of the range (inclusive)")
+	f.String("below", "", "sort key at which the range ends (exclusive)")
 	for _, name := range boundNames {
 		cli.Choices(f, name) // unlike other flags of these names, they take no nodes
 	}
@@ -42,7 +42,7 @@ func ReadBounds(c *cli.Run) (*client.Range, error) {
 	case to != nil && below != nil:
 		return nil, ErrTwoEnds
 	case empty(below) || c.Deletes && (empty(from) || empty(to)):
-		return nil, cli.Usagef("a bound of the range is empty; give it a key, or leave it out")
+		return nil, cli.Usagef("a bound of the range is empty; give it a key or omit it")
 	case below != nil:
 		return &client.Range{Start: from, Stop: below}, nil
 	}

@@ -81,9 +81,10 @@ func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err er
 		return "", nil, err
 	case kind == "":
 	case c.Flags.Changed(typeFlag) || c.Flags.Changed(patternFlag):
-		return "", nil, cli.Usagef("there are two filters on the " + strings.ReplaceAll(part, "_", " ") + "; leave out --" + typeFlag + " and --" + patternFlag)
+		return "", nil, cli.Usagef("there are two filters on the " + strings.ReplaceAll(part, "_", " ") + "; remove --" +
+			typeFlag + " and --" + patternFlag)
 	case c.Deletes && len(pattern) == 0 && kind != "exact":
-		return "", nil, cli.Usagef("a filter is empty, which every record matches; to delete them all, give no filter")
+		return "", nil, cli.Usagef("a filter is empty, so every record matches; to delete all records, omit the filter")
 	default:
 		return kind, pattern, nil
 	}
@@ -98,7 +99,7 @@ func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err er
 	case !known:
 		err = cli.Usagef(fmt.Sprintf("--%s is %q; the choices are %s", typeFlag, kind, names))
 	case c.Deletes && len(pattern) == 0 && c.Flags.Changed(typeFlag) && kind != "exact":
-		err = cli.Usagef("--" + patternFlag + " is empty, which every record matches; to delete them all, give no filter")
+		err = cli.Usagef("--" + patternFlag + " is empty, so every record matches; to delete all records, omit the filter")
 	case kind == "" && pattern != nil:
 		err = cli.Usagef("--" + patternFlag + " is given without --" + typeFlag)
 	}
@@ -155,22 +156,22 @@ func ValueFlags(f *pflag.FlagSet) {
 
 func namedValueFlags(f *pflag.FlagSet) {
 	namedFlags(f, "value_", "value")
-	f.String("value_equals", "", "value is it")
+	f.String("value_equals", "", "value equals this text")
 	cli.WhereFlags(f)
 }
 
 // namedFlags adds the filters on one part that are named by what they do, such as --hash_prefix.
 func namedFlags(f *pflag.FlagSet, lead, what string) {
-	f.String(lead+"prefix", "", what+" begins with it")
-	f.String(lead+"suffix", "", what+" ends with it")
-	f.String(lead+"contains", "", what+" has it anywhere")
+	f.String(lead+"prefix", "", what+" starts with this text")
+	f.String(lead+"suffix", "", what+" ends with this text")
+	f.String(lead+"contains", "", what+" contains this text")
 }
 
 // pegasusFlags adds the filter on one part as the Pegasus shell spells it. The help leaves it out,
 // so that all commands show one set of filters.
 func pegasusFlags(f *pflag.FlagSet, part, typeLetter, patternLetter string) {
 	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
-	f.StringP(typeFlag, typeLetter, "", "anywhere, prefix or postfix; for values also exact")
+	f.StringP(typeFlag, typeLetter, "", "anywhere, prefix or postfix; value filters also accept exact")
 	f.StringP(patternFlag, patternLetter, "", "pattern for --"+typeFlag)
 	f.Lookup(typeFlag).Hidden, f.Lookup(patternFlag).Hidden = true, true
 }

@@ -48,8 +48,8 @@ func (s *Selection) Mark(position string) string {
 func (s *Selection) Unmark(text string) (position string, marked bool, err error) {
 	position, mark, marked := strings.Cut(text, markSign)
 	if marked && (mark == "" || (mark != s.mark && mark != s.formerMark)) {
-		return "", false, cli.Usagef("the cursor is damaged, or comes from a scan with another filter on values; " +
-			"repeat that scan's --where and --value flags")
+		return "", false, cli.Usagef("the cursor is damaged, or comes from a scan with a different value filter; repeat " +
+			"that scan's --where and --value flags")
 	}
 	return position, marked, nil
 }

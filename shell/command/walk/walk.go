@@ -65,9 +65,9 @@ const walkFormat = 1
 
 // Flags adds the flags that pace and resume a walk.
 func Flags(f *pflag.FlagSet) {
-	f.IntP("lanes", "l", CountLanes, "number of parts of the table that are processed in parallel")
+	f.IntP("lanes", "l", CountLanes, "number of parts of the table to process in parallel")
 	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
-	f.String("resume", "", "continue from the progress file that an interrupted run has named")
+	f.String("resume", "", "resume from the progress file that an interrupted run reported")
 }
 
 // ResumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
@@ -124,7 +124,7 @@ func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string
 // CheckScope keeps, above all, a clear_data from going on without its filter.
 func CheckScope(c *cli.Run, begun string) error {
 	if begun != Scope(c) && begun != scopeWith(c, printedValue) {
-		return cli.Usagef("--resume goes on only with the same filters and target; the run began as: " + begun)
+		return cli.Usagef("--resume needs the same filters and target as the interrupted run; the run began as: " + begun)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	path := c.FlagText("resume")
 	switch {
 	case c.Session.Allow != nil && path != "":
-		return nil, cli.Usagef("--resume reads a file, and files are out of reach here")
+		return nil, cli.Usagef("--resume needs to read a file, but this session cannot access files")
 	case path != "":
 		err = w.load(path)
 	default:
@@ -189,7 +189,7 @@ func (w *Walk) load(path string) error {
 		return cli.Usagef("--resume: " + path + " is not a progress file of an interrupted run")
 	}
 	if w.State.Verb != verb || w.State.Table != table {
-		return cli.Usagef(fmt.Sprintf("--resume: the file is of %s on table %s", w.State.Verb, w.State.Table))
+		return cli.Usagef(fmt.Sprintf("--resume: the file belongs to %s on table %s", w.State.Verb, w.State.Table))
 	}
 	if err := CheckScope(w.Command, w.State.Scope); err != nil {
 		return err
@@ -317,7 +317,8 @@ func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) 
 		return t.UnorderedScanners(ctx, split, o)
 	}
 	if index >= count {
-		return nil, cli.Usagef(fmt.Sprintf("--partition is %d; the table has %d, counted from 0", index, count))
+		return nil,
+			cli.Usagef(fmt.Sprintf("--partition is %d, but the table has %d partitions, numbered from 0", index, count))
 	}
 	s, err := t.PartitionScanner(ctx, index, o)
 	return []*client.Scanner{s}, err
