@@ -12,25 +12,26 @@ import (
 
 var boundNames = []string{"from", "to", "below"}
 
-// BoundFlags adds the bounds of a range of sort keys.
+// BoundFlags adds the flags --from, --to and --below, which bound a range of sort keys.
 func BoundFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first sort key of the range")
 	f.String("to", "", "last sort key of the range (inclusive)")
 	f.String("below", "", "sort key at which the range ends (exclusive)")
 	for _, name := range boundNames {
-		cli.Choices(f, name) // unlike other flags of these names, they take no nodes
+		cli.Choices(f, name) // disable the node completion that other flags with these names have
 	}
 }
 
-// ErrTwoEnds refuses a range that has both --to and --below.
+// ErrTwoEnds is the usage error for a range that is given both --to and --below.
 var ErrTwoEnds = cli.Usagef("--to and --below exclude each other; --to includes its key, and --below does not")
 
-// HasBounds reports whether one of the BoundFlags is given.
+// HasBounds reports whether any of the flags added by BoundFlags is set.
 func HasBounds(c *cli.Run) bool {
 	return slices.ContainsFunc(boundNames, c.Flags.Changed)
 }
 
-// ReadBounds reads the BoundFlags. An empty key means no bound, so a verb that deletes refuses it.
+// ReadBounds returns the range given by the flags of BoundFlags. An empty key would mean "unbounded", so
+// commands that delete records reject it. --below must never be empty.
 func ReadBounds(c *cli.Run) (*client.Range, error) {
 	from, fromErr := c.FlagBytes("from")
 	to, toErr := c.FlagBytes("to")
@@ -49,8 +50,9 @@ func ReadBounds(c *cli.Run) (*client.Range, error) {
 	return &client.Range{Start: from, Stop: to, StopInclusive: to != nil}, nil
 }
 
-// RangeSelection reads a hash key, its filters, and a range that is given by the BoundFlags or by two more arguments.
-// An empty stop key means the end of the hash key.
+// RangeSelection parses a hash key, its filters, and a range of sort keys given either by the flags of
+// BoundFlags or by two further arguments. An empty stop key means that the range extends to the last record
+// of the hash key.
 func RangeSelection(c *cli.Run) (Selection, error) {
 	s, err := ReadSelection(c, PegasusFilter)
 	switch positional := len(c.Args) > 1 || c.Flags.Changed("start_inclusive") || c.Flags.Changed("stop_inclusive"); {

@@ -1,3 +1,3 @@
-// Package walk selects records by the filters of a command, and scans a whole table in parallel so that
-// the scan can be resumed.
+// Package walk implements record selection by a command's filters, and a resumable parallel scan of a whole
+// table.
 package walk

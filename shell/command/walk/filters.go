@@ -11,30 +11,32 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// Filters have two spellings. The Pegasus shell gives a type and a pattern, as in
-// "--sort_key_filter_type prefix --sort_key_filter_pattern a", and scan follows pegic with
-// "--prefix a". Filters on values and --where become one expression; see where.go.
+// Filters have two syntaxes. The Pegasus shell uses a type and a pattern, as in "--sort_key_filter_type
+// prefix --sort_key_filter_pattern a", while scan follows the pegic client with "--prefix a". Filters on
+// values are combined with --where into one expression; see where.go.
 
-// Selection is the set of records that a command has asked for. A pattern may come from standard
-// input, so a command reads its selection only once.
+// Selection describes the records that a command selects. A pattern may come from standard input, so a
+// command must read its selection only once.
 type Selection struct {
 	client.ScanOptions
-	where *expr.Filter      // what the servers test, or nil
-	value func([]byte) bool // what the shell tests, or nil
+	where *expr.Filter      // filter evaluated by the servers, or nil
+	value func([]byte) bool // value filter evaluated by the shell, or nil
 	mark  string            // see markOf
-	// formerMark is the mark that release 0.12.0 gave to the same flags, if it gave any.
+	// formerMark is the mark that release 0.12.0 computed for the same flags, if any. Unmark accepts it too.
 	formerMark string
-	// Checks are the filters on values as the conditions of a write.
+	// Checks are the value filters expressed as conditions for a conditional write.
 	Checks []client.Check
-	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
+	// Within restricts the scan to a range of sort keys under HashKey. It is nil for a scan of the whole table.
 	Within  *client.Range
 	HashKey []byte
 }
 
-// Passes reports whether row passes what the servers have not tested.
+// Passes reports whether row matches the value filter that the shell evaluates. It is always true if the
+// servers evaluate all filters.
 func (s *Selection) Passes(row client.Row) bool { return s.value == nil || s.value(row.Value) }
 
-// Options returns what to ask the servers for. A test in the shell needs values in spite of NoValue.
+// Options returns the scan options to send to the servers. If the shell evaluates a value filter, values are
+// requested even if NoValue is set.
 func (s *Selection) Options() client.ScanOptions {
 	o := s.ScanOptions
 	o.NoValue = o.NoValue && s.value == nil
@@ -42,12 +44,13 @@ func (s *Selection) Options() client.ScanOptions {
 	return o
 }
 
-// filterTypes are the filters that servers apply, by their names in flags.
+// filterTypes maps the filter type names used in flags to the key filters that the servers apply.
 var filterTypes = map[string]client.FilterType{
 	"": client.NoFilter, "anywhere": client.MatchAnywhere, "prefix": client.MatchPrefix, "postfix": client.MatchPostfix,
 }
 
-// ReadSelection reads the filters in one of the two spellings. Parts without flags are not filtered.
+// ReadSelection parses a command's filters. spelling is PegasusFilter or PegicFilter, and is called for the
+// hash key, the sort key and the value. A part with no flags is not filtered.
 func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
 	if s.where, err = c.Where(); err != nil {
 		return s, err
@@ -71,9 +74,9 @@ func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind stri
 	return s, nil
 }
 
-// PegasusFilter reads --PART_filter_type and --PART_filter_pattern, or else as PegicFilter does. For a verb that deletes, it
-// refuses a filter that every record matches. That usually means that a script's variable or file
-// was empty, or that a flag was forgotten.
+// PegasusFilter parses the filter on one part of a record from --PART_filter_type and --PART_filter_pattern,
+// or else from the flags that PegicFilter reads. For a command that deletes, it rejects a filter that matches
+// every record, which usually means that a script's variable or file was empty, or that a flag was forgotten.
 func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err error) {
 	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
 	switch kind, pattern, err = PegicFilter(c, part); {
@@ -106,7 +109,8 @@ func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err er
 	return kind, pattern, err
 }
 
-// PegicFilter reads the flags of scan for one part of a record, of which at most one may be given.
+// PegicFilter parses the filter on one part of a record from flags such as --prefix and --value_contains. At
+// most one such flag may be given per part.
 func PegicFilter(c *cli.Run, part string) (kind string, pattern []byte, err error) {
 	lead, given := map[string]string{"hash_key": "hash_", "value": "value_"}[part], ""
 	for _, f := range []struct{ name, kind string }{{"equals", "exact"}, {"prefix", "prefix"}, {"suffix", "postfix"}, {"contains", "anywhere"}} {
@@ -130,7 +134,8 @@ func TableFilterFlags(f *pflag.FlagSet) {
 	f.IntP("partition", "p", -1, "only this partition")
 }
 
-// NamedFilterFlags adds the filters on all parts of a record, without their spelling in the Pegasus shell.
+// NamedFilterFlags adds filter flags such as --prefix for all parts of a record, but not the Pegasus shell's
+// equivalents.
 func NamedFilterFlags(f *pflag.FlagSet) {
 	namedFlags(f, "", "sort key")
 	namedFlags(f, "hash_", "hash key")
@@ -160,15 +165,15 @@ func namedValueFlags(f *pflag.FlagSet) {
 	cli.WhereFlags(f)
 }
 
-// namedFlags adds the filters on one part that are named by what they do, such as --hash_prefix.
+// namedFlags adds the prefix, suffix and contains filters for one part of a record, such as --hash_prefix.
 func namedFlags(f *pflag.FlagSet, lead, what string) {
 	f.String(lead+"prefix", "", what+" starts with this text")
 	f.String(lead+"suffix", "", what+" ends with this text")
 	f.String(lead+"contains", "", what+" contains this text")
 }
 
-// pegasusFlags adds the filter on one part as the Pegasus shell spells it. The help leaves it out,
-// so that all commands show one set of filters.
+// pegasusFlags adds the Pegasus shell's filter flags for one part of a record. They are hidden from the help,
+// so that all commands show the same set of filters.
 func pegasusFlags(f *pflag.FlagSet, part, typeLetter, patternLetter string) {
 	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
 	f.StringP(typeFlag, typeLetter, "", "anywhere, prefix or postfix; value filters also accept exact")

@@ -9,20 +9,22 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// A cursor or page token knows nothing of a filter that the shell tests, so it gets a mark: a checksum of the filters
-// on values. Release 0.11.0 also marked positions under other filters, so the checksum must never change.
+// A cursor or page token does not include filters that the shell evaluates. To detect resuming with a
+// different filter, the shell appends a mark, which is a checksum of the value filters. Release 0.11.0 also
+// marked positions under other filters, so the checksum must never change.
 
-// markSign divides a position from its mark. It is not in the alphabet of cursors and page tokens.
+// markSign separates a position from its mark. It never occurs in cursors or page tokens.
 const markSign = "."
 
 func markOf(where *expr.Filter, shellTest string) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.Encoded(), shellTest)))
 }
 
-// markOfValueTest returns the mark of --where together with a filter on values.
+// markOfValueTest returns the mark for the combination of --where and a value filter.
 func markOfValueTest(where *expr.Filter, kind string, pattern []byte) string {
 	serverKind := kind
-	if kind == "postfix" { // release 0.11.0 asked for the values that contain a suffix, and tested them in the shell
+	// release 0.11.0 fetched the values containing the suffix, and checked the suffix in the shell
+	if kind == "postfix" {
 		serverKind = "anywhere"
 	}
 	shellTest := kind + " " + string(pattern)
@@ -36,7 +38,8 @@ func markOfValueTest(where *expr.Filter, kind string, pattern []byte) string {
 	return markOf(both, "")
 }
 
-// Mark ties a cursor or page token to the filter that the shell tests, if there is one.
+// Mark appends the selection's mark to a cursor or page token if the shell evaluates a value filter.
+// Otherwise it returns position unchanged.
 func (s *Selection) Mark(position string) string {
 	if s.value == nil {
 		return position
@@ -44,7 +47,8 @@ func (s *Selection) Mark(position string) string {
 	return position + markSign + s.mark
 }
 
-// Unmark returns a cursor or page token without its mark, and refuses one that was marked for other filters.
+// Unmark strips the mark from a cursor or page token, and reports whether there was one. It returns an error
+// if the mark belongs to different filters.
 func (s *Selection) Unmark(text string) (position string, marked bool, err error) {
 	position, mark, marked := strings.Cut(text, markSign)
 	if marked && (mark == "" || (mark != s.mark && mark != s.formerMark)) {

@@ -20,16 +20,16 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// This file has the parallel table scan behind export, copy_data, clear_data and count_data. The
-// table is divided among up to walkScanners scanners, of which --lanes run at a time. A scanner's
-// cursor advances only after the verb has processed a page, so a resumed walk processes every page
-// at least once and may repeat one that was interrupted.
+// This file implements the parallel table scan used by export, copy_data, clear_data and count_data. The
+// table is divided among up to walkScanners scanners, of which --lanes run at a time. A scanner's cursor
+// advances only after the command has processed a page, so a resumed walk processes every page at least once
+// and may repeat an interrupted page.
 //
-// The resume file is written only when the walk returns an error, which includes Ctrl-C. A process
-// that is killed saves no progress.
+// The resume file is written only when the walk returns an error, which includes Ctrl-C. A process that is
+// killed saves no progress.
 
-// Walk goes over a whole table, several partitions at a time. It can be
-// interrupted: where it stood is kept in a file, and --resume goes on there.
+// Walk is a resumable scan of a whole table that reads several partitions in parallel. If it is interrupted,
+// it saves its position in a file, from which --resume continues.
 type Walk struct {
 	Command  *cli.Run
 	Table    *client.Table
@@ -38,16 +38,16 @@ type Walk struct {
 	pace     cli.Pace
 	bar      *cli.Progress
 
-	// mu guards state while the scanners run. Each changes only its own cursor. The verb guards
-	// what state.Extra points to.
+	// mu guards State while the scanners run. Each scanner changes only its own cursor. The command must
+	// synchronise access to the value that State.Extra points to.
 	mu    sync.Mutex
 	State State
-	Path  string // of the file to resume from; empty = nothing is kept
+	Path  string // path of the resume file; if empty, no progress is saved
 }
 
-// State is the content of a resume file. Cursors and Done have one element per scanner, and
-// Records counts the selected records of all finished pages. Cursors contain keys, so the file is
-// readable only by its owner.
+// State is the content of a resume file. Cursors and Done have one element per scanner, and Records counts
+// the selected records of all completed pages. Cursors contain keys, so the file is readable only by its
+// owner.
 type State struct {
 	Format      int             `json:"format"`
 	Verb        string          `json:"verb"`
@@ -57,28 +57,29 @@ type State struct {
 	Cursors     []client.Cursor `json:"cursors"`
 	Done        []bool          `json:"done"`
 	Records     int64           `json:"records"`
-	// Extra points to the verb's own state. Decoding a resume file fills in what it points to.
+	// Extra points to command-specific state, which is filled in when a resume file is decoded.
 	Extra any `json:"extra,omitempty"`
 }
 
 const walkFormat = 1
 
-// Flags adds the flags that pace and resume a walk.
+// Flags adds the flags that control the parallelism, rate limit and resumption of a walk.
 func Flags(f *pflag.FlagSet) {
 	f.IntP("lanes", "l", CountLanes, "number of parts of the table to process in parallel")
 	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
 	f.String("resume", "", "resume from the progress file that an interrupted run reported")
 }
 
-// ResumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
-// or removing the file, and other users of the directory from planting a link there.
+// ResumeFile returns a new path for a resume file. The path contains a random part, so that a later run
+// cannot overwrite or remove the file, and other users of the temporary directory cannot plant a symbolic
+// link there.
 func ResumeFile(c *cli.Run, table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", strings.ReplaceAll(c.Verb, " ", "-"), table, rand.Text()))
 }
 
-// ScopeFlags choose records, what is read of them, or where they go. A flag of that kind must be
-// listed here: otherwise it could change on --resume, and clear_data would take a command with only
-// that filter for one that wipes the table.
+// ScopeFlags lists the flags that select records, select which parts of them are read, or set their
+// destination. Every such flag must be listed here. Otherwise it could be changed on --resume, and clear_data
+// with only that filter would wipe the whole table.
 var ScopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
 	"prefix", "suffix", "contains", "hash_prefix", "hash_suffix", "hash_contains", "value_prefix", "value_suffix", "value_contains", "value_equals",
@@ -86,23 +87,24 @@ var ScopeFlags = []string{
 	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
 }
 
-// Scope returns the part of a command that must not change when it is resumed. It holds the text of
-// each argument, so it does not notice if the content of a file: pattern has changed.
+// Scope returns the arguments and flags that must not change when a command is resumed. It compares only
+// their text, so it does not detect a change in the content of a pattern given as file:PATH.
 func Scope(c *cli.Run) string { return scopeWith(c, typedValues) }
 
-// typedValues returns the values of a flag as they can be typed again.
+// typedValues returns the values of a flag in a form that can be typed on a command line again.
 func typedValues(c *cli.Run, name string) []string {
 	switch value := c.Flags.Lookup(name).Value; value.Type() {
 	case "stringArray":
 		return c.FlagList(name)
-	case "stringSlice": // printed as a line of CSV in brackets
+	case "stringSlice": // pflag prints it as CSV in brackets
 		text := value.String()
 		return []string{text[1 : len(text)-1]}
 	}
 	return printedValue(c, name)
 }
 
-// printedValue has a list in brackets, as the resume files of earlier releases do.
+// printedValue returns a flag's value as pflag prints it, with lists in brackets. Resume files of earlier
+// releases use this form.
 func printedValue(c *cli.Run, name string) []string { return []string{c.FlagText(name)} }
 
 func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string {
@@ -121,7 +123,8 @@ func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string
 	return strings.Join(words, " ")
 }
 
-// CheckScope keeps, above all, a clear_data from going on without its filter.
+// CheckScope returns an error if the command's scope differs from begun, the scope of the interrupted run. In
+// particular, it prevents clear_data from resuming without its filter.
 func CheckScope(c *cli.Run, begun string) error {
 	if begun != Scope(c) && begun != scopeWith(c, printedValue) {
 		return cli.Usagef("--resume needs the same filters and target as the interrupted run; the run began as: " + begun)
@@ -129,9 +132,9 @@ func CheckScope(c *cli.Run, begun string) error {
 	return nil
 }
 
-// New prepares a new walk, or the one saved in the file of --resume. extra is nil, or points to
-// state of the verb that is saved and restored with the cursors. The verb must update it only for
-// pages that succeed, since the others are processed again.
+// New prepares a new walk, or loads the walk saved in the --resume file. extra is nil, or points to
+// command-specific state that is saved and restored with the cursors. The command must update that state only
+// for pages that succeed, because failed pages are processed again.
 func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk, error) {
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
@@ -157,12 +160,12 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	return w, c.KeepTable(ctx, t, &w.State.TableNumber)
 }
 
-// walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so
-// that a walk can be resumed with more or fewer of those.
+// walkScanners is the maximum number of parts into which a table is divided. It is independent of --lanes, so
+// that a walk can be resumed with a different number of lanes.
 const walkScanners = 32
 
-// start records the initial cursors and discards the scanners. A new walk thus runs exactly like a
-// resumed one.
+// start records the initial cursors and discards the scanners, so that a new walk runs exactly like a resumed
+// one.
 func (w *Walk) start(ctx context.Context, o client.ScanOptions) error {
 	o.Reuse = true
 	scanners, err := Scanners(ctx, w.Command, o, walkScanners)
@@ -176,15 +179,15 @@ func (w *Walk) start(ctx context.Context, o client.ScanOptions) error {
 	return nil
 }
 
-// load restores the state from a resume file, and makes that the file of later checkpoints. It
-// checks the verb, the table's name and the scope, but not which cluster the table was in.
+// load restores the state from the resume file at path, and uses the same file for later checkpoints. It
+// checks the command, the table name and the scope, but not the cluster.
 func (w *Walk) load(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return cli.Usagef("--resume: " + err.Error())
 	}
 	verb, table := w.State.Verb, w.State.Table
-	w.State = State{Extra: w.State.Extra} // what the file lacks must not pass for right
+	w.State = State{Extra: w.State.Extra} // clear the fields, so that those missing from the file fail validation
 	if err := json.Unmarshal(b, &w.State); err != nil || w.State.Format != walkFormat || len(w.State.Done) != len(w.State.Cursors) {
 		return cli.Usagef("--resume: " + path + " is not a progress file of an interrupted run")
 	}
@@ -194,7 +197,7 @@ func (w *Walk) load(path string) error {
 	if err := CheckScope(w.Command, w.State.Scope); err != nil {
 		return err
 	}
-	for _, cursor := range w.State.Cursors { // those that have advanced pin the table for all
+	for _, cursor := range w.State.Cursors { // any cursor that has advanced pins the table for all scanners
 		s, err := w.Table.ResumeScan(cursor)
 		if err != nil {
 			return cli.Usagef("--resume: " + err.Error())
@@ -206,8 +209,8 @@ func (w *Walk) load(path string) error {
 	return nil
 }
 
-// Run calls f concurrently with the filtered rows of each page, which may be none. The rows are
-// valid only until f returns. The first error stops all scanners, and the state is saved after all
+// Run scans the table and calls f concurrently with the matching rows of each page, which may be empty. The
+// rows are valid only until f returns. The first error stops all scanners, and the state is saved after all
 // of them have returned.
 func (w *Walk) Run(ctx context.Context, f func(ctx context.Context, rows []client.Row) error) error {
 	defer w.bar.End()
@@ -228,12 +231,12 @@ func (w *Walk) Run(ctx context.Context, f func(ctx context.Context, rows []clien
 	return Checkpoint(w.Path, w.State, w.State.Records, err)
 }
 
-// Checkpoint saves the state of work that ended with err, and adds to err how to resume. If err is
-// nil it removes the file instead. With an empty path, after a usage error, or if the file cannot
-// be written, it returns err unchanged, so that the advice never names a file that does not work.
+// Checkpoint saves state to path if err is not nil, and returns err wrapped with instructions for resuming.
+// If err is nil, it removes the file instead. It returns err unchanged if path is empty, err is a usage
+// error, or the file cannot be written, so that the instructions never name an unusable file.
 func Checkpoint(path string, state any, records int64, err error) error {
 	if err == nil {
-		_ = os.Remove(path) // there may be none
+		_ = os.Remove(path) // the file may not exist
 		return nil
 	}
 	if errors.Is(err, client.ErrTableReplaced) {
@@ -245,8 +248,9 @@ func Checkpoint(path string, state any, records int64, err error) error {
 	return &cli.Partial{Err: err, Path: path, Records: records}
 }
 
-// partition runs scanner i from its saved cursor to its end. Despite the name, a scanner may cover
-// several partitions. The rate limit counts the rows that the servers send.
+// partition runs scanner i from its saved cursor to its end. Despite the name, a scanner may cover several
+// partitions. The rate limit counts all rows that the servers send, including those that the shell filters
+// out.
 func (w *Walk) partition(ctx context.Context, i int, f func(context.Context, []client.Row) error) error {
 	s, err := w.selected.Narrow(w.Table.ResumeScan(w.State.Cursors[i]))
 	if err != nil {
@@ -298,15 +302,16 @@ func (w *Walk) finished(i int) {
 	w.bar.SetPart(part)
 }
 
-// importScopeFlags are the further scopeFlags of imports: they decide what the records of a file are.
+// importScopeFlags extends ScopeFlags for imports. These flags determine how a file is converted into
+// records.
 var importScopeFlags = []string{
 	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "document", "ignore_columns", "delimiter", "encoding", "literal",
 	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
 	"types", "generate_keys", "century_start", "header_line", "also_null", "allow_short_rows",
 }
 
-// Scanners divides the table among at most split scanners, or returns one for the partition of
-// --partition. No records are read yet.
+// Scanners divides the table among at most split scanners, or returns a single scanner if --partition is set.
+// It reads no records.
 func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) ([]*client.Scanner, error) {
 	t, count, err := c.Session.ExistingTable(ctx)
 	if err != nil {
@@ -324,6 +329,6 @@ func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) 
 	return []*client.Scanner{s}, err
 }
 
-// CountLanes is how many parts of a table are walked side by side: enough to keep a
-// small cluster busy, few enough to leave it room for others.
+// CountLanes is the default number of parts of a table that are scanned in parallel. It is enough to keep a
+// small cluster busy, but leaves capacity for other clients.
 const CountLanes = 4

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// valueTests are the filters on values as expressions, by their types.
+// valueTests maps each type of value filter to the equivalent filter expression.
 var valueTests = map[string]string{
 	"exact": "$value = ?", "prefix": "begins_with($value, ?)",
 	"anywhere": "contains($value, ?)", "postfix": "ends_with($value, ?)",
@@ -20,14 +20,15 @@ var valueChecks = map[string]client.CheckType{
 	"anywhere": client.ValueContains, "postfix": client.ValueHasPostfix,
 }
 
-// filterValues adds a filter on values. It stays with the shell if it exceeds the limits of an expression, and under
-// --rate, which has to count the records that fail it.
+// filterValues adds a value filter to s. The servers normally evaluate it. The shell evaluates it instead if
+// it exceeds the size limits of an expression, or if --rate is set, because the rate limit must also count
+// records that do not match.
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
 	s.mark = markOfValueTest(s.where, kind, pattern)
 	s.formerMark = markOfValueTest(s.where.Former(), kind, pattern)
 	test, err := withValueTest(s.where, kind, pattern)
-	rate, _ := c.Flags.GetFloat64("rate") // 0 for a verb without the flag
+	rate, _ := c.Flags.GetFloat64("rate") // 0 if the command does not define the flag
 	if err == nil && rate == 0 {
 		s.where = test
 	} else {
@@ -35,7 +36,8 @@ func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	}
 }
 
-// withValueTest adds a filter on values to an expression, which may be nil. It fails if the result is too large.
+// withValueTest combines a value filter with the expression where, which may be nil. It fails if the
+// resulting expression is too large.
 func withValueTest(where *expr.Filter, kind string, pattern []byte) (*expr.Filter, error) {
 	test, err := expr.ParseFilter(valueTests[kind], pattern)
 	if err != nil {
@@ -44,7 +46,8 @@ func withValueTest(where *expr.Filter, kind string, pattern []byte) (*expr.Filte
 	return expr.And(where, test)
 }
 
-// Delete deletes the rows whose values still pass the filters, and counts the others.
+// Delete deletes the rows whose values still match the filters, and returns the number of rows that were
+// skipped because they no longer match.
 func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (int64, error) {
 	keys := make([]client.Key, len(rows))
 	for i, row := range rows {
@@ -60,15 +63,16 @@ func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, row
 	return result.Skipped, err
 }
 
-// Query returns the hash key and the expression, for cli.Run.CheckRead and CheckChange.
+// Query returns the selection's hash key and expression as a query, for cli.Run.CheckRead and CheckChange.
 func (s *Selection) Query() client.Query {
 	return client.Query{HashKey: s.HashKey, Where: s.where.String()}
 }
 
-// HasWhere reports whether the servers are to test an expression.
+// HasWhere reports whether the selection has an expression for the servers to evaluate.
 func (s *Selection) HasWhere() bool { return s.where != nil }
 
-// Narrow gives a scanner the expression. It passes on the error of the call that made the scanner.
+// Narrow applies the selection's expression to scanner. If err is not nil it is returned unchanged, so that
+// Narrow can wrap the call that creates the scanner.
 func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner, error) {
 	if err != nil || s.where == nil {
 		return scanner, err
@@ -76,8 +80,9 @@ func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner,
 	return scanner.Where(s.where.String())
 }
 
-// NextPage gives a scanner the session's timeout to deliver at most limit rows. With an expression it may have to ask for many
-// pages before a record passes, so only each of its requests is bounded, by the client.
+// NextPage returns the next page of at most limit rows from scanner, under the session's timeout. With an
+// expression, the scanner may need many requests to find a match, so only the client's per-request timeout
+// applies.
 func (s *Selection) NextPage(ctx context.Context, c *cli.Run, scanner *client.Scanner, limit int) ([]client.Row, error) {
 	if s.where != nil {
 		return scanner.NextPageOf(ctx, limit)
