@@ -22,8 +22,8 @@ func (r *Runner) awaitMount(ctx context.Context, t Target, at store.Store) error
 		t.Task.Report(fmt.Errorf("%s: %w", t.URL, store.ErrNotMounted))
 		if first {
 			r.log.WithField("table_number", t.Table).WithField("shard", t.Shard).WithField("location", t.URL).
-				Warn("changes are not archived until the location contains a backup; if it already does, check that " +
-					"backup.dir is mounted on this machine")
+				Warn("changes are not archived until the location contains a backup; if it already contains one, backup.dir " +
+					"is not mounted on this machine")
 		}
 		if !wait.Sleep(ctx, soon) {
 			return ctx.Err()
