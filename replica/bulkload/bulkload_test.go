@@ -302,13 +302,13 @@ func TestOnlyTheLogRemovesStagedFiles(t *testing.T) {
 func TestDamagedFiles(t *testing.T) {
 	good := rowsOf(1)
 	for want, damage := range map[string]func(*fixture){
-		"other content":         func(f *fixture) { f.write("1/1.sst", "[]") },
-		"no such object":        func(f *fixture) { f.write("1/bulk_load_metadata", `{"files":[{"name":"2.sst"}]}`) },
-		"not of this partition": func(f *fixture) { f.partition(1, rowsOf(2)...) },
-		`"\xff" is malformed`:   func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
-		"out of order":          func(f *fixture) { f.partition(1, good[1], good[0]) },
-		"value of 1 bytes":      func(f *fixture) { f.partition(1, row{good[0].Key, []byte{0}}) },
-		setting.MaxValueSize:    func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))}) },
+		"other content":                func(f *fixture) { f.write("1/1.sst", "[]") },
+		"no such object":               func(f *fixture) { f.write("1/bulk_load_metadata", `{"files":[{"name":"2.sst"}]}`) },
+		"not belong to this partition": func(f *fixture) { f.partition(1, rowsOf(2)...) },
+		`"\xff" is malformed`:          func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
+		"out of order":                 func(f *fixture) { f.partition(1, good[1], good[0]) },
+		"value of 1 bytes":             func(f *fixture) { f.partition(1, row{good[0].Key, []byte{0}}) },
+		setting.MaxValueSize:           func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))}) },
 	} {
 		withFixture(t, func(t *testing.T, f *fixture) {
 			damage(f)
