@@ -22,7 +22,7 @@ func TestSurveyChoosesAndChecksTheCluster(t *testing.T) {
 		"new, with a tie":              {answers: map[int64]int{old: 1, other: 1}, refusal: "several clusters"},
 		"all addresses were replaced":  {known: known, want: old},
 		"a stranger at one address":    {known: known, answers: map[int64]int{other: 1}, want: old},
-		"a stranger at most addresses": {known: known, answers: map[int64]int{other: 2}, refusal: "now leads to"},
+		"a stranger at most addresses": {known: known, answers: map[int64]int{other: 2}, refusal: "now points to"},
 		"empty meta servers":           {known: known, answers: map[int64]int{other: 3}, nodeless: true, want: old},
 		"the former cluster is back":   {known: known, answers: map[int64]int{left: 2}, want: left},
 	} {
