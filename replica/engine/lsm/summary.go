@@ -54,7 +54,7 @@ const (
 	summaryFormat = 1
 )
 
-var errBadSummary = errors.New("malformed summary of a table")
+var errBadSummary = errors.New("malformed table summary")
 
 // ParseSummary decodes the property of a table. Later releases may append fields, which it ignores.
 func ParseSummary(b []byte) (*Summary, error) {
