@@ -10,87 +10,99 @@ import (
 )
 
 const (
-	// ManyDeletes is how many deletes close together slow a range read by milliseconds.
+	// ManyDeletes is the number of adjacent tombstones that slows a range read by milliseconds.
 	ManyDeletes = 16 << 10
 
-	// Level 0 is merged at fullLevel0 tables, or from fewLevel0 on if they are small. One job takes
-	// mostLevel0 at most, so it lasts seconds.
+	// Level 0 is merged when it has fullLevel0 tables, or fewLevel0 tables if they are small. One job merges at
+	// most mostLevel0 tables, so that it finishes within seconds.
 	fewLevel0, fullLevel0, mostLevel0 = 4, 8, 12
-	// crowdedLevel is the level at which runs are merged to make room. Level 1 takes new runs meanwhile.
+	// crowdedLevel is the level at which the stack counts as full: once it holds a run, runs are merged to free
+	// levels. Level 1 receives new runs in the meantime.
 	crowdedLevel = 2
-	// bytesPerProbe is what may be merged for each look of a read into a run that the merge spares. A look
-	// takes as long as merging about 128 bytes; a client waits for it, hence the factor of four.
+	// bytesPerProbe is the number of bytes worth merging for each lookup in a run (a probe) that the merge
+	// would avoid. A probe takes about as long as merging 128 bytes, but a client is waiting for it, so it is
+	// weighted by a factor of four.
 	bytesPerProbe = 512
-	// readRatio: for the sake of reads, a run is merged only with newer ones of at least a quarter of its
-	// size. What is rewritten, and what a backup uploads, thus stays in proportion to what was written.
+	// readRatio limits merges that are done to speed up reads: a run is merged only with newer runs that are at
+	// least a quarter of its size. This keeps the amount rewritten, and the amount that a backup uploads,
+	// proportional to the amount written.
 	readRatio = 4
-	// piecesWanted is how many pieces a large database is cut into, and piecesLeast the number at
-	// which a piece needs too much room and is cut again.
+	// piecesWanted is the target number of pieces (key ranges that are merged independently) in a large
+	// database. A piece larger than 1/piecesLeast of the database needs too much temporary space to merge, and
+	// is split.
 	piecesWanted, piecesLeast = 24, 8
-	// deletesPause is how many times the duration of a merge for dense deletes passes before the next.
+	// deletesPause sets the pause between merges of dense tombstones, as a multiple of the previous such
+	// merge's duration.
 	deletesPause = 10
-	// One of compressionTrial jobs compresses tables that have not shrunk so far, since merging may bring similar
-	// records together. It has no factor in common with piecesWanted, so that each piece gets its turn.
+	// One in every compressionTrial jobs tries to compress tables that have been incompressible so far, because
+	// merging may bring similar records together. The value is coprime to piecesWanted, so that every piece is
+	// eventually tried.
 	compressionTrial = 11
 )
 
-// Reason says why tables are merged. The values are labels of metrics.
+// A Reason is the reason for a merge. The values are used as metric labels.
 type Reason string
 
 // The reasons for a Job.
 const (
 	ForWrites  Reason = "writes"  // level 0 or the stack of runs is full
-	ForReads   Reason = "reads"   // reads look into too many runs
-	ForGarbage Reason = "garbage" // records are expired, deleted, overwritten or foreign
-	ForDeletes Reason = "deletes" // range reads step over many deletes
+	ForReads   Reason = "reads"   // reads search too many runs
+	ForGarbage Reason = "garbage" // records are expired, deleted, overwritten or owned by another shard
+	ForDeletes Reason = "deletes" // range reads skip many tombstones
 	ForUpgrade Reason = "upgrade" // a table has no summary
 	ForOrder   Reason = "manual"
 )
 
-// Reasons lists them all.
+// Reasons lists every Reason.
 var Reasons = []Reason{ForWrites, ForReads, ForGarbage, ForDeletes, ForUpgrade, ForOrder}
 
-// View is a database at one moment.
+// A View is the state of a database at one point in time, as input for the Planner.
 type View struct {
-	// Tables has those of level 0 newest first. The Planner may keep the slice, which must not change.
+	// Tables lists all live tables, with those of level 0 ordered newest first. The Planner may retain the
+	// slice, so it must not be modified.
 	Tables []*Table
-	// HeldBytes is the size of the other table files: unfinished output, and replaced tables that are still pinned.
+	// HeldBytes is the size of the table files that are not in Tables: unfinished merge output, and replaced
+	// tables that are still pinned.
 	HeldBytes uint64
-	// Clock and Owned are what a job that begins now would drop records by.
+	// Clock and Owned are the time and the slot range that a job starting now would use to decide which records
+	// to drop.
 	Clock uint32
 	Owned key.Slots
-	// Reads counts lookups since the database was opened.
+	// Reads is the number of lookups since the database was opened.
 	Reads uint64
-	// Quiet says that nothing has been written for some seconds.
+	// Quiet is set if there have been no writes for several seconds.
 	Quiet    bool
 	Scenario setting.Scenario
 	Now      time.Time
 }
 
-// Job is one merge.
+// A Job is one merge of table files.
 type Job struct {
 	Inputs []*Table
-	// Level is where its output goes, which begins a new table at each of Cuts.
+	// Level is the output level. The output starts a new table at each key in Cuts.
 	Level  int
 	Cuts   []string
 	Reason Reason
-	// Incompressible says that an attempt to compress the output is not worth its time.
+	// Incompressible is set if compressing the output is not worth the time.
 	Incompressible bool
 
 	began  time.Time
-	sweep  *sweep // that it is a step of, if any
-	resume string // sweep.cursor after it
+	sweep  *sweep // the sweep that this job is a step of, if any
+	resume string // the value of sweep.cursor after this job
 }
 
-// sweep merges some levels into the last of them, piece by piece over a range of keys.
+// A sweep merges the levels from through to into level to. It proceeds through a key range one piece at a
+// time.
 type sweep struct {
 	reason   Reason
 	from, to int
-	// cursor is the least key that is still to do. The range ends before end, unless that is empty.
+	// cursor is the smallest key not yet processed. end is the exclusive upper bound, or empty if there is
+	// none.
 	cursor, end string
-	// rewriteUpTo is the number up to which tables are rewritten even if nothing is merged into them.
+	// rewriteUpTo is the highest file number of the tables that must be rewritten even if nothing is merged
+	// into them.
 	rewriteUpTo uint64
-	cut         map[cut]bool // what was tried to make pieces smaller
+	cut         map[cut]bool // the cuts already attempted to split large pieces
 }
 
 type cut struct {
@@ -98,26 +110,29 @@ type cut struct {
 	key   string
 }
 
-// Planner plans the merges of one database. At most two jobs run at a time: one that empties level 0,
-// and one below it. It is not for concurrent use.
+// A Planner chooses the merges for one database. At most two jobs run at a time: one that empties level 0,
+// and one in the levels below. A Planner is not safe for concurrent use.
 type Planner struct {
-	// TableBytes is the size at which a job begins a new table.
+	// TableBytes is the target size of a job's output tables.
 	TableBytes uint64
 
-	upper, lower *Job // running
+	upper, lower *Job // the running jobs, or nil
 	sweep        *sweep
-	order        *sweep // until it is done; it becomes sweep once level 0 has no table up to orderUpTo
+	// the unfinished manual compaction; it becomes the current sweep once level 0 has no table numbered
+	// orderUpTo or lower
+	order        *sweep
 	orderUpTo    uint64
 	deletesAfter time.Time
 	speed        speed
-	jobs         uint64 // planned so far
+	jobs         uint64 // number of jobs planned so far
 
 	surveyed tables
 	survey   *survey
 }
 
-// Order has the present tables merged into the last level, as far as they have keys from from on and
-// below to, whatever the scenario. With rewrite, that includes those which are there already. No job may be running.
+// Order requests a manual compaction: the current tables that overlap the key range [from, to) are merged
+// into the last level, regardless of the scenario. If rewrite is set, tables already in the last level are
+// rewritten too. No job may be running when Order is called.
 func (p *Planner) Order(v View, from, to string, rewrite bool) {
 	p.sweep, p.orderUpTo = nil, newest(v.Tables)
 	p.order = &sweep{reason: ForOrder, from: 1, to: LastLevel, cursor: from, end: to}
@@ -126,10 +141,10 @@ func (p *Planner) Order(v View, from, to string, rewrite bool) {
 	}
 }
 
-// Ordered reports whether an order is still under way.
+// Ordered reports whether a manual compaction requested by Order is still in progress.
 func (p *Planner) Ordered() bool { return p.order != nil }
 
-// Withdraw gives the order up. Its jobs must still be reported to Done.
+// Withdraw cancels the manual compaction requested by Order. Its running jobs must still be reported to Done.
 func (p *Planner) Withdraw() {
 	if p.sweep == p.order {
 		p.sweep = nil
@@ -137,7 +152,7 @@ func (p *Planner) Withdraw() {
 	p.order = nil
 }
 
-// Next returns a job to start now, or nil. It is worth asking again after a job has started or ended.
+// Next returns a job to start now, or nil. Call it again whenever a job has started or finished.
 func (p *Planner) Next(v View) *Job {
 	p.endSweep(&v)
 	if running := cmp.Or(p.upper, p.lower); running != nil && p.runsAlone(&v, running) {
@@ -159,7 +174,7 @@ func (p *Planner) Next(v View) *Job {
 	return j
 }
 
-// Done reports the end of a job. One that has failed is planned again.
+// Done records that a job has finished. A failed job will be planned again.
 func (p *Planner) Done(j *Job, succeeded bool, now time.Time) {
 	if j == p.upper {
 		p.upper = nil
@@ -177,10 +192,11 @@ func (p *Planner) Done(j *Job, succeeded bool, now time.Time) {
 	}
 }
 
-// PausedUntil returns when a merge that Next holds back at present may start.
+// PausedUntil returns the earliest time at which Next may start another merge of dense tombstones.
 func (p *Planner) PausedUntil() time.Time { return p.deletesAfter }
 
-// AwaitsClock reports whether a merge that is not due in v would be due by a later clock.
+// AwaitsClock reports whether no garbage merge is due at v.Clock, but one would be due at the later time
+// clock, when more records have expired.
 func (p *Planner) AwaitsClock(v View, clock uint32) bool {
 	if clock <= v.Clock || v.Scenario == setting.ScenarioBulkLoad {
 		return false
@@ -197,17 +213,17 @@ func (p *Planner) surveyOf(v *View) *survey {
 	return p.survey
 }
 
-// pieceBytes is the input that a step of a sweep aims at. It leaves the backlog out: a piece that has just been
-// merged has none, and would be joined to its neighbour for being small.
+// pieceBytes returns the target input size for one step of a sweep. It excludes overwritten data: a piece
+// that has just been merged contains none, and would otherwise look too small and be joined to its neighbour.
 func (p *Planner) pieceBytes(v *View) uint64 {
 	s := p.surveyOf(v)
 	return max(uint64(s.bytes-s.backlog())/piecesWanted, p.TableBytes)
 }
 
-// smallBytes is so little that it is merged without weighing the cost.
+// smallBytes returns the input size up to which a merge is so cheap that its cost is ignored.
 func (p *Planner) smallBytes() uint64 { return p.TableBytes / 4 }
 
-// nextUpper makes a run of level 0, if that is due.
+// nextUpper returns a job that merges level 0 into a sorted run, or nil if none is due.
 func (p *Planner) nextUpper(v *View) *Job {
 	all := tables(v.Tables)
 	inputs := all.in(0, 0)
@@ -220,7 +236,8 @@ func (p *Planner) nextUpper(v *View) *Job {
 	}
 	inputs = inputs[max(0, len(inputs)-mostLevel0):]
 
-	// The levels of a sweep are taken, though it can share level 1 between its steps.
+	// Stay above the levels that a sweep is using. Level 1 is an exception, and can be used between the sweep's
+	// steps.
 	deepest := LastLevel
 	if p.sweep != nil {
 		deepest = max(1, p.sweep.from-1)
@@ -230,7 +247,7 @@ func (p *Planner) nextUpper(v *View) *Job {
 			return nil
 		}
 	}
-	// Runs on the way down are taken along if that is cheap, or if they would be merged next anyway.
+	// Include the runs in the next levels if that is cheap, or if they would be merged next anyway.
 	everything := reason != ForWrites && reason != ForReads && all.bytes() <= 4*p.TableBytes
 	level := 0
 	for ; level < deepest; level++ {
@@ -244,7 +261,7 @@ func (p *Planner) nextUpper(v *View) *Job {
 	return &Job{Inputs: inputs, Level: level, Reason: reason}
 }
 
-// level0Reason returns why level 0 is to be merged now, or "".
+// level0Reason returns the reason to merge level 0 now, or "" if there is none.
 func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 	switch n := len(level0); {
 	case p.order != nil && slices.ContainsFunc(level0, func(t *Table) bool { return t.Number <= p.orderUpTo }):
@@ -293,19 +310,20 @@ func newest(ts tables) (number uint64) {
 	return number
 }
 
-// Figures are estimates for metrics.
+// Figures holds estimates about a database, mainly for metrics.
 type Figures struct {
-	// LiveBytes is what the tables would take after all garbage is gone.
+	// LiveBytes is the size that the tables would have without garbage. Records is the number of live records.
 	LiveBytes, Records uint64
-	// DebtBytes is the input of the merges that are due or under way.
+	// DebtBytes is the input size of the merges that are due or in progress.
 	DebtBytes uint64
-	// ExpiresAt is the clock at which expired records will make a merge due, or 0.
+	// ExpiresAt is the clock value at which enough records will have expired to justify a merge, or 0 if that
+	// will never happen.
 	ExpiresAt uint32
-	// Pressure is for the admission of writes.
+	// Pressure is used for admission control of writes.
 	Pressure Pressure
 }
 
-// Figures estimates them.
+// Figures returns the estimates for the database described by v.
 func (p *Planner) Figures(v View) Figures {
 	s, all := p.surveyOf(&v), tables(v.Tables)
 	dead, _ := s.dead(&v)

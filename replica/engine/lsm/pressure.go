@@ -8,48 +8,58 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Writers are slowed by degrees when merges fall behind, and never stopped. There are two signs of that:
-// the tables that wait in levels 0 and 1, and the overwritten records that still take space. Each has a first
-// and a second mark. A third of the way between them, writes are admitted at the rate that the merges are measured
-// to sustain. Towards the first mark the rate grows without bound, and at the second it is a small part of that.
-// A third sign adds View.HeldBytes to the overwritten records. It slows writers too, but faster merges would not lessen it.
+// This file slows writers gradually when merges fall behind, but never stops them. Two signals measure the
+// lag: the number of tables waiting in levels 0 and 1, and the space taken by overwritten records (the
+// backlog). Each signal has a lower and an upper threshold. A third of the way between them, writes are
+// admitted at the measured rate that merges can sustain. Towards the lower threshold the admitted rate grows
+// without bound, and at the upper threshold it is a small fraction of the sustainable rate.
+//
+// A third signal, the excess space, adds View.HeldBytes to the backlog. It also slows writers, but faster
+// merges would not reduce it.
 const (
-	// SlowLevel0 is the first mark for the tables that wait.
+	// SlowLevel0 is the number of tables waiting to be merged above which writes are slowed.
 	SlowLevel0 = 12
-	// OverwhelmedLevel0 is the second.
+	// OverwhelmedLevel0 is the number of waiting tables at which writes are slowed to the minimum rate.
 	OverwhelmedLevel0 = 36
-	// slowBacklog and overwhelmedBacklog are the marks for the overwritten share. Merges that keep up hold it
-	// below garbageShare. At the second mark, the tables take 1.6 times the size of the records.
+	// slowBacklog and overwhelmedBacklog are the lower and upper thresholds for the fraction of table bytes
+	// that has been overwritten. Merges that keep up hold it below garbageShare. At the upper threshold, the
+	// tables are 1.6 times the size of the live records.
 	slowBacklog, overwhelmedBacklog = 0.22, 0.38
-	// slowExcess and mostExcess are the marks of the third sign. At the second, all files take 1.9 times the size of the records.
+	// slowExcess and mostExcess are the lower and upper thresholds for the fraction of disk space taken by
+	// overwritten records and held files. At the upper threshold, the files are 1.9 times the size of the live
+	// records.
 	slowExcess, mostExcess = 0.40, 0.48
-	// A job runs alone if its output would take the third sign beyond aloneFill. That leaves room for flushes, and
-	// for a job that has begun already.
+	// A job runs alone if its output would raise excessFill above aloneFill. This leaves space for flushes, and
+	// for a job that has already started.
 	aloneFill = 0.25
-	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
-	// Level 0 alone would make most of it. Such databases on one disk also count together, as a pool.
+	// leastBacklogTables is the minimum database size, in tables, used when computing the backlog fraction. In
+	// a smaller database, level 0 alone would make up most of the backlog. The small databases on one disk are
+	// also measured together, as a pool.
 	leastBacklogTables = 32
-	// readPerWritten is about how many bytes merges read for each that is overwritten.
+	// readPerWritten is the approximate number of bytes that merges read per overwritten byte.
 	readPerWritten = 4
-	// busyJobs is how many jobs a database keeps running: one below level 0, and one for level 0 half of the time.
+	// busyJobs is the average number of jobs that a busy database runs: one below level 0 all the time, and one
+	// for level 0 half of the time.
 	busyJobs = 1.5
-	// leastPart is the part of the sustained rate that is left at a second mark.
+	// leastPart is the fraction of the sustainable write rate that is still admitted at an upper threshold.
 	leastPart = 1.0 / 16
 )
 
-// Space is the use of a disk by one database or by several, in bytes.
+// Space is the disk usage of one or more databases, in bytes.
 type Space struct {
 	Tables float64
-	// Backlog is the part of Tables that newer records have overwritten, and Held is View.HeldBytes.
+	// Backlog is the part of Tables that newer records have overwritten. Held is View.HeldBytes.
 	Backlog, Held float64
 }
 
-// Plus returns the sum.
+// Plus returns the sum of s and other.
 func (s Space) Plus(other Space) Space {
 	return Space{s.Tables + other.Tables, s.Backlog + other.Backlog, s.Held + other.Held}
 }
 
-// backlogFill and excessFill are the second and third sign, for tables of at least some size.
+// backlogFill returns the overwritten fraction of the tables, scaled to 0 at its lower threshold and 1 at its
+// upper threshold. excessFill does the same but includes held files. Both treat the tables as being at least
+// least bytes in size.
 func (s Space) backlogFill(least float64) float64 {
 	return between(share(s.Backlog, max(s.Tables, least)), slowBacklog, overwhelmedBacklog)
 }
@@ -58,21 +68,22 @@ func (s Space) excessFill(least float64) float64 {
 	return between(share(s.Backlog+s.Held, max(s.Tables, least)+s.Held), slowExcess, mostExcess)
 }
 
-// between is 0 at the first mark and 1 at the second.
+// between scales sign linearly, so that the result is 0 at the threshold first and 1 at the threshold second.
 func between(sign, first, second float64) float64 { return (sign - first) / (second - first) }
 
-// Pressure says how far the merges of a database are behind.
+// Pressure measures how far a database's merges have fallen behind its writes.
 type Pressure struct {
-	// Pool is for the caller to fill in: the sum of Pooled over the databases of the same disk.
+	// Pool must be set by the caller to the sum of Pooled over all databases on the same disk.
 	Pool Space
 
 	own    Space
 	least  float64 // leastBacklogTables in bytes
-	level1 float64 // in tables of full size
-	speed  float64 // bytes that one job reads in a second
+	level1 float64 // size of level 1, in full-size tables
+	speed  float64 // bytes per second that one job reads
 }
 
-// Pooled returns the space of a database that is too small for a ceiling of its own, and otherwise nothing.
+// Pooled returns the database's disk usage if the database is too small to be limited on its own. Otherwise
+// it returns zero.
 func (p Pressure) Pooled() Space {
 	if p.own.Tables >= p.least {
 		return Space{}
@@ -80,38 +91,42 @@ func (p Pressure) Pooled() Space {
 	return p.own
 }
 
-// ofSpace returns a sign of space. A small database is judged by its true size as far as its pool shows the sign too.
+// ofSpace evaluates a disk space signal for the database. A small database is normally measured against a
+// minimum size. Its actual size is used instead to the extent that its whole pool shows the same pressure.
 func (p Pressure) ofSpace(sign func(Space, float64) float64) float64 {
 	return max(sign(p.own, p.least), min(sign(p.own, 0), sign(p.Pool, p.least)))
 }
 
-// Fill is 0 or less up to the first marks, and 1 or more from a second mark on. level0 counts the tables
-// of level 0, which change more often than the rest.
+// Fill returns the merge backlog on a scale where 0 is the threshold at which writes start to be slowed, and
+// 1 is the threshold of maximum slowdown. The result can be outside that range. level0 is the current number
+// of level 0 tables, which changes more often than the other inputs.
 func (p Pressure) Fill(level0 int64) float64 {
 	return max(between(float64(level0)+p.level1, SlowLevel0, OverwhelmedLevel0), p.ofSpace(Space.backlogFill))
 }
 
-// WriteRate returns the bytes per second that the database asks for at most, or 0 for any. jobs is how many of
-// its jobs can run at a time; that is a fraction where databases take turns.
+// WriteRate returns the maximum write rate that the database should admit, in bytes per second, or 0 for no
+// limit. jobs is the number of merge jobs that it can run at once, which is fractional if databases share
+// workers.
 func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
 	fill := max(p.Fill(level0), p.ofSpace(Space.excessFill))
 	if fill <= 0 {
 		return 0
 	}
 	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, busyJobs) / readPerWritten
-	// The signs rise and fall with each job and each sweep. The curve has a plateau, so that space absorbs these swings
-	// and writers do not feel them.
+	// The signals fluctuate with every job and sweep. The curve has a plateau, so that disk space absorbs these
+	// fluctuations and writers do not notice them.
 	rise, plateau := (1-fill)/(2*fill), 1-fill*fill*fill
 	return uint64(max(1, min(sustained*max(rise, plateau, leastPart), math.MaxInt64)))
 }
 
-// speed measures how fast jobs read their input.
+// speed is a moving average of the rate at which jobs read their input.
 type speed struct{ bytes, seconds float64 }
 
 const (
-	// firstSpeed is assumed until jobs have run for some seconds.
+	// firstSpeed is the speed, in bytes per second, that is assumed until jobs have run for a few seconds.
 	firstSpeed = 100 << 20
-	// speedMemory is the time of jobs after which the earlier ones count a third.
+	// speedMemory is the time constant of the moving average: after this much job time, earlier jobs have about
+	// a third of their original weight.
 	speedMemory = 2 * time.Minute
 )
 
@@ -121,7 +136,7 @@ func (s *speed) add(bytes uint64, took time.Duration) {
 }
 
 func (s *speed) bytesPerSec() float64 {
-	const assumed = 1 // seconds at firstSpeed
+	const assumed = 1 // weight of the initial estimate, in seconds at firstSpeed
 	return (s.bytes + assumed*firstSpeed) / (s.seconds + assumed)
 }
 
@@ -134,21 +149,24 @@ func (p *Planner) pressure(v *View) Pressure {
 	return Pressure{own: Space{s.bytes, s.backlog(), float64(v.HeldBytes)}, least: float64(leastBacklogTables * p.TableBytes), level1: level1, speed: p.speed.bytesPerSec()}
 }
 
-// behind reports whether writes go on, and a first mark has been passed.
+// behind reports whether the database is being written to and its merge backlog is large enough to slow
+// writers.
 func (p *Planner) behind(v *View) bool {
 	return !v.Quiet && p.pressure(v).Fill(int64(len(tables(v.Tables).in(0, 0)))) > 0
 }
 
-// runsAlone reports whether there is no room for another job beside a running one. A job pins all tables of its
-// beginning, so the other would add its output and free nothing. Slower writes would not prevent that.
+// runsAlone reports whether there is too little disk space to start another job alongside running. A job pins
+// all tables that existed when it started, so a second job would add its output without freeing anything.
+// Slowing writes would not prevent this.
 func (p *Planner) runsAlone(v *View, running *Job) bool {
 	atItsEnd := p.pressure(v)
 	atItsEnd.own.Held += float64(tables(running.Inputs).bytes())
 	return atItsEnd.ofSpace(Space.excessFill) > aloneFill
 }
 
-// backlog returns the bytes that newer records have overwritten. Expiry and deletes leave garbage
-// too, but slower writes would not lessen it. So no more counts than there is above the oldest runs.
+// backlog returns the number of bytes that newer records have overwritten. Expiry and deletes also create
+// garbage, but slowing writes would not reduce it. The result is therefore capped at the size of all data
+// above the oldest runs.
 func (s *survey) backlog() float64 {
 	var hidden, upper float64
 	for _, r := range s.level0 {

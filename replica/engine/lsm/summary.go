@@ -7,48 +7,48 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// Summary describes the content of a table in about a kilobyte. It is stored as a table property.
-// rocks/native/src/summary.cc writes it, and has the layout.
+// A Summary describes the contents of a table file in about a kilobyte. It is stored as a table property.
+// rocks/native/src/summary.cc writes it and documents the layout.
 type Summary struct {
-	// Records counts the puts of keys that are not internal.
+	// Records is the number of puts, excluding internal keys.
 	Records uint64
-	// Bytes is the size of all keys and values before compression, DeleteBytes that of the deletes.
+	// Bytes is the uncompressed size of all keys and values. DeleteBytes is the part taken by tombstones.
 	Bytes, DeleteBytes uint64
-	// DenseDeletes is the most deletes in one slot, among the slots that hold mainly deletes.
+	// DenseDeletes is the highest number of tombstones in any slot that consists mainly of tombstones.
 	DenseDeletes uint64
 	// Expiries is ordered by time.
 	Expiries []Expiry
-	// Samples are the entries whose keys have the least hashes, in order of these. The same keys are
-	// thus sampled in all tables, which shows how many of them a newer table has again.
+	// Samples holds the entries with the smallest key hashes, sorted by hash. All tables therefore sample the
+	// same keys, which allows estimating how much of one table a newer table overwrites.
 	Samples []Sample
-	// Landmarks lie about equally many bytes apart.
+	// Landmarks are keys spaced at roughly equal byte intervals through the table.
 	Landmarks []Landmark
-	// Ranges are range deletions.
+	// Ranges lists the table's range deletions.
 	Ranges []Range
 }
 
-// Expiry says that so many bytes may be dropped once the clock is past Sec.
+// An Expiry records that Bytes bytes of a table can be dropped once the clock is past Sec.
 type Expiry struct {
 	Sec   uint32
 	Bytes uint64
 }
 
-// Sample is an entry of a table.
+// A Sample is the key hash and size of one sampled entry of a table.
 type Sample struct{ Hash, Bytes uint32 }
 
-// Landmark is the start of a key, and the slot that it belongs to, or NoSlot.
+// A Landmark is a prefix of a key in a table, and the slot that the key belongs to, or NoSlot.
 type Landmark struct {
 	Key  string
 	Slot uint32
 }
 
-// Range is the keys from From on and below To.
+// A Range is the key range [From, To).
 type Range struct{ From, To string }
 
 const (
-	// MaxSamples is the length of Summary.Samples, unless these are all entries.
+	// MaxSamples is the maximum length of Summary.Samples. A shorter list contains every entry of the table.
 	MaxSamples = 128
-	// NoSlot marks a key that stays whichever slots the shard has.
+	// NoSlot marks a key that is kept regardless of which slots the shard owns.
 	NoSlot = 1 << 16
 
 	summaryFormat = 1
@@ -56,7 +56,8 @@ const (
 
 var errBadSummary = errors.New("malformed table summary")
 
-// ParseSummary decodes the property of a table. Later releases may append fields, which it ignores.
+// ParseSummary decodes the summary property of a table. It ignores trailing fields, which later releases may
+// add.
 func ParseSummary(b []byte) (*Summary, error) {
 	d := cursor.New(b, errBadSummary)
 	if d.Uint() != summaryFormat {
@@ -73,7 +74,7 @@ func ParseSummary(b []byte) (*Summary, error) {
 	return s, nil
 }
 
-// sampledBelow returns the hash below which every entry is a sample.
+// sampledBelow returns the hash value below which every entry of the table is in Samples.
 func (s *Summary) sampledBelow() uint64 {
 	if len(s.Samples) < MaxSamples {
 		return math.MaxUint32 + 1
@@ -81,7 +82,7 @@ func (s *Summary) sampledBelow() uint64 {
 	return uint64(s.Samples[len(s.Samples)-1].Hash) + 1
 }
 
-// expiredShare returns the part of the table's bytes that has expired by clock.
+// expiredShare returns the fraction of the table's bytes that has expired by clock.
 func (s *Summary) expiredShare(clock uint32) float64 {
 	var bytes uint64
 	for _, e := range s.Expiries {

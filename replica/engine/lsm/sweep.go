@@ -6,9 +6,10 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// nextLower returns the next step of the present sweep, or the first of a new one.
+// nextLower returns the next job of the current sweep, or the first job of a new sweep. It returns nil if
+// there is nothing to start.
 func (p *Planner) nextLower(v *View) *Job {
-	top := 1 // the first level that the job of level 0 leaves alone
+	top := 1 // the first level that the running level 0 job does not use
 	if p.upper != nil {
 		top = p.upper.Level + 1
 	}
@@ -25,8 +26,9 @@ func (p *Planner) nextLower(v *View) *Job {
 	return p.step(v, p.sweep)
 }
 
-// endSweep forgets the sweep if nothing is left of it, or if the scenario forbids it. A sweep for reads may take
-// minutes, in which no room is made and no newer garbage goes. So it gives way once writers are slowed.
+// endSweep discards the current sweep if it is finished or the scenario forbids it. A sweep that optimises
+// reads is also abandoned once writers are being slowed, because it can take minutes, during which no levels
+// are freed and no newer garbage is collected.
 func (p *Planner) endSweep(v *View) {
 	s := p.sweep
 	switch {
@@ -40,12 +42,12 @@ func (p *Planner) endSweep(v *View) {
 	}
 }
 
-// nextSweep returns the most urgent sweep among the levels from top on, or nil.
+// nextSweep returns the most urgent sweep of the levels from top downwards, or nil if none is needed.
 func (p *Planner) nextSweep(v *View, top int) *sweep {
 	all := tables(v.Tables)
 	switch {
 	case p.order != nil && top > 1:
-		return nil // level 0 goes first
+		return nil // wait for the level 0 job to finish
 	case p.order != nil:
 		return p.order
 	case v.Scenario == setting.ScenarioBulkLoad:
@@ -71,7 +73,7 @@ func (p *Planner) nextSweep(v *View, top int) *sweep {
 	return nil
 }
 
-// sweepOf merges some runs of one piece.
+// sweepOf returns a sweep that merges the given runs of one piece.
 func sweepOf(reason Reason, runs []run) *sweep {
 	s := &sweep{reason: reason, from: runs[0].level, to: runs[len(runs)-1].level, cursor: runs[0].tables[0].Smallest}
 	for _, r := range runs {
@@ -82,9 +84,10 @@ func sweepOf(reason Reason, runs []run) *sweep {
 	return s
 }
 
-// sweepForRoom frees levels once the runs have reached crowdedLevel. It merges as many runs from the top as
-// frees the most levels for each byte. So runs of like size are merged, and large ones seldom. Level 1 is
-// left to the next merge of level 0, unless that job would be long.
+// sweepForRoom returns a sweep that frees levels, once the stack of runs has grown up to crowdedLevel. It
+// chooses the number of top runs that frees the most levels per byte merged, so runs of similar size are
+// merged together and large runs are rarely rewritten. Level 1 is left for the next level 0 merge, unless
+// that would make the job too long.
 func (p *Planner) sweepForRoom(all tables, top int) *sweep {
 	crowded := all.in(max(top, crowdedLevel), crowdedLevel)
 	if level1 := all.in(top, 1); len(crowded) == 0 && level1.bytes() > fullLevel0*p.TableBytes {
@@ -104,7 +107,8 @@ func (p *Planner) sweepForRoom(all tables, top int) *sweep {
 	return s
 }
 
-// sweepForDeletes takes dense deletes down to the oldest run of their piece, where they end.
+// sweepForDeletes returns a sweep that merges dense tombstones into the oldest run of their piece, where they
+// are dropped.
 func (p *Planner) sweepForDeletes(v *View, top int) *sweep {
 	if v.Now.Before(p.deletesAfter) {
 		return nil
@@ -120,8 +124,9 @@ func (p *Planner) sweepForDeletes(v *View, top int) *sweep {
 	return nil
 }
 
-// sweepForReads merges as many runs from the top as the reads since their making have paid for. When
-// writing has stopped, it does not wait for reads, which would then share the processors with the merge.
+// sweepForReads returns a sweep that merges as many top runs as is justified by the reads that have probed
+// them since they were created. If writes have stopped, it merges without waiting for reads, so that later
+// reads do not compete with the merge for CPU.
 func sweepForReads(v *View, top int) (s *sweep) {
 	if v.Scenario != setting.ScenarioNormal {
 		return nil
@@ -136,28 +141,28 @@ func sweepForReads(v *View, top int) (s *sweep) {
 			s = &sweep{reason: ForReads, from: levels[0], to: level}
 		}
 		above += bytes
-		for _, t := range own { // each takes its part of the reads
+		for _, t := range own { // attribute reads to each table in proportion to its size
 			probes += uint64(float64(v.Reads-t.ReadsBefore) * share(t.Bytes, bytes))
 		}
 	}
 	return s
 }
 
-// left returns the tables that the sweep has yet to look at.
+// left returns the tables that the sweep has not processed yet.
 func (s *sweep) left(all tables) tables { return all.in(s.from, s.to).where(s.reaches) }
 
 func (s *sweep) reaches(t *Table) bool {
 	return t.Largest >= s.cursor && (s.end == "" || t.Smallest < s.end)
 }
 
-// wants reports whether there is a table that the sweep is to merge or rewrite.
+// wants reports whether piece contains a table that the sweep still has to merge or rewrite.
 func (s *sweep) wants(piece tables) bool {
 	return slices.ContainsFunc(piece, func(t *Table) bool {
 		return s.reaches(t) && (t.Level < s.to || t.Number <= s.rewriteUpTo)
 	})
 }
 
-// step returns the next job of a sweep that has not ended.
+// step returns the next job of an unfinished sweep.
 func (p *Planner) step(v *View, s *sweep) *Job {
 	all := tables(v.Tables)
 	pieces := all.in(s.from, s.to).pieces()
@@ -177,12 +182,13 @@ func (p *Planner) step(v *View, s *sweep) *Job {
 	return &Job{Inputs: inputs, Level: s.to, Reason: s.reason, sweep: s, resume: inputs.largest() + "\x00"}
 }
 
-// divide returns a job that helps to part the first bytes of a piece from the rest, or nil if nothing
-// does. It rewrites one table that lies across a boundary of the largest run. That is needed for tables
-// of earlier releases and of bulk loads, and for small runs. A range deletion cannot be parted, so each
-// cut is tried once.
+// divide returns a job that helps split roughly the first bytes bytes off an oversized piece, or nil if no
+// such job exists. The job rewrites one table that straddles a table boundary of the largest run. This is
+// needed for tables from earlier releases and bulk loads, and for small runs. A range deletion cannot be
+// split, so each cut is attempted only once.
 func (s *sweep) divide(piece tables, bytes uint64) *Job {
-	// Only the largest run decides, so the cut stays where it is while the others are divided.
+	// Choose the cut from the largest run only, so that it stays at the same key while the other runs are
+	// split.
 	own := piece.largestRun()
 	aim, before := share(bytes, piece.bytes())*float64(own.bytes()), 0.0
 	at := slices.IndexFunc(own, func(t *Table) bool {

@@ -9,35 +9,36 @@ import (
 // LastLevel is the deepest level. RocksDB's default of seven levels is part of the format.
 const LastLevel = 6
 
-// Table is one file of a database.
+// A Table describes one SST file of a database.
 type Table struct {
-	Number uint64 // newer files have greater ones
+	Number uint64 // newer files have higher numbers
 	Level  int
 	Bytes  uint64
-	// Smallest and Largest bound its keys, both inclusive.
+	// Smallest and Largest are the inclusive bounds of the table's keys.
 	Smallest, Largest string
-	// Summary is nil if the table has none, or if it is not known.
+	// Summary is nil if the table has no summary or it could not be read.
 	Summary *Summary
-	// Puts is RocksDB's count, which stands in for the summary's.
+	// Puts is RocksDB's count of puts, which is used if there is no summary.
 	Puts uint64
-	// RewriteAt is when a table of an earlier release is rewritten to get a summary, or zero.
+	// RewriteAt is the time at which a table from an earlier release should be rewritten to give it a summary.
+	// It is zero for other tables.
 	RewriteAt time.Time
-	// ReadsBefore is View.Reads as of when the table appeared.
+	// ReadsBefore is the value of View.Reads when the table first appeared.
 	ReadsBefore uint64
 }
 
 func (t *Table) overlaps(u *Table) bool { return t.Smallest <= u.Largest && u.Smallest <= t.Largest }
 
-// straddles reports whether the table has keys on both sides of a cut in front of key.
+// straddles reports whether the table has keys both below key and at or above it.
 func (t *Table) straddles(key string) bool { return t.Smallest < key && key <= t.Largest }
 
-// mayCompress is false if the table is no smaller than its entries. Each flush tries to compress its table.
+// mayCompress reports whether the table appears to be compressible. Flushes always attempt compression, so a
+// table that is no smaller than its raw entries is assumed to be incompressible.
 func (t *Table) mayCompress() bool {
-	const sequenceBytes = 8 // which RocksDB adds to each key
+	const sequenceBytes = 8 // the sequence number that RocksDB appends to each key
 	return t.Summary == nil || t.Bytes < t.Summary.Bytes+sequenceBytes*t.Summary.Records
 }
 
-// tables is a list of them.
 type tables []*Table
 
 func (ts tables) bytes() (n uint64) {
@@ -56,7 +57,7 @@ func (ts tables) where(keep func(*Table) bool) (kept tables) {
 	return kept
 }
 
-// in returns the tables of the levels from one to another, both inclusive.
+// in returns the tables in the levels from through to, inclusive.
 func (ts tables) in(from, to int) tables {
 	return ts.where(func(t *Table) bool { return from <= t.Level && t.Level <= to })
 }
@@ -68,7 +69,7 @@ func (ts tables) levelBytes() (bytes [LastLevel + 1]uint64) {
 	return bytes
 }
 
-// levels returns those that have tables, from the top.
+// levels returns the levels that contain tables, from the top down.
 func (ts tables) levels() (used []int) {
 	for level, bytes := range ts.levelBytes() {
 		if bytes > 0 {
@@ -86,8 +87,8 @@ func (ts tables) largest() (key string) {
 	return key
 }
 
-// pieces divides the tables into the smallest groups that do not overlap each other. Groups, and the
-// tables of each, are in order of their smallest keys.
+// pieces partitions the tables into the smallest groups whose key ranges do not overlap. The groups, and the
+// tables within each group, are sorted by smallest key.
 func (ts tables) pieces() (all []tables) {
 	sorted := slices.SortedStableFunc(slices.Values(ts), func(a, b *Table) int { return cmp.Compare(a.Smallest, b.Smallest) })
 	first, end := 0, ""
@@ -103,9 +104,9 @@ func (ts tables) pieces() (all []tables) {
 	return all
 }
 
-// seams returns keys at which all runs begin a new table, at least so many bytes apart. Runs smaller
-// than that are not considered, since they are cheap to cut when it is needed. A piece that has grown too large
-// gets new seams, and falls apart there once its runs have been rewritten.
+// seams returns the keys at which every run should start a new table, spaced at least apart bytes from each
+// other. Runs smaller than apart are ignored, because they are cheap to split when necessary. A piece that
+// has grown too large gets additional seams, and splits at them once its runs have been rewritten.
 func (ts tables) seams(apart uint64) (keys []string) {
 	sizes := ts.levelBytes()
 	var bytes uint64
@@ -120,7 +121,7 @@ func (ts tables) seams(apart uint64) (keys []string) {
 	return keys
 }
 
-// overgrown is how many times the least distance of seams a piece may have.
+// overgrown is the maximum size of a piece, as a multiple of the minimum distance between seams.
 const overgrown = 3
 
 // largestRun returns the tables of the level with the most bytes.
@@ -130,8 +131,8 @@ func (ts tables) largestRun() tables {
 	return ts.in(level, level)
 }
 
-// halvings returns the boundaries between the sorted tables of a run that halve it, again and again, until no part
-// has more than most bytes. A lower limit only adds keys, so successive jobs agree on them.
+// halvings returns the table boundaries that result from repeatedly halving a sorted run until no part is
+// larger than most bytes. Lowering the limit only adds keys, so successive jobs choose the same boundaries.
 func (ts tables) halvings(most uint64) []string {
 	all := ts.bytes()
 	if len(ts) < 2 || all <= most {
