@@ -23,7 +23,7 @@ func (*Engine) NewTable(path string) (engine.TableWriter, error) {
 func (w *tableWriter) Append(b *engine.Batch) (err error) {
 	b.Each(func(kind engine.Kind, key, value []byte) {
 		if kind != engine.KindPut || w.all.Len() > 0 && bytes.Compare(w.last, key) >= 0 {
-			err = fmt.Errorf("key %x behind %x: a table takes only puts, in order", key, w.last)
+			err = fmt.Errorf("key %x follows %x: a table file accepts only puts, in ascending key order", key, w.last)
 		}
 		w.all.Put(key, value)
 		w.last = append(w.last[:0], key...)
