@@ -2,7 +2,7 @@ package mem
 
 import "github.com/arionkv/arion/replica/engine"
 
-// snapshot reads a copy of an engine that nobody writes to.
+// A snapshot reads from a frozen copy of the engine.
 type snapshot struct {
 	engine.Reader
 	close func()
