@@ -33,7 +33,8 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	}
 	// A write in between is in a memtable or has begun an epoch, and a bulk load has closed the view.
 	if _, unchanged := d.probe(v, k); unchanged && d.view.Load() == v {
-		d.distrust(fmt.Errorf("%s: for the stored key %x a direct get gave %s, and RocksDB %s", d.s.dir, k, describeAnswer(value, found), describeAnswer(want, exists)))
+		d.distrust(fmt.Errorf("%s: a direct get of stored key %x returned %s, but RocksDB returned %s", d.s.dir, k,
+			describeAnswer(value, found), describeAnswer(want, exists)))
 	}
 	return false
 }
@@ -62,7 +63,7 @@ func (w *walk) confirmed(p *engine.Page) bool {
 		}
 	}
 	if d.view.Load() == w.sn.view { // otherwise the clock may have been set back
-		d.distrust(fmt.Errorf("%s: at the stored key %x a direct walk differs from RocksDB's iterator", d.s.dir, k))
+		d.distrust(fmt.Errorf("%s: a direct scan differs from RocksDB's iterator at stored key %x", d.s.dir, k))
 	}
 	return false
 }

@@ -59,8 +59,8 @@ func explain(text string) string {
 	if !strings.Contains(text, "new-file4 entry") {
 		return text
 	}
-	return text + " (the files may be intact, but written by a newer RocksDB than this program's; " +
-		"open them with the packaged program, or with a build that has the newer RocksDB)"
+	return text + " (the files may be intact but written by a newer RocksDB than this program uses; open them with " +
+		"the packaged program, or with a build linked against the newer RocksDB)"
 }
 
 func (s *store) take(op string, r C.arion_result) error { return s.classify(take(op, s.dir, r)) }

@@ -35,7 +35,7 @@ func checkCurrentManifest(dir string) error {
 	if err == nil {
 		name := strings.TrimSuffix(string(current), "\n")
 		if number, ok := strings.CutPrefix(name, manifestPrefix); !ok || strings.Trim(number, "0123456789") != "" {
-			return fmt.Errorf("%w: CURRENT in %s names no manifest", engine.ErrCorruption, dir)
+			return fmt.Errorf("%w: the CURRENT file in %s does not name a manifest", engine.ErrCorruption, dir)
 		}
 		err = checkManifest(filepath.Join(dir, name))
 	}

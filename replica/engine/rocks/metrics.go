@@ -16,24 +16,29 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	infoDesc      = desc("info", "Always 1; the label has the version of RocksDB.", "rocksdb")
-	hitsDesc      = desc("block_cache_hits_total", "Blocks of data, indexes and filters that reads found in the block cache.")
-	missesDesc    = desc("block_cache_misses_total", "Blocks that reads took from the page cache or the disk.")
-	cacheDesc     = desc("block_cache_bytes", "Memory of the block cache in use, including memtables.")
-	memtablesDesc = desc("memtable_bytes", "Memory of writes that are not flushed yet.")
-	appliedDesc   = desc("applied_bytes_total", "Bytes of the writes given to the storage engine.")
+	infoDesc   = desc("info", "Always 1; the label contains the RocksDB version.", "rocksdb")
+	hitsDesc   = desc("block_cache_hits_total", "Data, index and filter blocks that reads found in the block cache.")
+	missesDesc = desc("block_cache_misses_total",
+		"Blocks that missed the block cache and were read from the page cache or disk.")
+	cacheDesc     = desc("block_cache_bytes", "Memory used by the block cache, including memtables.")
+	memtablesDesc = desc("memtable_bytes", "Memory used by writes that have not been flushed yet.")
+	appliedDesc   = desc("applied_bytes_total", "Bytes of write batches applied to the storage engine.")
 	flushedDesc   = desc("flushed_bytes_total", "Bytes written to level 0 by flushes.")
-	compactedDesc = desc("compacted_bytes_total", "Bytes written by compactions, by their reason.", "reason")
-	failedDesc    = desc("compactions_failed_total", "Compactions that ended with an error, such as a full disk.")
-	limitDesc     = desc("compaction_limit_bytes_per_second", "Present limit on the writes of all compactions; 0 is none.")
-	stalledDesc   = desc("write_stall_seconds_total", "Time that committed writes waited for flushes or compactions.")
+	compactedDesc = desc("compacted_bytes_total", "Bytes written by compactions, by reason.", "reason")
+	failedDesc    = desc("compactions_failed_total", "Compactions that failed, for example because the disk was full.")
+	limitDesc     = desc("compaction_limit_bytes_per_second",
+		"Current limit on the combined write rate of all compactions; 0 means unlimited.")
+	stalledDesc = desc("write_stall_seconds_total", "Time that committed writes waited for flushes or compactions.")
 
-	directDesc     = desc("direct_gets_total", "Keys that were looked up in the table files without RocksDB.")
-	checksDesc     = desc("direct_get_checks_total", "Direct gets and pages of direct walks that were compared with RocksDB's answer.")
-	mismatchesDesc = desc("direct_get_mismatches_total", "Comparisons that found a wrong answer. Each ends the direct reads of its replica.")
+	directDesc = desc("direct_gets_total", "Keys looked up directly in the table files, bypassing RocksDB.")
+	checksDesc = desc("direct_get_checks_total",
+		"Direct gets and pages of direct scans that were verified against RocksDB.")
+	mismatchesDesc = desc("direct_get_mismatches_total",
+		"Direct reads whose result differed from RocksDB's. A mismatch disables direct reads on its replica.")
 
-	walksDesc     = desc("direct_walks_total", "Walks over ranges that were to read the table files without RocksDB.")
-	fallbacksDesc = desc("direct_walk_fallbacks_total", "Direct walks that RocksDB took over, by the reason.", "reason")
+	walksDesc = desc("direct_walks_total",
+		"Range scans that attempted to read the table files directly, bypassing RocksDB.")
+	fallbacksDesc = desc("direct_walk_fallbacks_total", "Direct scans that fell back to RocksDB, by reason.", "reason")
 )
 
 // fallbackReasons name the errors with which direct walks end. The first match counts, and the last takes the rest.

@@ -44,7 +44,7 @@ func checkFiles(names ...string) error {
 		case err != nil:
 			return err
 		case hashed:
-			return fmt.Errorf("%w: block of properties of %s", engine.ErrCorruption, name)
+			return fmt.Errorf("%w: properties block of %s", engine.ErrCorruption, name)
 		}
 	}
 	return nil
