@@ -16,50 +16,52 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// compactor is the part of a store that merges its tables. RocksDB starts no compaction by itself: an
-// lsm.Planner chooses the jobs, and the workers of the Opener run them.
+// A compactor merges the table files of one store. RocksDB's automatic compactions are disabled: an
+// lsm.Planner chooses the jobs, and the Opener's workers run them.
 type compactor struct {
 	s      *store
-	device uint64 // of its directory, or 0 if that is not known
-	// queued: the store waits for a worker. The mutex of workers guards it.
+	device uint64 // device ID of the store's directory, or 0 if unknown
+	// queued is set while the store is waiting for a worker. It is guarded by the workers' mutex.
 	queued bool
 
-	// For Apply and Stats, which must not wait for the planner.
-	level0    atomic.Int64 // tables in level 0, or 0 if they may pile up
+	// These fields are atomic because Apply and Stats must not wait for the planner.
+	level0    atomic.Int64 // number of level 0 tables, or 0 if they are allowed to accumulate
 	scenario  atomic.Int32
 	running   atomic.Int64
 	figures   atomic.Pointer[lsm.Figures]
 	allotted  atomic.Pointer[allotment]
-	written   atomic.Uint64 // bytes since the last tick
+	written   atomic.Uint64 // bytes written since the last tick
 	quiet     atomic.Bool   // lsm.View.Quiet
-	writtenAt time.Time     // of the maintainer alone
-	// look says when to plan again although no table has changed.
+	writtenAt time.Time     // accessed only by the maintainer
+	// look determines when to replan even though no table has changed.
 	look atomic.Pointer[nextLook]
 
 	mu      sync.Mutex
-	ended   *sync.Cond // a job has
+	ended   *sync.Cond // signalled when a job ends
 	planner lsm.Planner
 	tables  []*lsm.Table
 	jobs    map[*lsm.Job]context.CancelFunc
-	begun   uint64 // jobs so far
+	begun   uint64 // number of jobs started
 	paused  int
-	outcome chan<- error // of the order under way, if any
-	retryAt time.Time    // no job starts before, since the last has failed
+	outcome chan<- error // receives the result of the manual compaction in progress, if any
+	retryAt time.Time    // after a failure, no job starts before this time
 	backoff time.Duration
 }
 
-// nextLook is due as soon as one of its fields is reached.
+// nextLook holds the conditions for replanning: a time, a clock value and a read count. Reaching any of them
+// triggers a new plan.
 type nextLook struct {
 	at    time.Time
-	clock uint32 // 0: never
+	clock uint32 // 0 means never
 	reads uint64
 }
 
 const (
-	// lookInterval is the longest time between two plans, and readsPerLook the most reads.
+	// lookInterval is the maximum time between two plans, and readsPerLook is the maximum number of reads
+	// between them.
 	lookInterval = 10 * time.Minute
 	readsPerLook = 16 << 10
-	// The pause after a failed job doubles from the first to the last.
+	// The delay after a failed job starts at firstBackoff and doubles up to lastBackoff.
 	firstBackoff, lastBackoff = time.Second, time.Minute
 )
 
@@ -74,10 +76,10 @@ func (c *compactor) init(s *store) {
 	}
 }
 
-// wake has a worker plan soon. It does not block.
+// wake schedules the planner to run on a worker. It does not block.
 func (c *compactor) wake() { c.s.opener.workers.add(c) }
 
-// flushed is called by a thread of RocksDB for each new table of level 0.
+// flushed is called on a RocksDB thread whenever a flush creates a level 0 table.
 func (c *compactor) flushed() {
 	if setting.Scenario(c.scenario.Load()) != setting.ScenarioBulkLoad {
 		c.level0.Add(1)
@@ -92,7 +94,8 @@ func (c *compactor) setScenario(s setting.Scenario) {
 	}
 }
 
-// tick wakes the compactor if that is due, and returns its demand. The store must be entered.
+// tick wakes the compactor if it needs to replan, and returns the database's current demand. The caller must
+// have called store.enter.
 func (c *compactor) tick(now time.Time) demand {
 	d := demand{c.device, c.figures.Load().Pressure, c.level0.Load(), c.written.Swap(0)}
 	if c.noteQuiet(now, d.written > 0) || c.due(now) {
@@ -101,7 +104,8 @@ func (c *compactor) tick(now time.Time) demand {
 	return d
 }
 
-// noteQuiet is called every tick, and reports whether writing has just been found to have stopped.
+// noteQuiet is called on every tick, and reports whether the database has just become idle, with no writes
+// for Config.QuietAfter.
 func (c *compactor) noteQuiet(now time.Time, written bool) bool {
 	if written || c.writtenAt.IsZero() {
 		c.writtenAt = now
@@ -111,10 +115,10 @@ func (c *compactor) noteQuiet(now time.Time, written bool) bool {
 	return !c.quiet.Swap(quiet) && quiet
 }
 
-// due reports whether to plan again although no table has changed.
+// due reports whether it is time to replan even though no table has changed.
 func (c *compactor) due(now time.Time) bool {
 	look, state := c.look.Load(), C.arion_get_state(c.s.c)
-	slowed := c.s.writeRate() > 0 // perhaps by pinned tables, whose release nothing announces
+	slowed := c.s.writeRate() > 0 // possibly because of pinned tables, whose release triggers no event
 	return !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads || slowed
 }
 
@@ -127,13 +131,13 @@ func (c *compactor) work() {
 	ctx, cancel := context.WithCancel(c.s.life)
 	defer cancel()
 	j, flush := c.begin(cancel)
-	if flush && c.s.take("flush", C.arion_flush(c.s.c, 1)) == nil { // a failure is the database's background error
+	if flush && c.s.take("flush", C.arion_flush(c.s.c, 1)) == nil { // RocksDB records a failure as its background error
 		c.wake()
 	}
 	if j == nil {
 		return
 	}
-	c.wake() // another one may run beside it
+	c.wake() // another job may be able to run concurrently
 	written, err := c.s.merge(ctx, j)
 	c.s.opener.compacted[j.Reason].Add(written)
 	c.s.direct.merged()
@@ -141,7 +145,7 @@ func (c *compactor) work() {
 	c.wake()
 }
 
-// viewLocked reads the present state of the database.
+// viewLocked returns the current state of the database for the planner.
 func (c *compactor) viewLocked() lsm.View {
 	state := C.arion_get_state(c.s.c)
 	c.tables = c.s.listTables(c.tables, uint64(state.reads))
@@ -152,8 +156,8 @@ func (c *compactor) viewLocked() lsm.View {
 	}
 }
 
-// begin returns the job that is due, or nil, and renews the figures. flush says that records have expired
-// which no job may drop before the next flush; see clock.h.
+// begin returns the next job that is due, or nil, and updates the published estimates. flush is set if
+// records have expired that no job may drop until after the next flush; see clock.h.
 func (c *compactor) begin(cancel context.CancelFunc) (j *lsm.Job, flush bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,7 +166,7 @@ func (c *compactor) begin(cancel context.CancelFunc) (j *lsm.Job, flush bool) {
 	if c.paused > 0 || v.Now.Before(c.retryAt) {
 		return nil, false
 	}
-	// RocksDB would run a job after an error that has stopped its own.
+	// After a background error RocksDB stops its own jobs, but it would still run ours.
 	if err := c.s.take("background", C.arion_background_error(c.s.c)); err != nil {
 		c.failLocked(err, v.Now)
 		return nil, false
@@ -223,7 +227,7 @@ func (c *compactor) failLocked(err error, now time.Time) {
 	c.answerLocked(err)
 }
 
-// answerLocked ends the order, if there is one.
+// answerLocked ends the manual compaction in progress, if any, with the result err.
 func (c *compactor) answerLocked(err error) {
 	if c.outcome != nil {
 		c.planner.Withdraw()
@@ -232,7 +236,7 @@ func (c *compactor) answerLocked(err error) {
 	}
 }
 
-// pause cancels the running jobs, waits for their end, and starts none until resume is called.
+// pause cancels the running jobs and waits for them to finish. No new job starts until resume is called.
 func (c *compactor) pause() (resume func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -251,11 +255,11 @@ func (c *compactor) pause() (resume func()) {
 	}
 }
 
-// order has a range of keys merged into the last level, and waits for that. Level 0 is merged as usual
-// meanwhile. The store must be entered, and orders must come one at a time.
+// order merges a key range into the last level, and waits until that is done. Level 0 continues to be merged
+// as usual. The caller must have called store.enter, and calls must not overlap.
 func (c *compactor) order(ctx context.Context, from, to []byte, rewrite bool) error {
 	outcome := make(chan error, 1)
-	resume := c.pause() // a running job goes by an older clock
+	resume := c.pause() // a running job would use an older clock
 	c.mu.Lock()
 	c.planner.Order(c.viewLocked(), string(from), string(to), rewrite)
 	c.outcome, c.retryAt = outcome, time.Time{}

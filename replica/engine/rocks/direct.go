@@ -17,23 +17,23 @@ import (
 	"github.com/arionkv/arion/replica/engine/sst"
 )
 
-// direct is the part of a store that answers gets from the table files, through package sst. It does so for keys
-// that no memtable has, while its list of tables is of the present epoch (unflushed.h). A merge leaves an older
-// list true, since open files stay readable. Walks use the same list (walk.go).
-// See docs/design/0050-direct-gets.md.
+// direct is the part of a store that serves gets straight from the table files, using package sst instead of
+// RocksDB. It can serve a key if no memtable contains the key and its list of tables (the view) belongs to
+// the current epoch; see unflushed.h. A view remains correct after a merge, because open files stay readable.
+// Direct iterators use the same view (walk.go). See docs/design/0050-direct-gets.md.
 //
-// The store must be entered for all methods, or be closing.
+// All methods require that the caller has called store.enter, or that the store is closing.
 type direct struct {
 	s       *store
 	misread func(error)                // see engine.Options
-	view    atomic.Pointer[directView] // nil while there are few gets
-	// unserved counts the gets that have found no view, since the last look for idleness.
+	view    atomic.Pointer[directView] // nil while there are too few gets to justify a view
+	// unserved counts the gets that found no view since the last idle check.
 	unserved atomic.Int64
-	renewing atomic.Bool // in the background
-	used     atomic.Bool // since that look
+	renewing atomic.Bool // background work on the view is running
+	used     atomic.Bool // the view was requested since the last idle check
 
 	mu        sync.Mutex
-	tables    map[uint64]*sst.Table // of the view, by number; nil for one of another format
+	tables    map[uint64]*sst.Table // the view's tables by file number; nil for a table in an unsupported format
 	suspended int
 }
 
@@ -42,10 +42,11 @@ type directView struct {
 	epoch C.uint64_t
 }
 
-// directIdle is the time without a get after which a store closes its view.
+// directIdle is how long a store keeps its view open without any gets.
 const directIdle = time.Minute
 
-// current returns the view, or nil. In that case it counts some gets towards opening one.
+// current returns the view. If there is none, it returns nil and adds gets to the count that triggers opening
+// one.
 func (d *direct) current(gets int) *directView {
 	if !d.used.Load() {
 		d.used.Store(true)
@@ -58,7 +59,8 @@ func (d *direct) current(gets int) *directView {
 	return v
 }
 
-// probe returns the hash of a key, and whether v decides the key at this moment.
+// probe returns the hash of key, and reports whether v currently has the latest state of the key, so that no
+// memtable needs to be checked.
 func (d *direct) probe(v *directView, key []byte) (hash uint64, decides bool) {
 	p := C.arion_probe_key(d.s.c, ptr(key), C.size_t(len(key)))
 	if p.epoch > v.epoch {
@@ -67,7 +69,7 @@ func (d *direct) probe(v *directView, key []byte) (hash uint64, decides bool) {
 	return uint64(p.hash), p.epoch == v.epoch
 }
 
-// get is GetFromMemory, but may fail with sst.ErrUndecided. v may be nil.
+// get is like GetFromMemory, but returns sst.ErrUndecided if RocksDB must be asked instead. v may be nil.
 func (d *direct) get(v *directView, key, dst []byte) ([]byte, bool, error) {
 	if v == nil {
 		return dst, false, sst.ErrUndecided
@@ -77,7 +79,7 @@ func (d *direct) get(v *directView, key, dst []byte) ([]byte, bool, error) {
 	return d.getWith(v, &lookup, key, dst)
 }
 
-// getWith is get as a part of a lookup in v.
+// getWith is like get, but uses an existing lookup in v.
 func (d *direct) getWith(v *directView, lookup *sst.Lookup, key, dst []byte) ([]byte, bool, error) {
 	if hash, decides := d.probe(v, key); decides {
 		value, found, err := lookup.Get(key, hash, dst)
@@ -88,7 +90,8 @@ func (d *direct) getWith(v *directView, lookup *sst.Lookup, key, dst []byte) ([]
 	return dst, false, sst.ErrUndecided
 }
 
-// inBackground runs work that may wait for the disk, unless other such work is under way.
+// inBackground runs work, which may block on the disk, in a new goroutine. It does nothing if other
+// background work is already running.
 func (d *direct) inBackground(work func()) {
 	if d.renewing.Swap(true) {
 		return
@@ -102,14 +105,14 @@ func (d *direct) inBackground(work func()) {
 	}()
 }
 
-// renew makes a view of the live tables.
+// renew replaces the view with one of the currently live tables.
 func (d *direct) renew() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.renewLocked()
 }
 
-// merged lets go of the tables that a merge has replaced, so that their space comes back.
+// merged closes the tables that a merge has replaced, so that their disk space is freed.
 func (d *direct) merged() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -122,7 +125,7 @@ func (d *direct) renewLocked() {
 	if d.suspended > 0 {
 		return
 	}
-	epoch := C.arion_epoch(d.s.c) // before the list
+	epoch := C.arion_epoch(d.s.c) // must be read before the list of tables
 	tables := map[uint64]*sst.Table{}
 	var members []sst.Member
 	for _, live := range d.s.liveTables() {
@@ -160,7 +163,7 @@ func (d *direct) replaceLocked(v *directView, tables map[uint64]*sst.Table) {
 	d.tables = tables
 }
 
-// suspend closes the view, and leaves all gets to RocksDB until resume is called.
+// suspend closes the view, so that RocksDB serves all gets until resume is called.
 func (d *direct) suspend() (resume func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -173,10 +176,11 @@ func (d *direct) suspend() (resume func()) {
 	}
 }
 
-// drop closes the view. Further gets open another.
+// drop closes the view. Later gets can open a new one.
 func (d *direct) drop() { d.suspend()() }
 
-// dropIfIdle is called every directIdle. The store need not be entered.
+// dropIfIdle closes the view if it has not been used since the previous call. It is called every directIdle,
+// and does not require store.enter.
 func (d *direct) dropIfIdle() {
 	if d.unserved.Store(0); !d.used.Swap(false) && d.view.Load() != nil {
 		d.inBackground(d.drop)

@@ -13,15 +13,15 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// confirmed counts a direct answer, and compares a sample of them with RocksDB's. If it returns false, RocksDB
-// must answer instead.
+// confirmed counts the result of a direct get, and verifies a sample of the results against RocksDB. If it
+// returns false, the caller must use RocksDB instead.
 func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	o := d.s.opener
 	if !o.sampled(&o.directGets) {
 		return true
 	}
 	want, exists, err := d.s.getByRocksDB(nil, k, nil, true)
-	if err != nil { // a comparison is not worth a wait for the disk
+	if err != nil { // skip the check rather than wait for the disk
 		return true
 	}
 	o.directChecks.Add(1)
@@ -31,7 +31,8 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	if found && !exists && d.mayBeDropped(k, value) {
 		return false
 	}
-	// A write in between is in a memtable or has begun an epoch, and a bulk load has closed the view.
+	// Rule out a race: a concurrent write would be in a memtable or would have started a new epoch, and a bulk
+	// load would have closed the view.
 	if _, unchanged := d.probe(v, k); unchanged && d.view.Load() == v {
 		d.distrust(fmt.Errorf("%s: a direct get of stored key %x returned %s, but RocksDB returned %s", d.s.dir, k,
 			describeAnswer(value, found), describeAnswer(want, exists)))
@@ -39,17 +40,18 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	return false
 }
 
-// sampled counts an answer, and reports whether it is one of those that are compared.
+// sampled increments answers, and reports whether this result should be verified against RocksDB.
 func (o *Opener) sampled(answers *atomic.Uint64) bool {
 	n, every := answers.Add(1), o.cfg.DirectCheckEvery
 	return every > 0 && (n-1)%every == 0
 }
 
-// confirmed is direct.confirmed for a page of a walk. Both read one snapshot, so no write explains a difference.
+// confirmed verifies a page of a direct iteration against RocksDB, like direct.confirmed. Both sides read the
+// same snapshot, so a concurrent write cannot explain a difference.
 func (w *walk) confirmed(p *engine.Page) bool {
 	d := &w.sn.s.direct
 	k, surplus, err := w.firstDifference(p)
-	if err != nil { // a comparison is not worth a wait for the disk
+	if err != nil { // skip the check rather than wait for the disk
 		return true
 	}
 	d.s.opener.directChecks.Add(1)
@@ -68,8 +70,8 @@ func (w *walk) confirmed(p *engine.Page) bool {
 	return false
 }
 
-// firstDifference returns the first key at which p is not how RocksDB goes on, or nil. surplus is the key's row if only
-// p has it, and otherwise -1.
+// firstDifference returns the first key at which p differs from the rows that RocksDB returns, or nil if they
+// match. If that key is only in p, surplus is its row index; otherwise surplus is -1.
 func (w *walk) firstDifference(p *engine.Page) (k []byte, surplus int, err error) {
 	o := w.rest
 	o.MemoryOnly = true
@@ -97,14 +99,15 @@ func (w *walk) firstDifference(p *engine.Page) (k []byte, surplus int, err error
 	return nil, -1, nil
 }
 
-// mayBeDropped reports whether a merge may have left out a record that an older view still has.
+// mayBeDropped reports whether a merge could have dropped the record, in which case an older view may
+// legitimately still contain it.
 func (d *direct) mayBeDropped(k, value []byte) bool {
 	state := C.arion_get_state(d.s.c)
 	owned := key.Slots{From: uint32(state.from_slot), To: uint32(state.to_slot)}
 	return engine.FilterDrop(k, value, uint32(max(state.clock, state.durable_clock))) || engine.FilterForeign(k, owned)
 }
 
-// distrust ends direct reads until the database is opened again.
+// distrust disables direct reads until the database is reopened, and reports the difference.
 func (d *direct) distrust(difference error) {
 	d.suspend()
 	d.s.opener.directMismatches.Add(1)
@@ -113,7 +116,7 @@ func (d *direct) distrust(difference error) {
 	}
 }
 
-// describeAnswer keeps values out of the log.
+// describeAnswer describes the result of a get for a log message, without revealing the value.
 func describeAnswer(value []byte, found bool) string {
 	if !found {
 		return "no record"

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// checkpoints remembers the directories of a store's checkpoints until they are removed or renamed.
+// checkpoints tracks the directories of a store's checkpoints until they are removed or renamed.
 type checkpoints struct {
 	mu   sync.Mutex
 	dirs []string
@@ -24,7 +24,7 @@ func (c *checkpoints) add(dir string) {
 	c.dirs = append(c.dirs, dir)
 }
 
-// present returns a new list of those that still exist.
+// present returns a new slice of the checkpoint directories that still exist.
 func (c *checkpoints) present() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,7 +35,8 @@ func (c *checkpoints) present() []string {
 	return slices.Clone(c.dirs)
 }
 
-// heldBytes is lsm.View.HeldBytes. Files come and go meanwhile, so what cannot be read does not count.
+// heldBytes computes lsm.View.HeldBytes, the size of the table files that are not live. Files can be deleted
+// concurrently, so any that cannot be read are ignored.
 func (s *store) heldBytes(live []*lsm.Table) (bytes uint64) {
 	counted := make(map[uint64]bool, len(live))
 	for _, t := range live {

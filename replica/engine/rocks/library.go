@@ -10,15 +10,15 @@ import (
 	"unsafe"
 )
 
-// Version returns that of the RocksDB library in use, such as "7.8.3".
+// Version returns the version of the RocksDB library in use, such as "7.8.3".
 func Version() string {
 	text := C.arion_library_version()
 	defer C.free(unsafe.Pointer(text))
 	return C.GoString(text)
 }
 
-// checkLibrary tells why the RocksDB that the program has found is not safe to use. Whatever reads or
-// writes a file asks it first.
+// checkLibrary returns an error if the RocksDB library that the program has loaded is not safe to use. It
+// must be called before any file is read or written.
 var checkLibrary = sync.OnceValue(func() error {
 	r := C.arion_check_library()
 	if r.err == nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// The manifest lists the tables of a database. It is a log in blocks of 32 KB, whose records never
-// cross a block (db/log_format.h). Numbers are little endian.
+// The manifest lists the tables of a database. It is a log made of 32 KB blocks, and its records never cross
+// a block boundary (db/log_format.h). Numbers are little endian.
 //
 //	┌────────────────────────────────────────┬────────────┬─────────┬─────────┐
 //	│ masked CRC-32C of type and payload u32 │ length u16 │ type u8 │ payload │
@@ -24,12 +24,13 @@ const (
 	logBlockBytes  = 32 << 10
 	logHeaderBytes = 4 + 2 + 1
 	logTypeAt      = logHeaderBytes - 1
-	lastLogType    = 4 // a whole record, and its first, middle and last part
+	lastLogType    = 4 // the types are full record, first fragment, middle fragment and last fragment
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checkCurrentManifest checks the manifest that CURRENT names. RocksDB itself reports one that is missing.
+// checkCurrentManifest validates the manifest that the CURRENT file refers to. It ignores a missing file,
+// which RocksDB reports itself.
 func checkCurrentManifest(dir string) error {
 	current, err := os.ReadFile(filepath.Join(dir, "CURRENT"))
 	if err == nil {
@@ -45,9 +46,9 @@ func checkCurrentManifest(dir string) error {
 	return err
 }
 
-// checkManifest tells damage from the unfinished record that a crash may leave at the end. RocksDB
-// takes a damaged length, or a header of zeros, for that end: it opens an earlier state of the
-// database without a word, and deletes the tables that were written since.
+// checkManifest returns an error if a manifest is corrupt, but accepts the incomplete final record that a
+// crash can leave. RocksDB mistakes a corrupt length or an all-zero header for such a record: it silently
+// opens an earlier state of the database, and deletes the tables written since.
 func checkManifest(path string) error {
 	log, err := os.ReadFile(path)
 	if err != nil {
@@ -59,7 +60,7 @@ func checkManifest(path string) error {
 	return nil
 }
 
-// firstBadRecord returns the offset at which the valid records of a log end.
+// firstBadRecord returns the offset just after the last consecutive valid record in log.
 func firstBadRecord(log []byte) (at int) {
 	for at < len(log) {
 		if left := logBlockBytes - at%logBlockBytes; left < logHeaderBytes {
@@ -74,7 +75,7 @@ func firstBadRecord(log []byte) (at int) {
 	return at
 }
 
-// recordBytes is the size of the record at the start of b, by its header.
+// recordBytes returns the size of the record at the start of b, according to its header.
 func recordBytes(b []byte) int { return logHeaderBytes + int(binary.LittleEndian.Uint16(b[4:])) }
 
 func validRecord(b []byte) bool {
@@ -84,15 +85,16 @@ func validRecord(b []byte) bool {
 	return hasChecksum(b, crc32.Checksum(b[logTypeAt:recordBytes(b)], castagnoli))
 }
 
-// hasChecksum compares crc with that in the header of a record, which is rotated and offset (util/crc32c.h).
+// hasChecksum reports whether crc matches the checksum in the record's header, which is stored rotated and
+// offset (util/crc32c.h).
 func hasChecksum(record []byte, crc uint32) bool {
 	const maskDelta = 0xa282ead8
 	return binary.LittleEndian.Uint32(record) == (crc>>15|crc<<17)+maskDelta
 }
 
-// unfinished reports whether tail, which begins with no valid record, can be what is left of an
-// interrupted write. Its record must be cut short or blank, must not be whole under another length,
-// and no record may follow it.
+// unfinished reports whether tail, which does not start with a valid record, could be the result of an
+// interrupted write. That requires that its record is truncated or blank, that the checksum does not match
+// for any other length, and that no valid record follows.
 func unfinished(tail []byte) bool {
 	if len(tail) < logHeaderBytes {
 		return true

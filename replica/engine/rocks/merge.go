@@ -15,11 +15,12 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// upgradeAge is the age at which a table without a summary is rewritten. The releases that wrote such
-// tables rewrote them at that age too, so an upgrade adds no load.
+// upgradeAge is the age at which a table without a summary is rewritten. The releases that wrote such tables
+// also rewrote them at this age, so an upgrade causes no extra load.
 const upgradeAge = 24 * time.Hour
 
-// liveTables returns the tables by level, without summaries: level 0 newest first, and the others in the order of their keys.
+// liveTables returns the live tables without their summaries, ordered by level. Level 0 is ordered newest
+// first, and the other levels by key.
 func (s *store) liveTables() (all []*lsm.Table) {
 	var text *C.char
 	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
@@ -32,8 +33,8 @@ func (s *store) liveTables() (all []*lsm.Table) {
 	return all
 }
 
-// listTables returns the live tables with their summaries. Entries of known are reused, so that
-// an unchanged database gives an equal list. The store must be entered.
+// listTables returns the live tables with their summaries. It reuses the elements of known, so that an
+// unchanged database yields an identical list. The caller must have called store.enter.
 func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
 	byNumber := make(map[uint64]*lsm.Table, len(known))
 	for _, t := range known {
@@ -57,8 +58,9 @@ func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
 	return all
 }
 
-// describe fills in what the properties of the tables tell. If these cannot be read, the tables stay
-// without, and are asked about again. Reads and merges report the cause.
+// describe fills in each table's summary and put count from its properties. If the properties cannot be read,
+// the fields stay empty and the next listTables tries again. The error is ignored, because reads and merges
+// will report it.
 func (s *store) describe(tables map[uint64]*lsm.Table) {
 	least := uint64(math.MaxUint64)
 	for number := range tables {
@@ -84,14 +86,14 @@ func (s *store) describe(tables map[uint64]*lsm.Table) {
 	}
 }
 
-// takeEncoded frees what C has handed over, and returns a decoder of its copy.
+// takeEncoded copies and frees a buffer allocated by C, and returns a decoder for the copy.
 func takeEncoded(text *C.char, r C.arion_result) *cursor.Cursor {
 	defer C.free(unsafe.Pointer(text))
 	return new(cursor.New(C.GoBytes(unsafe.Pointer(text), C.int(r.n)), engine.ErrCorruption))
 }
 
-// merge carries out a job on the calling goroutine, and returns the bytes written. It fails with
-// errCancelled soon after ctx is done. The store must be entered.
+// merge runs a job on the calling goroutine, and returns the number of bytes written. It returns errCancelled
+// soon after ctx is done. The caller must have called store.enter.
 func (s *store) merge(ctx context.Context, j *lsm.Job) (uint64, error) {
 	f := &cancelFlag{c: C.arion_flag_new()}
 	defer f.free()
@@ -105,7 +107,7 @@ func (s *store) merge(ctx context.Context, j *lsm.Job) (uint64, error) {
 	for i, cut := range j.Cuts {
 		cuts, lens[i] = append(cuts, cut...), C.uint32_t(len(cut))
 	}
-	compress := !j.Incompressible || s.zstd.Load() // which also shrinks what LZ4 cannot
+	compress := !j.Incompressible || s.zstd.Load() // zstd can compress data that LZ4 cannot
 	r := C.arion_merge(s.c, unsafe.SliceData(numbers), C.size_t(len(numbers)), C.int(j.Level),
 		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), flag(compress), C.int(s.opener.mergeNiceness()), f.c)
 	return uint64(r.n), s.take("compact", r)

@@ -41,7 +41,8 @@ var (
 	fallbacksDesc = desc("direct_walk_fallbacks_total", "Direct scans that fell back to RocksDB, by reason.", "reason")
 )
 
-// fallbackReasons name the errors with which direct walks end. The first match counts, and the last takes the rest.
+// fallbackReasons maps the errors that make a direct iteration fall back to RocksDB to metric labels. The
+// first match is used, and the last entry is the default.
 var fallbackReasons = [...]struct {
 	label string
 	err   error

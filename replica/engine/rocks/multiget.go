@@ -36,7 +36,8 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	return s.multiGetByRocksDB(nil, keys, p, false)
 }
 
-// multiGetFromMemory tries v first, which may be nil. It must be no newer than at.
+// multiGetFromMemory looks up keys without waiting for the disk, using the direct view v where possible. v
+// may be nil, and must not be newer than the snapshot at.
 func (s *store) multiGetFromMemory(v *directView, at *C.arion_snapshot, keys [][]byte, p *engine.Page) error {
 	if v != nil && !dense(keys) {
 		err := s.multiGetDirectly(v, at, keys, p)
@@ -51,17 +52,18 @@ func (s *store) multiGetFromMemory(v *directView, at *C.arion_snapshot, keys [][
 	return s.multiGetByRocksDB(at, keys, p, true)
 }
 
-// dense reports whether there are many keys that seem to lie together. RocksDB finds those by one walk (multiget.cc).
+// dense reports whether there are many keys and they appear to be adjacent. RocksDB finds such keys with a
+// single iterator (multiget.cc).
 func dense(keys [][]byte) bool {
 	const many = 16
 	return len(keys) >= many && bytes.HasPrefix(keys[len(keys)-1], keys[0][:min(len(keys[0]), key.SlotLen)])
 }
 
-// splitLookup is the memory of multiGetDirectly.
+// splitLookup holds the reusable buffers of multiGetDirectly.
 type splitLookup struct {
-	recent [][]byte    // the keys that memtables may decide
-	page   engine.Page // their values
-	direct []bool      // for each of all keys
+	recent [][]byte    // the keys that may be in a memtable
+	page   engine.Page // the values of the keys in recent
+	direct []bool      // for each requested key, whether it is read directly
 	value  []byte
 }
 
@@ -74,8 +76,9 @@ func (l *splitLookup) release() {
 	}
 }
 
-// multiGetDirectly first asks RocksDB for the keys that memtables may decide. The others must still be unchanged
-// afterwards, so all values are of that moment.
+// multiGetDirectly first asks RocksDB for the keys that may be in a memtable, and then reads the other keys
+// directly from the table files. It verifies that those keys are still unchanged, so all values are from the
+// same point in time.
 func (s *store) multiGetDirectly(v *directView, at *C.arion_snapshot, keys [][]byte, p *engine.Page) error {
 	l := splitLookups.Get().(*splitLookup)
 	defer l.release()
@@ -109,13 +112,13 @@ func (s *store) multiGetDirectly(v *directView, at *C.arion_snapshot, keys [][]b
 			p.Append(nil, l.value)
 		}
 	}
-	if s.direct.view.Load() != v { // an ingest, which no memtable shows, may have come in between
+	if s.direct.view.Load() != v { // a concurrent ingest would not have been visible in any memtable
 		return sst.ErrUndecided
 	}
 	return nil
 }
 
-// valueGuess is the room MultiGet reserves per key before it knows.
+// valueGuess is the buffer space that MultiGet reserves per key before the value sizes are known.
 const valueGuess = 128
 
 func (s *store) multiGetByRocksDB(at *C.arion_snapshot, keys [][]byte, p *engine.Page, memoryOnly bool) error {
@@ -124,7 +127,7 @@ func (s *store) multiGetByRocksDB(at *C.arion_snapshot, keys [][]byte, p *engine
 	}
 	packed, lens := p.UnsafePack(keys)
 	buf, rows := p.UnsafeReserve(valueGuess*len(keys), len(keys))
-	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
+	// If the buffer is too small, C keeps the values in held, so the lookup does not have to be repeated.
 	var held *C.arion_values
 	r := C.arion_multi_get(s.c, at, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
 		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held) //nolint:gocritic // about the code that cgo generates

@@ -6,28 +6,30 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// The engine asks for the rate of lsm.Pressure, and the leader of a shard keeps it by pausing before it
-// proposes. A follower has no say in what it is sent, so from a second mark on Apply itself waits.
+// This file applies backpressure to writes. The engine reports the rate limit computed by lsm.Pressure, and
+// the shard's leader enforces it by pausing before it proposes. A follower cannot control what it is sent, so
+// once an upper threshold is reached, Apply itself also delays writes.
 
-// heldBytesPerSec is the rate of Apply then.
+// heldBytesPerSec is the rate to which Apply is limited while the database is overwhelmed.
 const heldBytesPerSec = 2 << 20
 
-// allotment is what the admission of one database takes from the state of the others.
+// An allotment holds the inputs to one database's write admission that depend on the other databases.
 type allotment struct {
 	pool lsm.Space // see lsm.Pressure.Pool
-	jobs float64   // its share of the workers
+	jobs float64   // the database's share of the merge workers
 }
 
-// demand is the state of a database at a tick.
+// A demand is the merge backlog and write load of a database at one tick.
 type demand struct {
 	device   uint64
 	pressure lsm.Pressure
 	level0   int64
-	written  uint64 // bytes since the last tick
+	written  uint64 // bytes written since the last tick
 }
 
-// allot returns an allotment for each demand, and whether any database is behind. Those that are share the workers
-// equally. One that has written more than the others gets more, so that idle databases do not slow it.
+// allot returns an allotment for each demand, and reports whether any database is behind on merges. Databases
+// that are behind share the workers equally, except that one that has written more than the others gets a
+// larger share, so that idle databases do not slow it down.
 func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
 	pools := map[uint64]lsm.Space{}
 	for _, d := range demands {
@@ -46,10 +48,11 @@ func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
 	return all, behind > 0
 }
 
-// Merges are urgent from urgentFill on, or when a database is written at urgentShare of the rate that it admits.
+// Merges are urgent if the database's Fill exceeds urgentFill, or if it is being written at urgentShare of
+// its admitted rate or more.
 const urgentFill, urgentShare = 0.5, 0.6
 
-// urgent reports whether writers wait for the merges of a database, or soon will.
+// urgent reports whether writers are being delayed by the database's merges, or soon will be.
 func (d demand) urgent(a allotment) bool {
 	d.pressure.Pool = a.pool
 	rate := d.pressure.WriteRate(d.level0, a.jobs)
@@ -62,15 +65,16 @@ func (s *store) pressure() lsm.Pressure {
 	return p
 }
 
-// fill is lsm.Pressure.Fill.
+// fill returns the store's current lsm.Pressure.Fill.
 func (s *store) fill() float64 { return s.pressure().Fill(s.compactor.level0.Load()) }
 
-// writeRate is engine.Stats.WriteBytesPerSec.
+// writeRate returns the value of engine.Stats.WriteBytesPerSec.
 func (s *store) writeRate() uint64 {
 	return s.pressure().WriteRate(s.compactor.level0.Load(), s.compactor.allotted.Load().jobs)
 }
 
-// holdBack delays a write of so many bytes if the database is overwhelmed. The store must be entered.
+// holdBack delays a write of the given size if merges are overwhelmed. The caller must have called
+// store.enter.
 func (s *store) holdBack(bytes int) {
 	if s.fill() < 1 {
 		return
@@ -83,19 +87,21 @@ func (s *store) holdBack(bytes int) {
 	}
 }
 
-// Merges share the disk with the raft log, whose syncs wait behind their writes. So they write no faster
-// than it takes to keep up: a base rate for each worker, and a multiple of what is applied.
+// Merges share the disk with the raft log, and their writes delay its syncs. Merges are therefore limited to
+// the rate they need to keep up: a base rate per worker, plus a multiple of the rate at which writes are
+// applied.
 const (
 	baseBytesPerSec = 32 << 20
 	mergedPerByte   = 6
-	// appliedDecay is what remains of the applied rate after each tick. It rises at once.
+	// appliedDecay is the factor by which the estimated apply rate decays on each tick. Increases take effect
+	// immediately.
 	appliedDecay = 0.9
-	// hurryFill lifts the limit shortly before writers would be slowed.
+	// hurryFill is the Fill above which the merge rate limit is lifted, shortly before writers would be slowed.
 	hurryFill = -0.05
 )
 
-// mergeRate returns the bytes per second for all merges together, or 0 for no limit. Unless one is
-// configured, there is none while nothing is written, or while a database is behind.
+// mergeRate returns the combined rate limit for all merges in bytes per second, or 0 for no limit. Unless a
+// fixed limit is configured, merges are unlimited while there are no writes or while any database is behind.
 func mergeRate(cfg Config, appliedPerSec float64, behind bool) uint64 {
 	switch {
 	case cfg.CompactionBytesPerSec > 0:
@@ -106,12 +112,12 @@ func mergeRate(cfg Config, appliedPerSec float64, behind bool) uint64 {
 	return uint64(cfg.Threads)*baseBytesPerSec + uint64(mergedPerByte*appliedPerSec)
 }
 
-// pacedNiceness leaves a merge a third of the processor time that a thread which serves clients gets,
-// where they compete for it.
+// pacedNiceness is the nice value for merges that are not urgent. When CPU is contended, such a merge gets a
+// third as much CPU time as a thread that serves clients.
 const pacedNiceness = 5
 
-// mergeNiceness returns how much a merge that begins now lowers its priority. It does so unless merges
-// are urgent: a backlog that holds up nobody is no reason to make clients wait for a processor.
+// mergeNiceness returns the nice value for a merge that starts now. Merges run at a lower priority unless
+// they are urgent, because a backlog that delays no writer should not make clients wait for the CPU.
 func (o *Opener) mergeNiceness() int {
 	if o.urgent.Load() {
 		return 0

@@ -13,15 +13,18 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// RocksDB's status has neither the file nor the errno, so both are recognised by its text.
+// RocksDB's status includes neither the file name nor the errno as fields, so both are parsed from its
+// message.
 var (
-	// failedRead matches the failures of tablefile.cc, and those of the copies that RocksDB makes for a checkpoint.
+	// failedRead matches read errors from tablefile.cc, and from the file copies that RocksDB makes for a
+	// checkpoint.
 	failedRead = regexp.MustCompile(`While (?:reading|opening) .*/(\d+\.sst|MANIFEST-\d+|OPTIONS-\d+): `)
-	// shortage matches EMFILE, ENFILE and ENOMEM in the words of glibc and musl. They say nothing about a file.
+	// shortage matches the glibc and musl messages for EMFILE, ENFILE and ENOMEM. These errors do not indicate
+	// a problem with the file.
 	shortage = regexp.MustCompile(`(?i)too many open files|no file descriptors|cannot allocate memory|out of memory`)
 )
 
-// unreadFile returns the name of the file whose read has failed with err, or "".
+// unreadFile returns the name of the file that could not be read, or "" if err is not a read failure.
 func unreadFile(err error) string {
 	if err == nil || shortage.MatchString(err.Error()) {
 		return ""
@@ -35,7 +38,8 @@ func unreadFile(err error) string {
 	return ""
 }
 
-// classify returns err, as an *engine.ReadError if it is a failed read. It tells the engine's owner of damage.
+// classify wraps err in an *engine.ReadError if it is a read failure, and otherwise returns it unchanged. It
+// reports read failures and corruption to the Damaged callback.
 func (s *store) classify(err error) error {
 	if !errors.Is(err, engine.ErrCorruption) {
 		name := unreadFile(err)
@@ -50,8 +54,8 @@ func (s *store) classify(err error) error {
 	return err
 }
 
-// unreadable reads a whole file of the database, and reports whether that fails. Whether the file is still needed
-// is asked afterwards, since a merge may delete it at any time.
+// unreadable reads a whole database file, and reports whether the read fails and the file is still needed.
+// The second check comes after the read, because a merge may delete the file at any time.
 func (s *store) unreadable(name string) bool {
 	path := filepath.Join(s.dir, name)
 	if filepath.Ext(name) != ".sst" {
@@ -62,7 +66,8 @@ func (s *store) unreadable(name string) bool {
 	return (errors.Is(err, engine.ErrCorruption) || unreadFile(err) != "") && s.needsTable(name)
 }
 
-// needsTable reports whether a table is live. In a closed database, all that exist are.
+// needsTable reports whether a table file is live. If the database is closed, every existing file counts as
+// live.
 func (s *store) needsTable(name string) bool {
 	if s.enter() != nil {
 		_, err := os.Stat(filepath.Join(s.dir, name))

@@ -13,19 +13,22 @@ import (
 	"github.com/arionkv/arion/replica/engine/sst"
 )
 
-// snapshot implements engine.Snapshot with a snapshot of RocksDB, so RocksDB can take over any direct read.
+// snapshot implements engine.Snapshot. It always holds a RocksDB snapshot, so any direct read can fall back
+// to RocksDB.
 type snapshot struct {
 	s  *store
 	o  engine.SnapshotOptions
 	id uint64
-	// view and the memtables of moment hold all writes up to the snapshot. It is nil if reads are not direct.
+	// view, together with the memtables in moment, contains all writes up to the snapshot. It is nil if reads
+	// are not direct.
 	view *directView
 
-	mu     sync.RWMutex   // is taken after the store's
-	moment C.arion_moment // its snapshot is nil once closed
+	mu     sync.RWMutex   // acquired after the store's lock
+	moment C.arion_moment // moment.snapshot is nil after Close
 }
 
-// getsPerSnapshot is how much a snapshot or a walk counts towards opening a view.
+// getsPerSnapshot is the number of gets that one snapshot or iterator counts as, when deciding whether to
+// open a direct view.
 const getsPerSnapshot = 32
 
 // NewSnapshot implements engine.Engine.
@@ -41,21 +44,22 @@ func (s *store) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
 	return s.takeSnapshot(v, o, "snapshot"), nil
 }
 
-// takeSnapshot takes a snapshot whose reads use v, unless that is nil or out of date. The store must be entered.
+// takeSnapshot creates a snapshot that reads through v, unless v is nil or out of date. The caller must have
+// called store.enter.
 func (s *store) takeSnapshot(v *directView, o engine.SnapshotOptions, label string) *snapshot {
 	sn := &snapshot{s: s, o: o, moment: C.arion_snapshot_new(s.c)}
 	switch {
 	case v == nil:
 	case v.epoch != sn.moment.epoch:
 		s.direct.inBackground(s.direct.renew)
-	case v == s.direct.view.Load(): // otherwise an ingest may have come in between
+	case v == s.direct.view.Load(): // otherwise an ingest may have happened in between
 		sn.view = v
 	}
 	sn.id = s.iters.Add(engine.IterOptions{Label: label}, sn.free)
 	return sn
 }
 
-// enter admits a read; leave must follow if it returns nil.
+// enter starts a read. If it returns nil, the caller must call leave afterwards.
 func (sn *snapshot) enter() error {
 	if err := sn.s.enter(); err != nil {
 		return err
@@ -73,7 +77,7 @@ func (sn *snapshot) leave() {
 	sn.s.leave()
 }
 
-// awaits reports whether a read that has failed so is to be repeated with the disk.
+// awaits reports whether a read that failed with err should be retried with disk access.
 func (sn *snapshot) awaits(err error) bool {
 	return !sn.o.MemoryOnly && errors.Is(err, engine.ErrNotInMemory)
 }
@@ -107,12 +111,13 @@ func (sn *snapshot) MultiGet(keys [][]byte, p *engine.Page) error {
 	return sn.s.multiGetByRocksDB(sn.moment.snapshot, keys, p, sn.o.MemoryOnly)
 }
 
-// fetch asks the disk for the blocks of all keys at once. RocksDB would wait for one table after the other.
+// fetch starts disk reads for the blocks of all keys at once. RocksDB would read the tables one after
+// another.
 func (sn *snapshot) fetch(keys [][]byte) {
-	const large = 16 << 10 // copying such values twice costs more than it saves
+	const large = 16 << 10 // for larger values, the extra copy costs more than prefetching saves
 	var value []byte
 	for i := 0; i < len(keys) && len(value) < large; i++ {
-		value, _, _ = sn.s.getByRocksDB(sn.moment.snapshot, keys[i], value[:0], true) // the lookup reports errors
+		value, _, _ = sn.s.getByRocksDB(sn.moment.snapshot, keys[i], value[:0], true) // the real lookup reports any error
 	}
 }
 

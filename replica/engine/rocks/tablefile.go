@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/sst"
 )
 
-// tableFile implements sst.File with the reads of tablefile.cc.
+// tableFile implements sst.File using the read functions in tablefile.cc.
 type tableFile struct {
 	mu sync.RWMutex
 	c  *C.arion_file // nil once closed
@@ -25,7 +25,8 @@ func openTableFile(path string) (*tableFile, error) {
 	return &tableFile{c: c}, nil
 }
 
-// Read fails with an engine.Fetch, or else with sst.ErrUndecided: RocksDB will name the cause.
+// Read implements sst.File. It returns an engine.Fetch if it has started an asynchronous disk read. Any other
+// failure returns sst.ErrUndecided, so that the caller retries through RocksDB, which reports the cause.
 func (f *tableFile) Read(b []byte, offset uint64, memoryOnly bool) error {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -40,7 +41,8 @@ func (f *tableFile) Read(b []byte, offset uint64, memoryOnly bool) error {
 	return sst.ErrUndecided
 }
 
-// Close does not hold up readers while the system frees the blocks of a deleted file.
+// Close closes the file outside the lock, so that readers are not blocked while the system frees the blocks
+// of a deleted file.
 func (f *tableFile) Close() {
 	f.mu.Lock()
 	c := f.c
