@@ -56,7 +56,7 @@ func TestRaftPortFollowsTheMode(t *testing.T) {
 	dir := issue(t)
 	root, err := cert.Open(filepath.Join(dir, "root"))
 	require.NoError(t, err)
-	for mode, want := range map[string]string{config.TLSSend: "no hello", config.TLSRequire: "requires TLS"} {
+	for mode, want := range map[string]string{config.TLSSend: "invalid hello", config.TLSRequire: "requires TLS"} {
 		n := start(t, dir, mode)
 		n.Config.Raft.Listen = ports.Address(t)
 		h, err := n.OpenRaft(raft.Options{Dir: t.TempDir(), Address: n.Config.Raft.Listen})
