@@ -66,7 +66,7 @@ func TestOnlyAnUnloadedReplicaIsReplacedOrLosesItsLog(t *testing.T) {
 		h.open()
 		require.False(t, h.HasReplica(1, 1))
 		_, err = h.tryStart(t.Context(), a.spec)
-		require.ErrorContains(t, err, "has forgotten its votes")
+		require.ErrorContains(t, err, "its votes were deleted")
 	})
 }
 
@@ -106,7 +106,7 @@ func TestCloseGivesUpOnAStuckMachine(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		err := h.Close()
-		require.ErrorContains(t, err, "has not finished")
+		require.ErrorContains(t, err, "did not shut down")
 		require.Equal(t, closeWait, time.Since(began))
 		require.ErrorIs(t, h.Close(), err)
 		require.ErrorIs(t, c.answer(write).err, ErrUnknown)

@@ -13,7 +13,8 @@ import (
 func TestStuckLog(t *testing.T) {
 	require.NoError(t, stuckLog(0))
 	require.NoError(t, stuckLog(time.Second), "a new segment on a slow disk")
-	require.EqualError(t, stuckLog(7*time.Second), "the raft log has waited for its disk for 7s: it is full or does not answer")
+	require.EqualError(t, stuckLog(7*time.Second),
+		"the raft log has been waiting for its disk for 7s: the disk is full or not responding")
 }
 
 func TestStuckLogIsReportedOnceAndSoIsItsEnd(t *testing.T) {

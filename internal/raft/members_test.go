@@ -15,7 +15,7 @@ func TestCommittedMembers(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, h.wal.Close()) }()
 	_, err = h.CommittedMembers(7, 1)
-	require.ErrorContains(t, err, "holds nothing of replica 1")
+	require.ErrorContains(t, err, "contains no data for replica 1")
 
 	type targets = map[uint64]Target
 	var want Members

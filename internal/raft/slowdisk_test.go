@@ -23,7 +23,7 @@ func TestDiskIsSlowOnlyIfItIsNeverFast(t *testing.T) {
 	require.NoError(t, saves(3, 2*time.Second), "too few")
 	require.NoError(t, saves(1, time.Millisecond))
 	require.NoError(t, saves(10, 400*time.Millisecond), "too brief")
-	require.ErrorContains(t, saves(3, 500*time.Millisecond), "last 13 writes of the raft log took 400ms or more")
+	require.ErrorContains(t, saves(3, 500*time.Millisecond), "last 13 writes to the raft log took 400ms or more")
 	require.NoError(t, saves(1, time.Millisecond), "mended")
 	require.Error(t, saves(20, 400*time.Millisecond))
 	c.sleep(delayMemory + time.Second)
