@@ -121,7 +121,7 @@ func New(cfg Config, stored Stored, now Conditions) (*Core, error) {
 	// A commit index is saved lazily, but whatever was applied had been committed.
 	c.state.Commit = max(c.state.Commit, stored.Snapshot.Index, stored.DataIndex)
 	if c.state.Commit > stored.Last {
-		return nil, fmt.Errorf("entry %d is committed, but the log ends with entry %d", c.state.Commit, stored.Last)
+		return nil, fmt.Errorf("entry %d is committed, but the log ends at entry %d", c.state.Commit, stored.Last)
 	}
 	if err := c.replay(stored); err != nil {
 		return nil, err

@@ -61,7 +61,7 @@ func toLibrary(m *proto.Message) *raftpb.Message {
 func fromLibrary(m *raftpb.Message) proto.Message {
 	kind := slices.Index(libraryTypes[:], m.GetType())
 	if kind <= 0 {
-		panic(fmt.Sprintf("raft wants to send %v", m.GetType()))
+		panic(fmt.Sprintf("unexpected message type %v from the raft library", m.GetType()))
 	}
 	out := proto.Message{
 		Kind: proto.MessageKind(kind), To: m.GetTo(), Term: m.GetTerm(), Index: m.GetIndex(), LogTerm: m.GetLogTerm(),

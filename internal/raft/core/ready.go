@@ -115,7 +115,7 @@ func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
 	}
 	check(now.Term >= before.Term, "goes back to an earlier term")
 	check(now.Term > before.Term || before.Vote == 0 || now.Vote == before.Vote, "changes its vote within a term")
-	check(now.Commit >= before.Commit, "takes back a commit")
+	check(now.Commit >= before.Commit, "decreases its commit index")
 	for i, e := range entries {
 		check(e.Index > before.Commit, "overwrites a committed entry")
 		check(e.Term <= now.Term, "saves an entry of a future term")
