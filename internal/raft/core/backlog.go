@@ -8,46 +8,49 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// A follower that takes a snapshot needs all entries after it, or it would need the next snapshot as soon as
-// it had this one. So a leader puts off truncations for a follower that is catching up. What the log keeps
-// for it is its backlog.
+// A follower that receives a snapshot needs all log entries after it; otherwise it would need another
+// snapshot as soon as it had installed the first. A leader therefore postpones log truncation while a
+// follower is catching up. The entries retained for that follower are called its backlog.
 
 const (
-	// A backlog may grow to minBacklogBytes plus backlogPerSnapshotByte times the follower's snapshot. If the
-	// snapshot travels faster than the writes arrive, the backlog stays below the snapshot's size. The factor
-	// allows for transfers that share the rate limit, and for the time that installing takes.
+	// A backlog may grow to minBacklogBytes plus backlogPerSnapshotByte times the size of the follower's
+	// snapshot. If the snapshot is transferred faster than new writes arrive, the backlog stays smaller than
+	// the snapshot. The factor allows for concurrent transfers that share the rate limit, and for the
+	// installation time.
 	minBacklogBytes        = 1 << 30
 	backlogPerSnapshotByte = 4
-	// backlogSilence is how long a backlog is kept for a follower that does not reply.
+	// backlogSilence is how long a backlog is retained for an unresponsive follower.
 	backlogSilence = 10 * time.Second
-	// maxSnapshotFailures in a row are reported as an obstacle.
+	// maxSnapshotFailures is the number of consecutive failed transfers after which the problem is reported in
+	// Follower.Obstacle.
 	maxSnapshotFailures = 3
 )
 
 type backlogs struct {
-	// deferred is the last truncation while followers hold a part of it back, or nil.
+	// deferred is the last truncation if followers' backlogs prevent its completion, and nil otherwise.
 	deferred *Truncation
-	// appliedBytes is the weight of all entries that have been applied since the start, and marks has
-	// its value at each truncation.
+	// appliedBytes is the total size of all entries applied since startup. marks records its value at each
+	// truncation.
 	appliedBytes uint64
 	marks        []mark
 }
 
 type mark struct{ index, appliedBytes uint64 }
 
-// backlog is what a leader keeps for one follower.
+// backlog tracks the log entries that a leader retains for one follower.
 type backlog struct {
-	// needs is the index after which it needs the log, or 0 if it is not catching up.
+	// needs is the index after which the follower needs all entries, or 0 if it is not catching up.
 	needs uint64
-	// sending is set from the offer of a snapshot until its transfer ends.
+	// sending is set from the time that a snapshot is offered until the transfer ends.
 	sending       bool
 	snapshotBytes uint64
 	failures      int
-	// obstacle is why it cannot catch up, or empty.
+	// obstacle is the reason why the follower cannot catch up, or empty.
 	obstacle string
 }
 
-// BacklogBytes returns about how much the log holds because followers are catching up.
+// BacklogBytes returns the approximate size of the log entries that are retained for followers that are
+// catching up.
 func (c *Core) BacklogBytes() uint64 {
 	if c.deferred == nil {
 		return 0
@@ -55,7 +58,8 @@ func (c *Core) BacklogBytes() uint64 {
 	return c.bytesAfter(c.log.base.index)
 }
 
-// bytesAfter returns the weight of the applied entries after index, counted from the truncation before it.
+// bytesAfter estimates the size of the applied entries after index. It counts from the last truncation point
+// at or before index.
 func (c *Core) bytesAfter(index uint64) uint64 {
 	if i := c.marksUpTo(index); i > 0 {
 		return c.appliedBytes - c.marks[i-1].appliedBytes
@@ -67,7 +71,7 @@ func (c *Core) marksUpTo(index uint64) int {
 	return sort.Search(len(c.marks), func(i int) bool { return c.marks[i].index > index })
 }
 
-// truncate carries out t as far as the log up to limit, and defers the rest.
+// truncate performs t, but removes entries only up to limit and defers the rest.
 func (c *Core) truncate(t *Truncation, limit uint64) {
 	if c.deferred = nil; limit < t.UpTo {
 		c.deferred = t
@@ -78,14 +82,15 @@ func (c *Core) truncate(t *Truncation, limit uint64) {
 	c.save(Save{Truncation: &Truncation{Snapshot: t.Snapshot, UpTo: limit}})
 }
 
-// truncateDeferred completes the last truncation once no follower holds it back.
+// truncateDeferred completes a deferred truncation once no follower needs the entries any more.
 func (c *Core) truncateDeferred() {
 	if t := c.deferred; t != nil && c.truncationLimit(t.UpTo) == t.UpTo {
 		c.truncate(t, t.UpTo)
 	}
 }
 
-// truncationLimit lowers upTo for followers that are catching up, and gives up the backlogs that cost too much.
+// truncationLimit returns upTo, lowered to retain the entries needed by followers that are catching up. It
+// drops backlogs that have become too expensive.
 func (c *Core) truncationLimit(upTo uint64) uint64 {
 	limit := upTo
 	for i := range c.peers {
@@ -104,7 +109,8 @@ func (c *Core) truncationLimit(upTo uint64) uint64 {
 	return limit
 }
 
-// noteAcknowledged moves a follower's backlog on. It has one as long as it is behind the last truncation.
+// noteAcknowledged advances a follower's backlog after an acknowledgement. The backlog ends when the follower
+// reaches the last truncation point.
 func (c *Core) noteAcknowledged(m *proto.Message) {
 	p := c.peer(m.From)
 	switch {
@@ -116,22 +122,23 @@ func (c *Core) noteAcknowledged(m *proto.Message) {
 	}
 }
 
-// SnapshotBegun tells the index and the size of the snapshot that is being sent as m has asked.
+// SnapshotBegun notifies the core of the index and size of the snapshot that is being sent for m.
 func (c *Core) SnapshotBegun(m *proto.Message, index, bytes uint64) {
 	if p := c.peer(m.To); p != nil && c.leads() && m.Term == c.state.Term {
 		p.needs, p.snapshotBytes = index, bytes
 	}
 }
 
-// SnapshotLacksRoom tells why the receiver has refused the snapshot that m announces. SnapshotSent follows.
+// SnapshotLacksRoom notifies the core that the receiver rejected the snapshot for m because its disk is full.
+// The caller must still call SnapshotSent.
 func (c *Core) SnapshotLacksRoom(m *proto.Message) {
 	if p := c.peer(m.To); p != nil && c.leads() && m.Term == c.state.Term {
-		p.snapshotEnded(false) // the log need not keep entries for it meanwhile
+		p.snapshotEnded(false) // no need to retain entries for the follower in the meantime
 		p.failures, p.obstacle = 0, obstacleNoRoom
 	}
 }
 
-// snapshotEnded notes the outcome of a transfer.
+// snapshotEnded records the outcome of a snapshot transfer.
 func (b *backlog) snapshotEnded(installed bool) {
 	if b.sending = false; installed {
 		b.failures = 0

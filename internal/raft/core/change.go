@@ -2,48 +2,53 @@ package core
 
 import "github.com/arionkv/arion/internal/raft/proto"
 
-// A replica stops when it hears that its removal is committed, and may then be destroyed. In a group of
-// two voters the other one must by then know of the commit for good, or it would wait for a vote that
-// never comes. So that one has to commit the removal itself, and tells of it only after a sync.
+// A replica stops when it learns that its removal is committed, and may then be destroyed. In a group of two
+// voters, the remaining voter must have durably recorded the commit by then, or it would wait forever for the
+// removed replica's vote. The remaining voter must therefore commit the removal itself, and announces the
+// commit only after a sync.
 
 type changes struct {
-	// newest is the last change of members that has entered the log. Only it can be uncommitted, but a
-	// later leader may have replaced it.
+	// newest is the latest membership change appended to the log. It is the only change that can be
+	// uncommitted, and a later leader may have overwritten it.
 	newest   proto.Change
 	newestAt position
-	// unsynced is the index of a change that this leader has committed. Messages that would tell of it
-	// wait until syncedAfter Saves are done.
+	// unsynced is the index of a membership change that this leader has committed. Messages that would reveal
+	// the commit are held until syncedAfter Saves have completed.
 	unsynced, syncedAfter uint64
 }
 
-// noteChange looks at an entry that enters the log. Followers hear at once when a change is committed.
+// noteChange is called for each appended entry, and records it if it is a membership change. Followers are
+// notified immediately when such a change commits.
 func (c *Core) noteChange(e *proto.Entry) {
 	if e.Kind != proto.EntryChange {
 		return
 	}
-	c.newest, _ = proto.DecodeChange(e.Cmd) // one that cannot be read stops the replica when it is committed
+	c.newest, _ = proto.DecodeChange(e.Cmd) // an undecodable change stops the replica when it is committed
 	c.newestAt, c.announced = position{e.Index, e.Term}, e.Index
 }
 
-// syncCommit makes a leader's commit index durable if it has just passed a change of members.
+// syncCommit makes a leader's commit index durable if it has just advanced past a membership change.
 func (c *Core) syncCommit(before uint64) {
 	if at := c.newestAt.index; c.leads() && before < at && at <= c.state.Commit {
 		c.unsynced, c.syncedAfter = at, c.saveSynced()
 	}
 }
 
-// saveSynced syncs the present state, and returns how many Saves must be done until it is durable.
+// saveSynced requests a sync of the current state, and returns the value that saveCount will have once the
+// state is durable.
 func (c *Core) saveSynced() uint64 {
 	c.save(Save{Update: proto.Update{Sync: true}})
 	return c.saveCount + uint64(len(c.saves))
 }
 
-// tellsTooEarly reports whether m would tell of a change whose commit a crash could still make this replica forget.
+// tellsTooEarly reports whether m would reveal the commit of a membership change before that commit is
+// durable on this replica.
 func (c *Core) tellsTooEarly(m *proto.Message) bool {
 	return c.saveCount < c.syncedAfter && m.Commit >= c.unsynced
 }
 
-// leaving reports whether this replica is one of two voters, and has its own removal in its log uncommitted.
+// leaving reports whether this replica is one of two voters, and its log contains its own uncommitted
+// removal.
 func (c *Core) leaving() bool {
 	if c.newestAt.index <= c.state.Commit || c.newest.Kind != proto.Remove || c.newest.ReplicaID != c.cfg.ReplicaID || len(c.members.Voting) != 2 {
 		return false
@@ -53,9 +58,9 @@ func (c *Core) leaving() bool {
 	return err == nil && term == c.newestAt.term && accepted
 }
 
-// handsOverFor reports whether m is the acknowledgement that would let a leader that is leaving commit its
-// removal. The leader then drops it, and orders the sender to take over. It accepts no proposal
-// meanwhile, so no acknowledgement of less than its whole log can commit the removal.
+// handsOverFor reports whether m is the acknowledgement that would let this leader commit its own removal
+// from a group of two voters. If so, the leader drops m and instead orders the sender to take over. A leaving
+// leader accepts no proposals, so only an acknowledgement of its entire log can commit the removal.
 func (c *Core) handsOverFor(m *proto.Message) bool {
 	if m.Kind != proto.MsgAppendReply || !c.leads() || !c.leaving() {
 		return false

@@ -2,16 +2,18 @@ package core
 
 import "github.com/arionkv/arion/internal/raft/proto"
 
-// Nobody waits for a follower to hear of a commit, so a leader keeps the news back until ReleaseCommits. A lone put
-// then takes half as many messages, and a follower applies several small entries in one step. To raft, this is as if
-// the acknowledgements had arrived later. Heartbeats carry the commit index regardless.
+// No request waits for a follower to learn the commit index, so a leader delays commit notifications until
+// ReleaseCommits. This halves the messages for a single put, and lets a follower apply several small entries
+// at once. To raft, the effect is the same as if the acknowledgements had arrived later. Heartbeats always
+// carry the commit index.
 
-// maxQuietBytes is the largest command that travels without news of a commit. Larger commands gain little from being
-// applied together, and would take up the follower's memory.
+// maxQuietBytes is the size of the largest command that is sent without an updated commit index. Larger
+// commands gain little from being applied in batches, and would occupy the follower's memory.
 const maxQuietBytes = 16 << 10
 
-// holdCommit reports whether it has kept back an append that only tells of a commit. While it keeps one back, it also
-// takes the news out of small appends.
+// holdCommit delays m if it is an empty append that only carries a new commit index, and reports whether it
+// did. While such a message is delayed, holdCommit also rewrites small appends to carry the previous commit
+// index.
 func (c *Core) holdCommit(m *proto.Message) bool {
 	p := c.peer(m.To)
 	if p == nil {
@@ -30,8 +32,9 @@ func (c *Core) holdCommit(m *proto.Message) bool {
 	return false
 }
 
-// travelsQuietly reports whether an append may repeat the commit index that its receiver was last told. That index must
-// cover every change of members in the log: a follower that has a change has to know that the one before is committed.
+// travelsQuietly reports whether an append may carry the commit index that was last sent to its receiver,
+// instead of the current one. That index must cover every membership change in the log, because a follower
+// that receives a change must know that the previous change is committed.
 func (c *Core) travelsQuietly(p *peer, m *proto.Message) bool {
 	small := len(m.Entries) == 1 && len(m.Entries[0].Cmd) <= maxQuietBytes
 	toldLater := p.holds() && min(p.held.Commit, p.held.Index) == m.Commit
@@ -40,7 +43,7 @@ func (c *Core) travelsQuietly(p *peer, m *proto.Message) bool {
 
 func (p *peer) holds() bool { return p.held.Kind == proto.MsgAppend }
 
-// ReleaseCommits sends the appends that holdCommit has kept back.
+// ReleaseCommits sends the commit notifications that holdCommit has delayed.
 func (c *Core) ReleaseCommits() {
 	for i := range c.peers {
 		if p := &c.peers[i]; p.holds() {
@@ -50,7 +53,7 @@ func (c *Core) ReleaseCommits() {
 	}
 }
 
-// Announce makes followers hear without delay of all that is committed now.
+// Announce immediately sends the current commit index to the followers.
 func (c *Core) Announce() {
 	c.announced = max(c.announced, c.state.Commit)
 	c.ReleaseCommits()

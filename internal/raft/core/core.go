@@ -10,77 +10,81 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Config describes one replica.
+// Config is the configuration of one replica.
 type Config struct {
 	ShardID, ReplicaID uint64
-	// Tick is the time between two calls of Core.Tick. The counts are in ticks.
+	// Tick is the interval between calls of Core.Tick. ElectionTicks and HeartbeatTicks are multiples of it.
 	Tick                          time.Duration
 	ElectionTicks, HeartbeatTicks int
-	// MaxLease, if not 0, bounds the leases that the replica supports.
+	// MaxLease, if not 0, is the longest leader lease that the replica supports.
 	MaxLease time.Duration
-	// Seed determines the election timeouts.
+	// Seed is the seed for the randomised election timeouts.
 	Seed uint64
-	// Rooted marks a group that began with data which is not in its log.
+	// Rooted marks a group whose initial data is not in its log.
 	Rooted bool
-	// Check validates the commands of peers; nil accepts all.
+	// Check validates commands received from peers. If it is nil, all commands are accepted.
 	Check func(cmd []byte) error
-	// MaxUnapplied bounds the bytes of the entries in memory. A leader refuses proposals beyond it.
+	// MaxUnapplied limits the total size in bytes of the entries in memory. A leader rejects proposals that
+	// would exceed it.
 	MaxUnapplied uint64
-	// SnapshotEntries is the number of entries between two truncations, of which KeepEntries stay.
+	// SnapshotEntries is the number of entries between two log truncations, and KeepEntries is the number that
+	// a truncation retains.
 	SnapshotEntries, KeepEntries uint64
-	// Delivering reports whether entries are on their way to a host, and are arriving there.
+	// Delivering reports whether entries are in flight to a host and the transfer is making progress.
 	Delivering func(proto.Target) bool
 }
 
-// Stored is what a replica finds on its disk at the start.
+// Stored is the persistent state from which a replica starts.
 type Stored struct {
 	Log      Log
 	State    proto.State
 	Snapshot proto.Snapshot
-	// The log has the entries after Compacted, up to Last.
+	// The log contains the entries from Compacted+1 to Last.
 	Compacted, Last uint64
-	// DataIndex is the last command that the state machine includes.
+	// DataIndex is the index of the last command that the state machine has applied.
 	DataIndex uint64
-	// New marks the first start of a replica, which therefore has promised nothing to anybody.
+	// New marks a replica's first start. Such a replica has not yet promised any leader to withhold its vote.
 	New bool
-	// Promised is when the promises of the former process end, which may have had other settings.
+	// Promised is the time until which the previous process may have promised not to vote. That process may
+	// have used different timeouts.
 	Promised time.Time
 }
 
 const (
-	// maxAppendBytes is the size at which a message takes no further entry.
+	// maxAppendBytes is the size at which an append message stops taking further entries.
 	maxAppendBytes = 1 << 20
-	// A follower is sent this much ahead of its acknowledgements. That is also the most that one
-	// group can put into a connection or a log which it shares with others.
+	// These constants limit the unacknowledged appends to one follower. They also bound how much one group can
+	// queue on a connection or log that it shares with other groups.
 	maxInflightBytes    = 8 << 20
 	maxInflightMessages = 256
-	// maxApplyingBytes bounds what the state machine has been given and has not applied yet.
+	// maxApplyingBytes limits the size of the entries that have been passed to the state machine but not yet
+	// applied.
 	maxApplyingBytes = 16 << 20
 )
 
-// Core is one replica of a raft group. It is not safe for concurrent use. The library panics on
-// states that it considers impossible; after a panic, only Stop may be called.
+// Core is one replica of a raft group. It is not safe for concurrent use. The raft library panics on states
+// that it considers impossible; after a panic, only Stop may be called.
 type Core struct {
 	cfg  Config
 	node *raft.RawNode
 	log  *storage
 	out  Effects
-	now  Conditions // of the latest event that had any
+	now  Conditions // from the latest event that supplied conditions
 
-	state       proto.State // the latest, saved or not
-	savedCommit uint64      // the commit index of the last Save
+	state       proto.State // the current state, which may not be saved yet
+	savedCommit uint64      // commit index in the last Save
 	leader      uint64
-	// termStart is the index of the first entry that this replica appended as the present leader.
+	// termStart is the index of the first entry that this replica appended in its current term as leader.
 	termStart uint64
-	// members are those that raft counts with, which may be ahead of the state machine.
+	// members is the membership that raft uses for quorums. It may be newer than the state machine's.
 	members proto.Members
 	peers   []peer
-	// stranger is the last sender that was no member. A replica that joins learns of the members
-	// only from what it is sent, and has to reply before that.
+	// stranger is the last sender that was not a known member. A joining replica learns the membership only
+	// from the data that it receives, and must be able to reply before then.
 	stranger peer
 
 	saves     []pendingSave
-	saveCount uint64 // of those that Saved has confirmed
+	saveCount uint64 // number of Saves that Saved has confirmed
 
 	elections
 	reads
@@ -98,27 +102,29 @@ type Core struct {
 type peer struct {
 	id     uint64
 	target proto.Target
-	// heard is when it last replied to this replica as its leader. The rest is what it has last said of itself.
+	// heard is when the peer last replied while this replica was its leader. The other fields hold the status
+	// that the peer last reported.
 	heard         time.Time
 	unfit, saving bool
 	space         proto.Space
 	applied       uint64
-	// told is the last commit index that it was sent with an append, and held an append that would
-	// tell it a later one; see holdCommit.
+	// told is the last commit index sent to the peer in an append. held is a delayed append with a newer commit
+	// index; see holdCommit.
 	told uint64
 	held proto.Message
 
 	confirmation confirmation
-	lease        time.Duration // that it has stated last, in any term
+	lease        time.Duration // the lease duration that the peer last reported, in any term
 	pace         pace
 	backlog
 }
 
-// New starts a replica. It reads the whole log once. There may be effects already.
+// New creates a replica from its stored state, and reads the whole log once. The caller must process Effects
+// afterwards.
 func New(cfg Config, stored Stored, now Conditions) (*Core, error) {
 	c := &Core{cfg: cfg, now: now, state: stored.State, savedCommit: stored.State.Commit}
 	c.random = rand.New(rand.NewPCG(cfg.Seed, cfg.ReplicaID))
-	// A commit index is saved lazily, but whatever was applied had been committed.
+	// The commit index is saved lazily, but every applied entry must have been committed.
 	c.state.Commit = max(c.state.Commit, stored.Snapshot.Index, stored.DataIndex)
 	if c.state.Commit > stored.Last {
 		return nil, fmt.Errorf("entry %d is committed, but the log ends at entry %d", c.state.Commit, stored.Last)
@@ -145,11 +151,11 @@ func New(cfg Config, stored Stored, now Conditions) (*Core, error) {
 	return c, nil
 }
 
-// Effects returns what the events since the last Effects.Reset have caused.
+// Effects returns the effects that have accumulated since the last Effects.Reset.
 func (c *Core) Effects() *Effects { return &c.out }
 
-// Step handles a message from the host with the given target. It returns an error if no correct peer
-// would have sent it. The core keeps the commands.
+// Step processes a message from the host identified by from. It returns an error if the message is one that a
+// correct peer would never send. The core retains the commands in the message's entries.
 func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 	c.now = now
 	if now.Stalled {
@@ -176,7 +182,7 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 		c.noteConfirmation(m)
 		c.acknowledged = m.Kind == proto.MsgAppendReply && !m.Reject
 		c.log.rationed, c.log.diskReads = c.acknowledged, 0
-		_ = c.node.Step(toLibrary(m)) // it refuses only replies of replicas that are no members
+		_ = c.node.Step(toLibrary(m)) // fails only for replies from non-members
 		c.log.rationed = false
 		c.followed(m)
 	}
@@ -184,8 +190,8 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 	return nil
 }
 
-// Tick tells that Config.Tick has passed. pulse is set at every HeartbeatTicks-th tick of the host,
-// so that the pulses of all its groups travel together.
+// Tick advances the replica's clock by Config.Tick. pulse is set on every HeartbeatTicks-th tick of the host,
+// so that the pulses of all its groups are sent together.
 func (c *Core) Tick(now Conditions, pulse bool) {
 	c.now = now
 	c.commitStall.tick(c.state.Commit, c.log.last)
@@ -201,7 +207,7 @@ func (c *Core) Tick(now Conditions, pulse bool) {
 	}
 }
 
-// Stop answers all requests, and saves the commit index. No event may follow.
+// Stop fails all pending requests and saves the commit index. No further events may be delivered.
 func (c *Core) Stop() {
 	c.GiveUpLease()
 	c.failReads(ErrStopped)
@@ -211,12 +217,13 @@ func (c *Core) Stop() {
 	}
 }
 
-// Leader returns the leader, or 0 if none is known, and the term.
+// Leader returns the current leader, or 0 if none is known, and the current term.
 func (c *Core) Leader() (replicaID, term uint64) { return c.leader, c.state.Term }
 
 func (c *Core) leads() bool { return c.leader == c.cfg.ReplicaID }
 
-// Silence returns how long ago a follower last replied, and whether it could write then.
+// Silence returns the time since a follower's last reply, and whether the follower was able to write at that
+// time.
 func (c *Core) Silence(now time.Time, replicaID uint64) (_ time.Duration, fit bool) {
 	p := c.peer(replicaID)
 	if p == nil || p.heard.IsZero() {
@@ -225,11 +232,13 @@ func (c *Core) Silence(now time.Time, replicaID uint64) (_ time.Duration, fit bo
 	return now.Sub(p.heard), !p.unfit
 }
 
-// spaceElections is for how many election timeouts the Space of a silent follower still counts. A pause of either
-// server frees no space, but a dead follower must not hold work up for ever.
+// spaceElections is the number of election timeouts for which an unresponsive follower's last reported Space
+// remains valid. A pause of either server does not free any space, but a dead follower must not block work
+// indefinitely.
 const spaceElections = 10
 
-// FollowersSpace returns the worst Space among the followers that have replied within spaceElections.
+// FollowersSpace returns the worst disk space level among the followers that have replied within
+// spaceElections election timeouts.
 func (c *Core) FollowersSpace() (worst proto.Space) {
 	since := c.now.Time.Add(-c.ticks(spaceElections * c.cfg.ElectionTicks))
 	for i := range c.peers {
@@ -240,7 +249,8 @@ func (c *Core) FollowersSpace() (worst proto.Space) {
 	return worst
 }
 
-// MajoritySpace returns the best Space that enough followers have to commit an entry together with their leader.
+// MajoritySpace returns the best disk space level that is met by enough followers to form a quorum with the
+// leader.
 func (c *Core) MajoritySpace() proto.Space {
 	for space := range proto.SpaceSpent {
 		votes := 1
@@ -265,7 +275,8 @@ func (c *Core) peer(id uint64) *peer {
 	return nil
 }
 
-// noteSender remembers where to reply to a sender, and when a follower was last heard.
+// noteSender records the reply address of an unknown sender, or the time and reported status of a follower's
+// reply.
 func (c *Core) noteSender(from proto.Target, m *proto.Message) {
 	p := c.peer(m.From)
 	switch {
@@ -281,7 +292,7 @@ func (c *Core) noteSender(from proto.Target, m *proto.Message) {
 	}
 }
 
-// envelope addresses a message from this replica. It fails if the receiver is unknown.
+// envelope fills in this replica's status in m and addresses it. It returns false if the receiver is unknown.
 func (c *Core) envelope(m proto.Message) (Envelope, bool) {
 	m.ShardID, m.From, m.Unfit = c.cfg.ShardID, c.cfg.ReplicaID, c.unfit()
 	m.Space = c.now.Space

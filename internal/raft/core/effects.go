@@ -7,7 +7,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Errors of requests and reasons of failures. Package raft documents them.
+// Errors of requests, and errors that stop a replica. They are documented in package raft.
 var (
 	ErrNotLeader = errors.New("this replica does not lead")
 	ErrBusy      = errors.New("too many requests are waiting for raft")
@@ -18,39 +18,41 @@ var (
 	ErrDisputed  = errors.New("the log contradicts the leader's")
 )
 
-// Effects is what the caller has to do after an event.
+// Effects lists the actions that the caller must perform after an event.
 type Effects struct {
-	// LeaseChanged asks the caller to publish Lease. That must happen before anything else, since a
-	// message may let another replica lead.
+	// LeaseChanged asks the caller to publish the result of Lease. This must happen before all other effects,
+	// because sending a message may allow another replica to become leader.
 	LeaseChanged bool
-	// LeaderChanged, MembersChanged and Removed tell that Leader or Members have a new result, and that
-	// the replica has applied its own removal.
+	// LeaderChanged and MembersChanged indicate that the leader or the membership has changed. Removed
+	// indicates that the replica has applied its own removal.
 	LeaderChanged, MembersChanged, Removed bool
 
-	// Messages may be lost, repeated and reordered.
+	// Messages are the messages to send. They may be lost, duplicated or reordered.
 	Messages []Envelope
-	// Saves must reach the log in order, each followed by a call of Saved.
+	// Saves must be written to the log in order. Call Saved after each.
 	Saves []Save
-	// Applies must reach the state machine in order, each followed by a call of Applied.
+	// Applies must be passed to the state machine in order. Call Applied after each.
 	Applies []Apply
-	// Snapshots are to be sent, each followed by a call of SnapshotSent.
+	// Snapshots are the snapshots to send. Call SnapshotSent after each.
 	Snapshots []Envelope
-	// Sync asks for the state machine to be made durable, followed by a call of Synced.
+	// Sync asks the caller to make the state machine durable and then call Synced.
 	Sync bool
-	// HoldsCommit asks for a call of ReleaseCommits within a fraction of a second.
+	// HoldsCommit asks the caller to call ReleaseCommits within a fraction of a second.
 	HoldsCommit bool
 
-	// Answers end requests.
+	// Answers are the results of completed requests.
 	Answers []Answer
-	// Withheld counts the requests for votes that a promise made the replica ignore.
+	// Withheld is the number of vote requests that the replica ignored because it had promised a leader not to
+	// vote.
 	Withheld int
-	// MakesWay, if not empty, is why this leader steps down or hands over of its own accord.
+	// MakesWay, if not empty, is the reason why this leader is voluntarily stepping down or transferring
+	// leadership.
 	MakesWay string
-	// Failure is why the replica cannot go on.
+	// Failure, if not nil, is a fatal error that stops the replica.
 	Failure error
 }
 
-// Reset empties e, and keeps its memory for the next event.
+// Reset clears e, but retains its slices for reuse.
 func (e *Effects) Reset() {
 	*e = Effects{
 		Messages: emptied(e.Messages), Saves: emptied(e.Saves), Applies: emptied(e.Applies), Answers: emptied(e.Answers),
@@ -62,7 +64,7 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// Envelope is a message with the host that it is for.
+// Envelope is a message together with its destination host.
 type Envelope struct {
 	Target proto.Target
 	proto.Message
@@ -71,47 +73,50 @@ type Envelope struct {
 // Save is one write to the log.
 type Save struct {
 	proto.Update
-	// Truncation, if not nil, is carried out after the update.
+	// Truncation, if not nil, must be performed after the update.
 	Truncation *Truncation
 }
 
-// Truncation records a snapshot of the local state machine, and then drops the entries up to UpTo.
+// Truncation instructs the caller to record a snapshot of the local state machine, and then remove the
+// entries up to UpTo.
 type Truncation struct {
 	Snapshot proto.Snapshot
 	UpTo     uint64
 }
 
-// Apply is one step of the state machine.
+// Apply is one unit of work for the state machine.
 type Apply struct {
-	// Commands are the commands among some committed entries. There may be none.
+	// Commands are the command entries in a range of committed entries. The list may be empty.
 	Commands []proto.Entry
 	// Install, if not 0, is the index of a received snapshot that replaces the state.
 	Install uint64
 }
 
-// Answer ends the request that was made with Token.
+// Answer is the result of the request that was made with Token.
 type Answer struct {
 	Token any
-	// Index is that of an applied proposal.
+	// Index is the log index of the proposal, if it was applied.
 	Index uint64
 	Err   error
 }
 
-// Conditions is what a replica knows of its host at the time of an event.
+// Conditions describes the state of a replica's host at the time of an event.
 type Conditions struct {
-	// Time is the host's monotonic clock. It must have been read after a message arrived.
+	// Time is a reading of the host's monotonic clock. For a message, it must be taken after the message
+	// arrived.
 	Time time.Time
-	// Unfit says that the replica can hardly write, and should lead only if no other one can.
+	// Unfit means that the replica has trouble writing, and should become leader only if no other replica can.
 	Unfit bool
-	// Space is what the replica tells its leader about its disks.
+	// Space is the disk space level that the replica reports to its leader.
 	Space proto.Space
-	// NoVotes keeps the replica out of elections.
+	// NoVotes prevents the replica from voting or campaigning.
 	NoVotes bool
-	// Stalled says that the log has not taken a write for a long time. The replica then falls silent,
-	// so that the others go on without it.
+	// Stalled means that a log write has been blocked for a long time. The replica then stops sending messages,
+	// so that the others continue without it.
 	Stalled bool
-	// Overloaded says that the host drops this replica's entries, because too many wait for its log.
+	// Overloaded means that the host is dropping this replica's entries, because too many are queued for the
+	// log.
 	Overloaded bool
-	// Cramped says that the disk has no room for the entries that followers need in order to catch up.
+	// Cramped means that the disk has no space to retain the entries that lagging followers need.
 	Cramped bool
 }

@@ -11,37 +11,41 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// The library would start elections by its own ticks, after a time that it draws from the system's
-// random source. It gets no ticks unless it leads. The timeouts are kept here instead, where they follow
-// from a seed, and where the promise behind the lease can hold them back.
+// The raft library would start elections based on its own ticks, with timeouts drawn from the system's random
+// source. The library therefore receives ticks only while the replica is the leader. Election timeouts are
+// managed here instead, where they are derived from a seed, and where a lease promise can delay a campaign.
 
 const (
-	// standBack is how many election timeouts an unfit replica leaves to the others before it campaigns.
+	// standBack is the number of election timeouts that an unfit replica waits before campaigning, so that a
+	// healthy replica can win.
 	standBack = 6
-	// foundingTerm is that of the entries which name the founding members.
+	// foundingTerm is the term of the log entries that define the initial members.
 	foundingTerm = 1
-	// maxHeartbeatInterval bounds what a follower adapts its timeout to.
+	// maxHeartbeatInterval is the longest leader heartbeat interval to which a follower adapts its election
+	// timeout.
 	maxHeartbeatInterval = 10 * time.Second
 )
 
 type elections struct {
 	random *rand.Rand
-	// silence counts the ticks since a leader was last heard, and timeout those until the next campaign.
+	// silence counts the ticks since the last message from a leader. timeout is the number of ticks until the
+	// next campaign.
 	silence, timeout int
-	// patience is the shortest timeout: ElectionTicks, or more under a leader whose heartbeats are too rare for that.
+	// patience is the minimum election timeout in ticks. It is ElectionTicks, or more if the leader's
+	// heartbeats are too infrequent for that value.
 	patience int
-	// eager is set on the first member of a new group until it has seen an election.
+	// eager is set on the lowest-numbered member of a new group until it has seen an election.
 	eager bool
 }
 
-// beginElections starts the timeouts. A new group has no leader that could be alive, so its first member
-// campaigns at once, and again whenever another one says that it has started.
+// beginElections starts the election timer. A new group cannot have a live leader, so its lowest-numbered
+// member campaigns immediately, and again whenever another member announces that it has started.
 func (c *Core) beginElections(stored Stored) {
 	c.patience = c.cfg.ElectionTicks
 	c.resetTimeout()
 	if !stored.New {
 		c.promised = stored.Promised
-		c.promise() // whatever the former process may have promised
+		c.promise() // honour any promise that the previous process may have made
 		return
 	}
 	if _, founder := c.members.Voting[c.cfg.ReplicaID]; !founder {
@@ -55,25 +59,26 @@ func (c *Core) beginElections(stored Stored) {
 	}
 }
 
-// welcome repeats what a founding member has missed because it started late.
+// welcome handles MsgStarted by resending the messages that an initial member missed because it started late.
 func (c *Core) welcome(id uint64) {
 	if !c.leads() {
 		c.campaignEarly()
 		return
 	}
-	// The library sends entries again when a follower answers a heartbeat.
+	// Simulate a heartbeat reply, which makes the library resend entries.
 	_ = c.node.Step(toLibrary(&proto.Message{Kind: proto.MsgHeartbeatReply, From: id, To: c.cfg.ReplicaID, Term: c.state.Term}))
 }
 
 func (c *Core) campaignEarly() {
 	if c.eager = c.eager && c.state.Term == foundingTerm; c.eager && c.mayVote() && !c.unfit() {
-		_ = c.node.Campaign() // it never fails
+		_ = c.node.Campaign() // never fails
 	}
 }
 
 func (c *Core) resetTimeout() { c.timeout = c.patience + c.random.IntN(c.cfg.ElectionTicks) }
 
-// adaptTo makes the timeout outlast two heartbeats of the leader that has sent m, whatever its settings are.
+// adaptTo extends the election timeout to more than two heartbeat intervals of the leader that sent m, whose
+// configuration may differ.
 func (c *Core) adaptTo(m *proto.Message) {
 	if patience := max(c.cfg.ElectionTicks, int(2*min(m.HeartbeatInterval(), maxHeartbeatInterval)/c.cfg.Tick)+1); patience != c.patience {
 		c.patience = patience
@@ -81,7 +86,7 @@ func (c *Core) adaptTo(m *proto.Message) {
 	}
 }
 
-// tickFollower is the tick of a replica that does not lead.
+// tickFollower handles a tick on a replica that is not the leader.
 func (c *Core) tickFollower() {
 	c.silence++
 	c.timeout--
@@ -94,7 +99,7 @@ func (c *Core) tickFollower() {
 		return
 	default:
 		c.resetTimeout()
-		_ = c.node.ForgetLeader() // it never fails
+		_ = c.node.ForgetLeader() // never fails
 		if c.mayVote() && !c.now.Stalled && (!c.unfit() || c.silence >= c.standBackTicks()) {
 			_ = c.node.Campaign()
 		}
@@ -102,8 +107,9 @@ func (c *Core) tickFollower() {
 	c.advance()
 }
 
-// standBackTicks is how long an unfit replica leaves the election to the others. They may need the vote or the
-// campaign of a peer with longer timeouts, which the lease that it has stated gives away.
+// standBackTicks returns how many ticks an unfit replica waits before it campaigns. The election may depend
+// on the vote or the campaign of a peer with longer timeouts, so the wait is extended based on the lease
+// durations that the peers have reported.
 func (c *Core) standBackTicks() int {
 	var longer time.Duration
 	for i := range c.peers {
@@ -112,24 +118,26 @@ func (c *Core) standBackTicks() int {
 	return standBack*c.patience + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
 }
 
-// admits reports whether the replica may take part in the election that m belongs to, if any.
+// admits reports whether the replica should process m. It returns false for election messages that the
+// replica must ignore.
 func (c *Core) admits(m *proto.Message) bool {
 	switch m.Kind {
 	case proto.MsgTakeOver:
 		return !c.unfit() && !c.now.NoVotes
 	case proto.MsgPreVote, proto.MsgVote:
-		// A leader gives up its lease before it hands over, which releases everybody from the promise.
+		// A leader gives up its lease before a transfer, which releases all replicas from their promise not to
+		// vote.
 		released := m.Kind == proto.MsgVote && m.Transfer
 		if c.now.NoVotes || !released && !c.mayVote() {
 			c.out.Withheld++
 			return false
 		}
-		// An unfit candidate with a shorter timeout must not forestall this replica's own campaign.
+		// An unfit candidate with a shorter timeout must not pre-empt this replica's own campaign.
 		if m.Kind == proto.MsgPreVote && m.Unfit && c.silence < c.patience+c.cfg.ElectionTicks {
 			return false
 		}
-		// The library ignores candidates for as long as it knows a leader. The candidate's clock may
-		// be up to a tick ahead.
+		// The library ignores candidates while it has a known leader. The candidate's timer may be up to one tick
+		// ahead.
 		if c.silence >= c.patience-1 {
 			_ = c.node.ForgetLeader()
 		}
@@ -137,7 +145,7 @@ func (c *Core) admits(m *proto.Message) bool {
 	return true
 }
 
-// followed restarts the timeout after a message of the leader, or a vote for another replica.
+// followed resets the election timeout after a message from the leader, or after a vote for another replica.
 func (c *Core) followed(m *proto.Message) {
 	switch {
 	case m.Term < c.state.Term:
@@ -162,8 +170,8 @@ func (c *Core) heardLeader() {
 	c.silence = 0
 }
 
-// Transfer begins to hand leadership to another voter. There is no lease in this term afterwards,
-// because the order to take over may arrive at any time.
+// Transfer starts transferring leadership to another voter. The leader cannot hold a lease for the rest of
+// this term, because the takeover message may arrive at any time.
 func (c *Core) Transfer(to uint64) error {
 	_, votes := c.members.Voting[to]
 	switch {
@@ -174,7 +182,7 @@ func (c *Core) Transfer(to uint64) error {
 	case !votes:
 		return ErrRejected
 	case c.peer(to).unfit:
-		return ErrBusy // it would not take over, and no write goes through until that is clear
+		return ErrBusy // the target would refuse, and writes would be blocked until the transfer timed out
 	}
 	c.barred = max(c.barred, c.state.Term)
 	c.revokeLease()
@@ -184,8 +192,8 @@ func (c *Core) Transfer(to uint64) error {
 	return nil
 }
 
-// Successor returns the voter that can write and was heard most recently, within an election
-// timeout, or 0 if there is none.
+// Successor returns the healthy voter that replied most recently, or 0 if none has replied within an election
+// timeout.
 func (c *Core) Successor(now time.Time) (best uint64) {
 	shortest := c.ticks(c.cfg.ElectionTicks)
 	for _, p := range c.peers {
@@ -197,8 +205,8 @@ func (c *Core) Successor(now time.Time) (best uint64) {
 	return best
 }
 
-// repeatTakeOver orders the successor to campaign again. The library does so only once, and the order is
-// ignored by a replica that has yet to apply a change of members.
+// repeatTakeOver resends the takeover message to the target of a leadership transfer. The library sends it
+// only once, and a replica ignores it while it has an unapplied membership change.
 func (c *Core) repeatTakeOver() {
 	if to := c.node.BasicStatus().LeadTransferee; to != raft.None && c.match(to) == c.log.last {
 		c.send(proto.Message{Kind: proto.MsgTakeOver, To: to, Term: c.state.Term})

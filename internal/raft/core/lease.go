@@ -12,69 +12,72 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// A leader confirms a read by a round of heartbeats. A replica that answers a heartbeat promises, by its
-// own clock, to take no part in an election for a while. So if a majority has confirmed a read that
-// began at t, no other leader can be elected until t + lease, and the leader may answer reads alone.
+// A leader confirms a read with a round of heartbeats. A replica that answers a heartbeat promises not to
+// take part in an election for some time, measured by its own clock. Once a majority has confirmed a read
+// that started at time t, no other leader can be elected before t + lease, and until then the leader may
+// serve reads without contacting its followers.
 //
-// Settings may differ between replicas, so each reply states the lease that its sender's promise supports, and
-// the shortest in the majority counts. In a replica's own ticks, with E for its shortest election timeout:
+// Replicas may be configured differently, so each reply states the lease duration that its sender's promise
+// supports, and the leader uses the shortest in the majority. In a replica's own ticks, where E is its
+// minimum election timeout:
 //
-//	E - 3   the lease, from before the heartbeats were sent
-//	E - 2   the promise, from after a heartbeat has arrived; the extra tick allows for drift
-//	E - 1   the earliest that a correct follower campaigns, since ticks are not aligned
+//	E - 3   the lease, measured from before the heartbeats were sent
+//	E - 2   the promise, measured from after a heartbeat arrived; the extra tick allows for clock drift
+//	E - 1   the earliest time at which a correct follower campaigns, since ticks are not aligned
 
 const (
-	// LeaseMarginTicks is by how much a lease is shorter than the election timeout.
+	// LeaseMarginTicks is the number of ticks by which a lease is shorter than the election timeout.
 	LeaseMarginTicks   = 3
 	promiseMarginTicks = 2
-	// DefaultPromise is the promise under the default settings. A leader of an earlier release counts on
-	// its own settings without stating them, so it is promised at least this.
+	// DefaultPromise is how long a replica with the default settings promises not to vote. Leaders of earlier
+	// releases rely on their own settings without announcing them, so they are always promised at least this
+	// long.
 	DefaultPromise = 300 * time.Millisecond
-	// maxReads bounds the reads that wait for a majority or for the state machine.
+	// maxReads limits the number of reads that are waiting for a quorum or for the state machine.
 	maxReads = 1 << 16
-	// maxRenewals bounds the renewals under way.
+	// maxRenewals limits the number of lease renewals in progress.
 	maxRenewals = 16
 )
 
 type reads struct {
-	// promised is when the replica may help to elect another leader again.
+	// promised is the time until which the replica must not vote or campaign.
 	promised time.Time
 
-	// waiting are in the order of their arrival. The first confirmed of them have their index, and
-	// the first sent have been passed to the library.
+	// waiting holds the pending reads in order of arrival. waiting[:confirmed] have a read index, and
+	// waiting[:sent] have been passed to the library.
 	waiting         []read
 	confirmed, sent int
-	// asked counts the rounds that the library has been asked for in this term.
+	// asked counts the ReadIndex rounds requested from the library in this term.
 	asked uint64
 
 	leaseFrom   time.Time // zero if there is no lease
 	leaseLength time.Duration
-	leaseTook   time.Duration // the round that has granted it
-	// epoch counts revocations. A read that began before one grants no lease.
+	leaseTook   time.Duration // duration of the round that granted the lease
+	// epoch counts lease revocations. A read that started before a revocation does not grant a lease.
 	epoch uint64
-	// barred is the last term in which there can be no lease.
+	// barred is the highest term in which no lease may be granted.
 	barred uint64
 }
 
 type read struct {
 	token  any
-	renews bool // it only renews the lease, and has no token
+	renews bool // the read only renews the lease, and has no token
 	began  time.Time
 	epoch  uint64
 	round  uint64
-	index  uint64 // what must be applied before it is answered
-	// lease is what the majority that has confirmed it supports.
+	index  uint64 // index that must be applied before the read is answered
+	// lease is the lease duration supported by the majority that confirmed the read.
 	lease time.Duration
 }
 
-// confirmation is the latest round that a follower has answered in this term, as the library numbers
-// it, and the lease that it stated then.
+// confirmation records the latest heartbeat round that a follower answered in this term, in the library's
+// numbering, and the lease duration in that reply.
 type confirmation struct {
 	round uint64
 	lease time.Duration
 }
 
-// PromiseOf returns how long a replica with these settings promises.
+// PromiseOf returns how long a replica with these settings promises not to vote after a heartbeat.
 func PromiseOf(tick time.Duration, electionTicks int) time.Duration {
 	return time.Duration(electionTicks-promiseMarginTicks) * tick
 }
@@ -85,21 +88,24 @@ func (c *Core) ownLease() time.Duration {
 
 func (c *Core) promise() { c.promiseFor(PromiseOf(c.cfg.Tick, c.cfg.ElectionTicks)) }
 
-// promiseFormerRelease makes the DefaultPromise if the heartbeat m comes from an earlier release.
+// promiseFormerRelease promises not to vote for DefaultPromise if the heartbeat m comes from a leader of an
+// earlier release.
 func (c *Core) promiseFormerRelease(m *proto.Message) {
 	if m.HeartbeatInterval() == 0 {
 		c.promiseFor(DefaultPromise)
 	}
 }
 
-// promiseFor never shortens an earlier promise, although events may not come in the order of their times.
+// promiseFor promises not to vote for d. It never shortens an existing promise, even if events arrive with
+// out-of-order timestamps.
 func (c *Core) promiseFor(d time.Duration) {
 	if until := c.now.Time.Add(d); until.After(c.promised) {
 		c.promised = until
 	}
 }
 
-// noteConfirmation must see every message that the library does.
+// noteConfirmation records a follower's heartbeat reply for the lease. It must be called for every message
+// that is passed to the library.
 func (c *Core) noteConfirmation(m *proto.Message) {
 	if m.Kind != proto.MsgHeartbeatReply || m.Term != c.state.Term {
 		return
@@ -111,8 +117,8 @@ func (c *Core) noteConfirmation(m *proto.Message) {
 	}
 }
 
-// supportedLease returns the shortest lease within the majority that has answered the latest rounds, this
-// leader included. It is 0 if one of them has stated none.
+// supportedLease returns the shortest lease duration in the majority that answered the most recent rounds,
+// including this leader. It returns 0 if any of these replicas did not report a duration.
 func (c *Core) supportedLease() time.Duration {
 	others := make([]confirmation, 0, 8)
 	for i := range c.peers {
@@ -132,10 +138,10 @@ func (c *Core) supportedLease() time.Duration {
 
 func (c *Core) mayVote() bool { return !c.now.NoVotes && !c.now.Time.Before(c.promised) }
 
-// Lease returns when the lease began, or the zero time if there is none, and how long it lasts.
+// Lease returns the start time and the duration of the lease. from is zero if there is no lease.
 func (c *Core) Lease() (from time.Time, length time.Duration) { return c.leaseFrom, c.leaseLength }
 
-// GiveUpLease ends the lease, and refuses new ones for good.
+// GiveUpLease revokes the lease and permanently prevents new ones.
 func (c *Core) GiveUpLease() {
 	c.barred = math.MaxUint64
 	c.revokeLease()
@@ -146,8 +152,8 @@ func (c *Core) revokeLease() {
 	c.leaseFrom, c.out.LeaseChanged = time.Time{}, true
 }
 
-// ReadIndex answers token once a majority has confirmed this leader, and everything that was committed
-// before the call is applied.
+// ReadIndex answers token once a majority has confirmed this replica's leadership, and all entries committed
+// before the call have been applied.
 func (c *Core) ReadIndex(now Conditions, token any) {
 	c.now = now
 	switch {
@@ -161,8 +167,9 @@ func (c *Core) ReadIndex(now Conditions, token any) {
 	}
 }
 
-// RenewLease begins a round for which nobody waits, if the replica leads and is awake. used says that there have been
-// reads, which keep it awake. It reports whether rounds take so long that one for each tick is too few.
+// RenewLease starts a heartbeat round to extend the lease, if the replica is the leader and is awake. used
+// indicates that there have been reads, which keep the group awake. RenewLease reports whether rounds take so
+// long that one renewal per tick is not enough.
 func (c *Core) RenewLease(now Conditions, used bool) (far bool) {
 	c.now = now
 	if !c.leads() || c.state.Term <= c.barred || c.asleep && !used || len(c.waiting) >= maxRenewals {
@@ -176,14 +183,14 @@ func (c *Core) RenewLease(now Conditions, used bool) (far bool) {
 }
 
 func (c *Core) beginRead(r read) {
-	c.promise() // the leader counts itself
+	c.promise() // the leader is part of the majority
 	r.began, r.epoch = c.now.Time, c.epoch
 	c.waiting = append(c.waiting, r)
 	c.askForReads()
 	c.advance()
 }
 
-// readsWait reports whether anybody waits for a round.
+// readsWait reports whether any pending round is for a real read rather than a lease renewal.
 func (c *Core) readsWait() bool {
 	return slices.ContainsFunc(c.waiting, func(r read) bool { return !r.renews })
 }
@@ -194,9 +201,9 @@ func (c *Core) answerRead(r *read, err error) {
 	}
 }
 
-// askForReads begins one round for all reads that have none. A new leader waits until it has committed
-// an entry of its own, since its commit index may be too low before. The library does so too, except in
-// a group of one, whose commit index may have been lost in a crash.
+// askForReads starts one ReadIndex round for all reads that are not yet part of one. A new leader first waits
+// until it has committed an entry in its own term, because its commit index may be too low until then. The
+// library also waits, except in a single-member group, whose commit index may have been lost in a crash.
 func (c *Core) askForReads() {
 	if c.sent == len(c.waiting) || c.state.Commit < c.termStart {
 		return
@@ -208,7 +215,8 @@ func (c *Core) askForReads() {
 	c.node.ReadIndex(binary.BigEndian.AppendUint64(nil, c.asked))
 }
 
-// confirmReads takes the rounds that a majority has answered. A later round confirms the earlier ones too.
+// confirmReads processes the rounds that a majority has answered. A later round also confirms all earlier
+// rounds.
 func (c *Core) confirmReads(states []raft.ReadState) {
 	for _, s := range states {
 		round, lease := binary.BigEndian.Uint64(s.RequestCtx), c.supportedLease()

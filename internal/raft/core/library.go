@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// This file translates between Arion's types and those of the library.
+// This file converts between Arion's types and the types of the raft library.
 
-// libraryTypes has the library's type for each kind of message that it handles.
+// libraryTypes maps each message kind that the raft library handles to the library's message type.
 var libraryTypes = [...]raftpb.MessageType{
 	proto.MsgAppend: raftpb.MsgApp, proto.MsgAppendReply: raftpb.MsgAppResp,
 	proto.MsgHeartbeat: raftpb.MsgHeartbeat, proto.MsgHeartbeatReply: raftpb.MsgHeartbeatResp,
@@ -23,10 +23,12 @@ var libraryTypes = [...]raftpb.MessageType{
 	proto.MsgTakeOver: raftpb.MsgTimeoutNow, proto.MsgSnapshot: raftpb.MsgSnap,
 }
 
-// transferContext is how the library marks the request for votes that follows a take-over.
+// transferContext is the context with which the raft library marks a vote request that results from a
+// leadership transfer.
 const transferContext = "CampaignTransfer"
 
-// The library's fields are pointers. These structs keep a value and what it points to in one allocation.
+// The raft library's fields are pointers. These structs hold a message or entry and the values that it points
+// to in a single allocation.
 type (
 	boxedMessage struct {
 		raftpb.Message
@@ -57,7 +59,8 @@ func toLibrary(m *proto.Message) *raftpb.Message {
 	return &b.Message
 }
 
-// fromLibrary panics on a message that would forward a request. The core makes requests only of a leader.
+// fromLibrary converts a message from the raft library. It panics on a forwarded request, which cannot occur
+// because the core submits requests only on the leader.
 func fromLibrary(m *raftpb.Message) proto.Message {
 	kind := slices.Index(libraryTypes[:], m.GetType())
 	if kind <= 0 {
@@ -85,7 +88,7 @@ func toLibraryEntries(entries []proto.Entry) []*raftpb.Entry {
 		b.Index, b.Term, b.Data = &b.index, &b.term, e.Cmd
 		if e.Kind == proto.EntryChange {
 			b.Type = raftpb.EntryConfChange.Enum()
-			b.Data, _ = protobuf.Marshal(&raftpb.ConfChange{Context: e.Cmd}) // one field of bytes cannot fail
+			b.Data, _ = protobuf.Marshal(&raftpb.ConfChange{Context: e.Cmd}) // marshalling a single bytes field cannot fail
 		}
 		out[i] = &b.Entry
 	}
@@ -103,15 +106,15 @@ func fromLibraryEntries(entries []*raftpb.Entry) []proto.Entry {
 	return out
 }
 
-// fromLibraryEntry unwraps a change of members. To the library it is opaque, since whether it takes
-// effect is decided only when it is committed.
+// fromLibraryEntry converts an entry from the raft library, and unwraps membership changes. These are opaque
+// to the library, because whether a change takes effect is decided only when it commits.
 func fromLibraryEntry(e *raftpb.Entry) proto.Entry {
 	out := proto.Entry{Index: e.GetIndex(), Term: e.GetTerm()}
 	switch {
 	case e.GetType() == raftpb.EntryConfChange:
 		var change raftpb.ConfChange
 		if err := protobuf.Unmarshal(e.Data, &change); err != nil {
-			panic(err) // this package has encoded it
+			panic(err) // the data was encoded by this package
 		}
 		out.Kind, out.Cmd = proto.EntryChange, change.Context
 	case len(e.Data) > 0:
@@ -141,8 +144,8 @@ func toLibrarySnapshot(s proto.Snapshot) *raftpb.Snapshot {
 	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &s.Index, Term: &s.Term, ConfState: toLibraryMembers(s.Members)}}
 }
 
-// silentLogger drops the library's account of each step, which the effects tell better, and panics
-// where the library cannot go on.
+// silentLogger discards the raft library's log output, because the effects convey the same information. It
+// panics on the library's fatal errors.
 type silentLogger struct{}
 
 func (silentLogger) Debug(...any)                   {}

@@ -7,10 +7,11 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// paceWindow is how long a follower that is behind has to gain on its leader before it is reported.
+// paceWindow is the period within which a lagging follower must reduce its lag, or it is reported as too
+// slow.
 const paceWindow = 15 * time.Second
 
-// The reasons for which a follower cannot catch up.
+// Reasons why a follower cannot catch up.
 const (
 	obstacleSlow      = "it takes entries more slowly than they are written"
 	obstacleOutgrown  = "more is written while it catches up than the leader's log can keep"
@@ -19,32 +20,33 @@ const (
 	obstacleNoRoom    = "its disk has no room for the snapshot that it needs"
 )
 
-// Progress tells how a replica gets on with its log. Its indexes count all entries, not only commands.
+// Progress describes a replica's positions in its log. The indexes count all entries, not only commands.
 type Progress struct {
 	Last, Committed, Applied uint64
-	// CommitStall is how long there have been uncommitted entries while the commit index stood still.
-	// ApplyStall is the same for committed entries and the state machine.
+	// CommitStall is how long the commit index has not advanced despite uncommitted entries. ApplyStall is how
+	// long the applied index has not advanced despite committed entries.
 	CommitStall, ApplyStall time.Duration
-	// Followers are the other members, ordered by id. Only a leader has any.
+	// Followers lists the other members, ordered by id. It is empty unless the replica is the leader.
 	Followers []Follower
 }
 
-// Follower is what a leader knows of another member.
+// Follower is a leader's view of another member.
 type Follower struct {
 	ReplicaID uint64
 	Voting    bool
-	// Match is the index up to which it has acknowledged the log in this term, and Lag the number of
-	// committed entries beyond that.
+	// Match is the highest index that the follower has acknowledged in this term. Lag is the number of
+	// committed entries after Match.
 	Match, Lag uint64
-	// Applied is the index that it last said it had applied, or 0 if it has not said so.
+	// Applied is the applied index that the follower last reported, or 0 if it has not reported one.
 	Applied uint64
-	// Behind says that it has all that was committed this long ago. It counts from the election at most.
+	// Behind is the lag in time: the follower has all entries that were committed this long ago. It never
+	// exceeds the time since the election.
 	Behind time.Duration
-	// Silence is the time since its last reply, or the longest duration if there has been none.
+	// Silence is the time since the follower's last reply, or the maximum duration if it has never replied.
 	Silence time.Duration
-	// Snapshot is nil unless it needs a snapshot or is taking one.
+	// Snapshot is nil unless the follower needs a snapshot or is receiving one.
 	Snapshot *SnapshotProgress
-	// Obstacle tells an operator why it cannot catch up, or is empty.
+	// Obstacle explains to an operator why the follower cannot catch up. It is empty if there is no problem.
 	Obstacle string
 }
 
@@ -62,7 +64,8 @@ func (s SnapshotProgress) Left() (time.Duration, bool) {
 	return time.Duration(float64(s.Elapsed) * float64(s.TotalBytes-min(s.SentBytes, s.TotalBytes)) / float64(s.SentBytes)), true
 }
 
-// Progress describes the replica at now. The caller has to fill in the progress of snapshots.
+// Progress returns the replica's progress at time now. The caller must fill in the progress of snapshot
+// transfers.
 func (c *Core) Progress(now time.Time) Progress {
 	out := Progress{
 		Last: c.log.last, Committed: c.state.Commit, Applied: c.applied.Index,
@@ -91,7 +94,7 @@ func (c *Core) describe(now time.Time, p *peer, known *tracker.Progress) Followe
 	return f
 }
 
-// eachFollower visits the peers of a leader, in the order of their ids.
+// eachFollower calls visit for each of the leader's peers, ordered by id.
 func (c *Core) eachFollower(visit func(*peer, *tracker.Progress)) {
 	c.node.WithProgress(func(id uint64, _ raft.ProgressType, known tracker.Progress) {
 		if p := c.peer(id); p != nil {
@@ -100,26 +103,28 @@ func (c *Core) eachFollower(visit func(*peer, *tracker.Progress)) {
 	})
 }
 
-// pace measures a follower's lag in time. The leader notes its commit index as a goal, and the next
-// goal once the follower has reached it.
+// pace measures a follower's lag in time. The leader records its commit index as a goal, and sets a new goal
+// whenever the follower reaches the current one.
 type pace struct {
 	goal   uint64
 	goalAt time.Time
-	// levelAt is when the last goal that it has reached was noted. Until it has reached one, it is when
-	// the first was noted.
+	// levelAt is when the most recently reached goal was set. If the follower has not reached any goal yet, it
+	// is when the first goal was set.
 	levelAt time.Time
 	reached bool
-	// lag is what it lacked at lagAt, which is zero unless it is working through a backlog.
+	// lag is the number of entries that the follower was missing at lagAt. lagAt is zero unless the follower is
+	// working through a backlog.
 	lag   uint64
 	lagAt time.Time
 }
 
-// level notes that the follower has all that is committed.
+// level records that the follower has all committed entries.
 func (p *pace) level(commit uint64, now time.Time) {
 	*p = pace{goal: commit, goalAt: now, levelAt: now, reached: true}
 }
 
-// measurePace runs at each tick of a leader that is awake.
+// measurePace updates a follower's lag, and flags the follower if it is not catching up. It runs at each tick
+// of a leader that is awake.
 func (c *Core) measurePace(p *peer, known *tracker.Progress) {
 	now, commit, m := c.now.Time, c.state.Commit, &p.pace
 	switch {

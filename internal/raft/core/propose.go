@@ -8,22 +8,22 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// MaxCommandBytes bounds a command, so that a message with it fits into a frame.
+// MaxCommandBytes limits the size of a command, so that a message containing it fits into one frame.
 const MaxCommandBytes = 28 << 20
 
 type proposals struct {
 	proposed []proposal
-	// lastChange is the index of the last change of members that this leader has proposed, or of its
-	// first entry. The next change has to wait until that is applied.
+	// lastChange is the index of the last membership change that this leader proposed or, if there is none, of
+	// its first entry. The next change must wait until that entry is applied.
 	lastChange uint64
 
-	// acknowledged is set while the library handles an acknowledgement, and announced is a commit
-	// index that followers must hear of at once; see holdCommit.
+	// acknowledged is set while the library processes an acknowledgement. announced is a commit index that must
+	// be sent to followers without delay; see holdCommit.
 	acknowledged bool
 	announced    uint64
 }
 
-// proposal is an entry whose proposer waits for its outcome.
+// proposal is a log entry whose proposer is waiting for the outcome.
 type proposal struct {
 	position
 	token any
@@ -38,7 +38,7 @@ func (c *Core) Propose(cmd []byte, token any) error {
 	case !c.leads() || c.leaving():
 		return ErrNotLeader
 	case size == 0:
-		return ErrRejected // the library could not tell it from a leader's first entry
+		return ErrRejected // an empty command would be indistinguishable from a new leader's first entry
 	case size > min(MaxCommandBytes, c.cfg.MaxUnapplied):
 		return ErrTooLarge
 	case c.log.recentBytes > 0 && c.log.recentBytes+size > c.cfg.MaxUnapplied:
@@ -47,7 +47,8 @@ func (c *Core) Propose(cmd []byte, token any) error {
 	return c.track(token, func() error { return c.node.Propose(cmd) })
 }
 
-// ProposeChange is Propose for a change of members. Its token may also be answered with ErrRejected.
+// ProposeChange is like Propose, but for a membership change. The token may also be answered with
+// ErrRejected.
 func (c *Core) ProposeChange(change proto.Change, token any) error {
 	switch {
 	case !c.leads():
@@ -64,27 +65,27 @@ func (c *Core) ProposeChange(change proto.Change, token any) error {
 	return err
 }
 
-// track has propose append an entry, and waits for its outcome. The token is noted first, so that Stop
-// answers it after a panic.
+// track calls propose to append an entry, and registers token to receive the outcome. The token is registered
+// first, so that Stop answers it if propose panics.
 func (c *Core) track(token any, propose func() error) error {
 	c.proposed = append(c.proposed, proposal{position{c.log.last + 1, c.state.Term}, token})
 	if propose() != nil {
 		c.proposed = c.proposed[:len(c.proposed)-1]
-		return ErrNotLeader // it is handing leadership over
+		return ErrNotLeader // a leadership transfer is in progress
 	}
 	c.wake()
 	c.advance()
 	return nil
 }
 
-// finishProposals answers the proposals up to the applied index. An entry has only ever one index, so
-// one whose index went to another term has certainly had no effect.
+// finishProposals answers the proposals whose outcome is known. An entry never changes its index, so a
+// proposal whose index was taken by an entry of another term definitely had no effect.
 func (c *Core) finishProposals(rejected []uint64) {
 	c.proposed = slices.DeleteFunc(c.proposed, func(p proposal) bool {
 		switch term, err := c.log.Term(p.index); {
 		case p.index > c.applied.Index && p.term >= c.applied.Term:
 			return false
-		case p.index > c.applied.Index: // terms never fall within a log
+		case p.index > c.applied.Index: // terms never decrease within a log
 			c.answer(p.token, 0, ErrNotLeader)
 		case err != nil:
 			c.answer(p.token, 0, ErrUnknown)

@@ -10,21 +10,23 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// pendingSave is a Save that has been given out, with what waits for it.
+// pendingSave is a Save that has been emitted but not yet confirmed, together with the messages that wait for
+// it.
 type pendingSave struct {
-	first    uint64 // the index of its first entry, or 0
+	first    uint64 // index of the Save's first entry, or 0
 	messages []*raftpb.Message
-	// addressed messages are for members that the group may no longer have by then.
+	// addressed holds messages whose destination is already resolved, because the receiver may have left the
+	// group by the time they are sent.
 	addressed []Envelope
 }
 
-// advance turns all that the library has to say into effects.
+// advance converts all pending output of the raft library to effects.
 func (c *Core) advance() {
 	for c.node.HasReady() {
 		ready := c.node.Ready()
 		c.observe(&ready)
-		// Saves come first, since messages may have to wait for them, and changes of members last,
-		// so that a member which is removed still hears of it.
+		// Process saves first, because messages may have to wait for them. Process membership changes last, so
+		// that a removed member is still notified of its removal.
 		for _, m := range ready.Messages {
 			if m.GetTo() == raft.LocalAppendThread {
 				c.store(m)
@@ -34,7 +36,7 @@ func (c *Core) advance() {
 			switch {
 			case raft.IsLocalMsgTarget(m.GetTo()):
 			case m.GetType() == raftpb.MsgVote:
-				// A candidate that forgot its term in a crash could win the same term twice.
+				// A candidate that lost its term in a crash could win the same term twice.
 				c.afterSaves(m)
 			default:
 				c.deliver(m)
@@ -51,7 +53,7 @@ func (c *Core) advance() {
 	c.acknowledged = false
 }
 
-// observe follows a change of the leader or the term. It leaves c.state to store.
+// observe handles a change of leader or term. It does not update c.state; store does that.
 func (c *Core) observe(ready *raft.Ready) {
 	newTerm := ready.HardState != nil && ready.GetTerm() != c.state.Term
 	newLeader := ready.SoftState != nil && ready.Lead != c.leader
@@ -79,8 +81,8 @@ func (c *Core) observe(ready *raft.Ready) {
 	}
 }
 
-// store turns the library's request to append into a Save. A commit index alone is not worth a
-// write: it goes with the next Save, or with the next tick.
+// store converts the library's append request to a Save. A change of only the commit index does not justify a
+// write, so it is saved with the next Save or at the next tick.
 func (c *Core) store(m *raftpb.Message) {
 	before := c.state
 	if m.Term != nil {
@@ -106,7 +108,8 @@ func (c *Core) store(m *raftpb.Message) {
 	c.syncCommit(before.Commit)
 }
 
-// checkSave asserts raft's promises about what a replica saves on top of its former state.
+// checkSave asserts raft's invariants for the transition from the state before to the state now, and for the
+// entries being saved.
 func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
 	check := func(holds bool, what string) {
 		if !holds {
@@ -123,7 +126,7 @@ func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
 	}
 }
 
-// save gives out s with the present state.
+// save emits s together with the current raft state.
 func (c *Core) save(s Save) {
 	s.ShardID, s.ReplicaID, s.State = c.cfg.ShardID, c.cfg.ReplicaID, c.state
 	var pending pendingSave
@@ -134,7 +137,7 @@ func (c *Core) save(s Save) {
 	c.out.Saves = append(c.out.Saves, s)
 }
 
-// afterSaves delivers messages once all Saves so far are done.
+// afterSaves delivers messages once all outstanding Saves have completed.
 func (c *Core) afterSaves(messages ...*raftpb.Message) {
 	if len(c.saves) == 0 {
 		for _, m := range messages {
@@ -144,13 +147,13 @@ func (c *Core) afterSaves(messages ...*raftpb.Message) {
 	}
 	last := &c.saves[len(c.saves)-1]
 	if last.messages == nil {
-		last.messages = messages // the library has given the slice up
+		last.messages = messages // the library no longer uses the slice
 	} else {
 		last.messages = append(last.messages, messages...)
 	}
 }
 
-// Saved tells that the oldest outstanding Save is in the log.
+// Saved notifies the core that the oldest outstanding Save has been written to the log.
 func (c *Core) Saved() {
 	messages := c.saves[0].messages
 	c.out.Messages = append(c.out.Messages, c.saves[0].addressed...)
@@ -165,7 +168,8 @@ func (c *Core) Saved() {
 	c.advance()
 }
 
-// popped removes the first element of a queue. The last one leaves its memory for the next.
+// popped removes the first element of a queue. If the queue becomes empty, its remaining capacity is kept for
+// reuse.
 func popped[T any](queue []T) []T {
 	clear(queue[:1])
 	if len(queue) == 1 {
@@ -174,10 +178,11 @@ func popped[T any](queue []T) []T {
 	return queue[1:]
 }
 
-// evict bounds the entries in memory.
+// evict drops cached entries to keep the memory use within its limit.
 func (c *Core) evict() { c.log.evict(c.applied.Index, c.firstUnsaved(), c.cfg.MaxUnapplied) }
 
-// firstUnsaved returns the lowest index of the entries that wait for the log, or the largest number.
+// firstUnsaved returns the lowest index of the entries that are not yet saved, or math.MaxUint64 if there are
+// none.
 func (c *Core) firstUnsaved() uint64 {
 	unsaved := uint64(math.MaxUint64)
 	for _, s := range c.saves {
@@ -188,10 +193,10 @@ func (c *Core) firstUnsaved() uint64 {
 	return unsaved
 }
 
-// deliver passes a message of the library on, to a peer or back to the library.
+// deliver routes a message from the raft library either to a peer or back into the library.
 func (c *Core) deliver(m *raftpb.Message) {
 	if m.GetTo() == c.cfg.ReplicaID {
-		_ = c.node.Step(m) // it refuses only the own replies of a replica that has been removed
+		_ = c.node.Step(m) // fails only for the self-addressed replies of a removed replica
 		return
 	}
 	switch out := fromLibrary(m); {

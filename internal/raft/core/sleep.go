@@ -7,27 +7,28 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// A leader with nothing to do sleeps: the library gets no ticks, and pulses take the place of its
-// heartbeats. A pulse names a term and a commit index, and a follower only compares them with its own.
-// It changes nothing but the follower's timeout, so neither raft's safety nor the lease depends on it.
+// An idle leader sleeps: the raft library receives no ticks, and pulses replace heartbeats. A pulse contains
+// a term and a commit index, which the follower only compares with its own. Its sole effect is to reset the
+// follower's election timeout, so neither raft's safety nor the lease depends on it.
 //
-// Nobody is told to sleep or to wake. A follower that hears no pulse campaigns as it would without
-// heartbeats. A leader wakes when it has work, when a follower disagrees, and when no majority replies.
+// There are no explicit sleep or wake messages. A follower that receives no pulses campaigns, just as it
+// would without heartbeats. A leader wakes when it has work, when a follower's state differs, or when no
+// majority replies.
 
-// idleElections is for how many election timeouts a leader stays awake after its last work.
+// idleElections is the number of election timeouts for which a leader stays awake after its last activity.
 const idleElections = 4
 
 type sleep struct {
 	asleep bool
-	quiet  int // ticks since the last work
+	quiet  int // ticks since the last activity
 }
 
-// Asleep reports whether the replica sends or follows pulses.
+// Asleep reports whether the replica is idle, and sends or receives pulses instead of heartbeats.
 func (c *Core) Asleep() bool { return c.asleep }
 
 func (c *Core) wake() { c.asleep, c.quiet = false, 0 }
 
-// wakeFor ends the sleep, unless m is part of a group's idle routine.
+// wakeFor wakes the replica, unless m is a message that idle groups also exchange.
 func (c *Core) wakeFor(m *proto.Message) {
 	if m.Kind != proto.MsgHeartbeatReply && m.Kind != proto.MsgPreVote {
 		c.wake()
@@ -59,7 +60,7 @@ func (c *Core) tickLeader(pulse bool) {
 	}
 }
 
-// settled reports whether the replica leads and has nothing under way.
+// settled reports whether the replica is the leader and has no work in progress.
 func (c *Core) settled() bool {
 	settled := c.leads() && c.applied.Index == c.log.last && !c.readsWait() && len(c.members.NonVoting) == 0 && !c.transfers()
 	c.node.WithProgress(func(_ uint64, _ raft.ProgressType, p tracker.Progress) {
@@ -74,8 +75,8 @@ func (c *Core) sendPulses() {
 	}
 }
 
-// majorityReplies reports whether a majority has been heard within an election timeout. All peers of a
-// sleeping leader vote.
+// majorityReplies reports whether a majority has replied within an election timeout. All peers of a sleeping
+// leader are voters.
 func (c *Core) majorityReplies() bool {
 	heard := 1
 	for i := range c.peers {
@@ -86,7 +87,8 @@ func (c *Core) majorityReplies() bool {
 	return 2*heard > len(c.peers)+1
 }
 
-// wakeWithHeartbeat wakes a leader that has nothing else to send, before its followers miss the pulses.
+// wakeWithHeartbeat wakes a leader and sends a heartbeat immediately, so that the followers do not time out
+// when the pulses stop.
 func (c *Core) wakeWithHeartbeat() {
 	c.wake()
 	for i := 0; i < c.cfg.HeartbeatTicks && c.leads(); i++ {

@@ -9,31 +9,33 @@ import (
 )
 
 const (
-	// maxLogBytes is about what a log grows to before it is truncated, however few entries it has.
-	// maxKeptBytes of it stay.
+	// maxLogBytes is the approximate size at which a log is truncated, regardless of the number of entries. The
+	// truncation retains at most maxKeptBytes.
 	maxLogBytes  = 64 << 20
 	maxKeptBytes = maxLogBytes / 4
 )
 
-// ErrNotNeeded means that a replica has no use for a snapshot.
+// ErrNotNeeded means that a replica does not need the offered snapshot.
 var ErrNotNeeded = errors.New("the replica does not need this snapshot")
 
 type snapshots struct {
-	// snapshotIndex is that of the latest snapshot in the log.
+	// snapshotIndex is the index of the latest snapshot recorded in the log.
 	snapshotIndex uint64
-	// newEntries and newBytes have been applied since the last truncation began.
+	// newEntries and newBytes count the entries and bytes applied since the last truncation started.
 	newEntries, newBytes uint64
-	// syncing is the truncation that waits for Synced, or nil.
+	// syncing is the truncation that is waiting for Synced, or nil.
 	syncing *Truncation
-	// dropAll is set by Truncate, and droppingAll while syncing serves that call.
+	// dropAll is set by Truncate. droppingAll is set while the truncation in syncing is the one that Truncate
+	// requested.
 	dropAll, droppingAll bool
 
-	// arriving is the snapshot that Restore has offered to the library, and restoring its token.
+	// arriving is the snapshot that Restore has offered to the library, and restoring is the token of that
+	// Restore call.
 	arriving  *proto.Snapshot
 	restoring any
 }
 
-// FirstIndex returns the index of the oldest entry that a follower can be sent.
+// FirstIndex returns the index of the oldest entry that can still be sent to a follower.
 func (c *Core) FirstIndex() uint64 { return c.log.base.index + 1 }
 
 func (c *Core) count(entries, bytes uint64) {
@@ -42,7 +44,8 @@ func (c *Core) count(entries, bytes uint64) {
 	c.appliedBytes += entries*entryOverhead + bytes
 }
 
-// Truncate drops all entries that are applied, once the state machine is durable.
+// Truncate requests the removal of all applied entries from the log. They are removed once the state machine
+// is durable.
 func (c *Core) Truncate() {
 	c.dropAll = true
 	c.truncateIfDue()
@@ -63,7 +66,8 @@ func (c *Core) truncateIfDue() {
 	c.newEntries, c.newBytes, c.out.Sync = 0, 0, true
 }
 
-// Synced tells whether the state machine has become durable. If not, the log is truncated next time.
+// Synced notifies the core whether the state machine was made durable. If it was not, the log is left for the
+// next truncation.
 func (c *Core) Synced(durable bool) {
 	t := c.syncing
 	c.syncing = nil
@@ -77,7 +81,7 @@ func (c *Core) Synced(durable bool) {
 	c.truncateIfDue()
 }
 
-// offerSnapshot asks for a snapshot of index or later to be sent.
+// offerSnapshot asks the caller to send a snapshot at index or later.
 func (c *Core) offerSnapshot(m proto.Message, index uint64) {
 	if p := c.peer(m.To); p != nil {
 		p.needs, p.sending = index, true
@@ -86,7 +90,7 @@ func (c *Core) offerSnapshot(m proto.Message, index uint64) {
 	}
 }
 
-// SnapshotSent tells whether the snapshot that m asked for has been installed by its receiver.
+// SnapshotSent notifies the core whether the receiver installed the snapshot that was sent for m.
 func (c *Core) SnapshotSent(m *proto.Message, installed bool) {
 	p := c.peer(m.To)
 	if p == nil || !c.leads() || m.Term != c.state.Term {
@@ -100,9 +104,9 @@ func (c *Core) SnapshotSent(m *proto.Message, installed bool) {
 	c.advance()
 }
 
-// WantsSnapshot returns nil if the data of the snapshot that m announces is worth receiving.
-// A replica that has the entries already replies so: the leader may have missed its earlier reply, and would
-// offer one snapshot after the other.
+// WantsSnapshot returns nil if the replica should receive the snapshot that m announces. If the replica
+// already has the entries, it acknowledges them instead: the leader may have missed the earlier
+// acknowledgement, and would otherwise keep offering snapshots.
 func (c *Core) WantsSnapshot(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot) error {
 	c.now = now
 	if err := c.validateSnapshot(m, s); err != nil {
@@ -118,20 +122,20 @@ func (c *Core) WantsSnapshot(now Conditions, from proto.Target, m *proto.Message
 	return ErrNotNeeded
 }
 
-// offer shows a snapshot to the library.
+// offer passes a snapshot message to the raft library.
 func (c *Core) offer(from proto.Target, m *proto.Message, s proto.Snapshot) {
 	c.noteSender(from, m)
 	c.wake()
 	offer := toLibrary(m)
 	offer.Snapshot = toLibrarySnapshot(s)
-	_ = c.node.Step(offer) // it never refuses this type
+	_ = c.node.Step(offer) // never fails for this message type
 	c.followed(m)
 	c.advance()
 }
 
-// Restore tells that the data of a snapshot is staged in the state machine. token is answered with nil
-// once it is installed, or with an error if it never will be. The snapshot is first recorded in the
-// log, so the staged data must outlast a crash.
+// Restore notifies the core that a snapshot's data has been staged in the state machine. token is answered
+// with nil once the snapshot is installed, or with an error if it never will be. The snapshot is recorded in
+// the log before it is installed, so the staged data must survive a crash.
 func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot, token any) {
 	if err := c.WantsSnapshot(now, from, m, s); err != nil {
 		c.answer(token, 0, err)
@@ -140,13 +144,13 @@ func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s pr
 	s.Received = true
 	c.arriving, c.restoring = &s, token
 	c.offer(from, m, s)
-	if c.arriving != nil { // the log has turned out to contain the snapshot's last entry
+	if c.arriving != nil { // the log already contains the snapshot's last entry
 		c.arriving, c.restoring = nil, nil
 		c.answer(token, 0, ErrNotNeeded)
 	}
 }
 
-// accept replaces the log by the arriving snapshot, and returns it for the Save that follows.
+// accept replaces the log with the arriving snapshot, and returns the snapshot for the next Save.
 func (c *Core) accept() proto.Snapshot {
 	s := *c.arriving
 	c.arriving, c.snapshotIndex, c.deferred = nil, s.Index, nil

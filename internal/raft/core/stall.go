@@ -9,15 +9,16 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Replies to heartbeats keep a leader in office, but do not prove that it is of any use. Its entries may
-// not arrive, or its state machine may hang. Such a leader makes way, but only on evidence that another
-// replica would do better: where all are slow, an election only adds to the delay.
+// Heartbeat replies keep a leader in place, but do not prove that it is making progress: its entries may not
+// be arriving, or its state machine may be hung. Such a leader gives up leadership, but only if there is
+// evidence that another replica would do better. If all replicas are slow, an election would only add to the
+// delay.
 
 const (
-	// minStall is the least time without progress after which a leader makes way.
+	// minStall is the minimum time without progress after which a leader gives up leadership.
 	minStall = 2 * time.Second
-	// A replica that has made way is unfit for firstAbstention. The time doubles, up to lastAbstention,
-	// whenever it has to make way again within abstentionMemory.
+	// A replica that gave up leadership because of a stall is considered unfit for firstAbstention. The period
+	// doubles, up to lastAbstention, each time that it stalls again within abstentionMemory.
 	firstAbstention  = 10 * time.Second
 	lastAbstention   = 16 * firstAbstention
 	abstentionMemory = 10 * time.Minute
@@ -25,21 +26,21 @@ const (
 
 type stalls struct {
 	commitStall, applyStall stall
-	// led counts the ticks of the present leadership.
+	// led counts the ticks since this replica became leader.
 	led int
-	// unreached counts the ticks in a row at which this leader's entries were not on their way to a
-	// majority, and overtaken those at which a follower had applied what this leader has not.
+	// unreached counts the consecutive ticks in which this leader's entries were not reaching a majority.
+	// overtaken counts the consecutive ticks in which a follower had applied entries that this leader had not.
 	unreached, overtaken int
 
 	abstention   time.Duration
 	abstainUntil time.Time
-	abstainedIn  uint64 // a term
+	abstainedIn  uint64 // term of the last abstention
 }
 
-// stall counts the ticks for which an index has stood still although it had further to go.
+// stall counts the ticks during which an index has not advanced although it was below its target.
 type stall struct {
 	index uint64
-	// goal is how far it had to go when the stall began.
+	// goal is the target index at the time that the stall began.
 	goal  uint64
 	ticks int
 }
@@ -55,7 +56,7 @@ func (s *stall) tick(index, goal uint64) {
 	}
 }
 
-// ticksAt is the length of the stall, given the present index.
+// ticksAt returns the length of the stall in ticks, or 0 if the index has since changed.
 func (s *stall) ticksAt(index uint64) int {
 	if index != s.index {
 		return 0
@@ -63,21 +64,23 @@ func (s *stall) ticksAt(index uint64) int {
 	return s.ticks
 }
 
-// stallTicks is how long a stall may last. It is counted in ticks, so a pause of this process is no stall.
+// stallTicks returns the maximum tolerated length of a stall. It is measured in ticks, so that a pause of
+// this process does not count as a stall.
 func (c *Core) stallTicks() int { return max(int(minStall/c.cfg.Tick), 2*c.cfg.ElectionTicks) }
 
-// unfit reports whether the replica should lead only if no other one can.
+// unfit reports whether the replica should become leader only if no other replica can.
 func (c *Core) unfit() bool {
 	return c.now.Unfit || c.now.Time.Before(c.abstainUntil) || c.applyStall.ticksAt(c.applied.Index) >= c.stallTicks()
 }
 
-// makeWayIfStalled runs at each tick of a leader that is awake.
+// makeWayIfStalled gives up leadership if committing or applying has stalled and another replica would do
+// better. It runs at each tick of a leader that is awake.
 func (c *Core) makeWayIfStalled() {
 	c.led++
 	successor := c.overtaker()
 	c.unreached = countIf(c.unreached, c.commitStall.ticks > 0 && c.othersCouldCommit())
 	c.overtaken = countIf(c.overtaken, successor != 0)
-	// The evidence has to last, since the replies that it comes from are up to a heartbeat old.
+	// The evidence must persist, because it comes from replies that may be up to one heartbeat interval old.
 	lasted := func(s *stall, evidence int) bool {
 		return min(s.ticks, c.led) >= c.stallTicks() && evidence >= c.cfg.ElectionTicks
 	}
@@ -88,7 +91,7 @@ func (c *Core) makeWayIfStalled() {
 		c.resign()
 	case lasted(&c.applyStall, c.overtaken):
 		c.abstain("it does not apply committed entries")
-		_ = c.Transfer(successor) // the successor is a voter, and fit
+		_ = c.Transfer(successor) // cannot fail: the successor is a healthy voter
 	}
 }
 
@@ -99,8 +102,8 @@ func countIf(count int, holds bool) int {
 	return 0
 }
 
-// othersCouldCommit reports whether this leader's entries are on their way to no majority, while a
-// majority without it is alive and could elect another leader.
+// othersCouldCommit reports whether this leader's entries are failing to reach a majority, while the other
+// replicas form a live majority that could elect a new leader.
 func (c *Core) othersCouldCommit() bool {
 	alive, reached := 0, 1
 	c.eachFollower(func(p *peer, known *tracker.Progress) {
@@ -115,7 +118,8 @@ func (c *Core) othersCouldCommit() bool {
 	return 2*alive > len(c.members.Voting) && 2*reached <= len(c.members.Voting)
 }
 
-// overtaker returns a voter that has applied the entries at which this leader's state machine stands still, or 0.
+// overtaker returns a voter that has already applied the entries on which this leader's state machine is
+// stalled, or 0 if there is none.
 func (c *Core) overtaker() (best uint64) {
 	if c.applyStall.ticks == 0 {
 		return 0
@@ -130,11 +134,12 @@ func (c *Core) overtaker() (best uint64) {
 	return best
 }
 
-// abstain keeps the replica from winning the next election, and from being handed leadership back.
+// abstain marks the replica as unfit for a while, so that it neither wins the next election nor has
+// leadership transferred back to it.
 func (c *Core) abstain(reason string) {
 	now := c.now.Time
 	if now.Before(c.abstainUntil) && c.abstainedIn == c.state.Term {
-		return // a transfer has failed, and is repeated
+		return // a failed transfer is being retried
 	}
 	if now.Sub(c.abstainUntil) > abstentionMemory {
 		c.abstention = 0
@@ -143,8 +148,9 @@ func (c *Core) abstain(reason string) {
 	c.abstainUntil, c.abstainedIn, c.out.MakesWay = now.Add(c.abstention), c.state.Term, reason
 }
 
-// resign steps down, and orders the follower with the longest log to campaign. The library would hand over only to
-// one that has the whole log. Without the order, the shard would wait for the longest of its followers' timeouts.
+// resign steps down, and orders the follower with the longest log to campaign. The library's own transfer
+// would require a follower with the complete log. Without the order, the shard would have to wait for the
+// longest of its followers' election timeouts.
 func (c *Core) resign() {
 	var heir, longest uint64
 	for i := range c.peers {
@@ -161,8 +167,8 @@ func (c *Core) resign() {
 	}
 }
 
-// stepDown ends the leadership. The library has no call for that, but steps down when it has heard from
-// nobody for an election timeout. deliver drops the heartbeats that it sends meanwhile.
+// stepDown makes the leader a follower. The library has no API for this, so stepDown ticks it until the
+// quorum check fails. deliver drops the heartbeats that these ticks produce.
 func (c *Core) stepDown() {
 	for i := 0; i < 2*c.cfg.ElectionTicks && c.node.BasicStatus().RaftState == raft.StateLeader; i++ {
 		c.node.Tick()

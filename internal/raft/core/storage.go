@@ -11,48 +11,53 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Log reads the saved entries of one replica. The core asks it only for entries that are no longer
-// in memory: at the start, and for a follower or a state machine that has fallen behind.
+// Log reads the saved entries of one replica. The core uses it only for entries that are not in memory: at
+// startup, and when a follower or the state machine has fallen behind.
 type Log interface {
-	// Entries returns consecutive entries from low, below high, of about maxBytes but at least one.
+	// Entries returns consecutive entries in [low, high), limited to about maxBytes. It returns at least one
+	// entry.
 	Entries(low, high, maxBytes uint64) ([]proto.Entry, error)
-	// Scan visits the entries from an index on. A command is valid only during its visit.
+	// Scan calls visit for each entry, starting at index from. An entry's command is valid only during the
+	// call.
 	Scan(from uint64, visit func(*proto.Entry) error) error
 }
 
 // position identifies an entry.
 type position struct{ index, term uint64 }
 
-// storage is the log as it will be once all Saves are done. It implements raft.Storage.
+// storage is a view of the log that includes all outstanding Saves. It implements raft.Storage.
 type storage struct {
 	disk Log
-	// base is the entry before the first one that can be read, and last the index of the last one.
+	// base is the position just before the first readable entry, and last is the index of the last entry.
 	base position
 	last uint64
-	// terms has the first entry of each term after base, so that no term is read from the disk.
+	// terms holds the first position of each term after base, so that terms are never read from disk.
 	terms []position
-	// recent is the end of the log: all that is not saved, and what is not applied as far as it fits.
+	// recent caches the tail of the log: all unsaved entries, and as many unapplied entries as fit.
 	recent      []*raftpb.Entry
 	recentBytes uint64
 
-	// rationed is set while the library handles an acknowledgement, and diskReads counts the reads for it.
+	// rationed is set while the library processes an acknowledgement, and diskReads counts the disk reads made
+	// for that acknowledgement.
 	rationed  bool
 	diskReads int
 
 	initial proto.State
-	applied *proto.Snapshot // where the state machine is
+	applied *proto.Snapshot // position of the state machine
 }
 
-// The group is locked while old entries are read, so it renews no lease and delays the server's tick. Each entry may
-// take a read of its own, since those of other groups lie in between. The library would fill a follower's whole
-// window at once, which can be tens of thousands of entries.
+// These constants limit reads of old entries. The group is locked during such reads, so it cannot renew its
+// lease and it delays the server's tick. Each entry may need a separate read, because entries of other groups
+// are interleaved with it. Without a limit, the library would fill a follower's whole window at once, which
+// can be tens of thousands of entries.
 const (
 	maxEntriesPerDiskRead = 128
-	// maxDiskReadsPerAck is more than one, so that the messages in flight double with each round trip.
+	// maxDiskReadsPerAck is greater than one, so that the number of messages in flight doubles with each round
+	// trip.
 	maxDiskReadsPerAck = 2
 )
 
-// entryOverhead is about what an entry takes in memory besides its command.
+// entryOverhead is the approximate memory use of an entry, excluding its command.
 const entryOverhead = 128
 
 func weight(e *raftpb.Entry) uint64 { return uint64(len(e.Data)) + entryOverhead }
@@ -82,7 +87,7 @@ func (s *storage) Term(index uint64) (uint64, error) {
 	return s.base.term, nil
 }
 
-// termsUpTo counts the terms that begin at or before index.
+// termsUpTo returns the number of terms that start at or before index.
 func (s *storage) termsUpTo(index uint64) int {
 	return sort.Search(len(s.terms), func(i int) bool { return s.terms[i].index > index })
 }
@@ -115,8 +120,8 @@ func (s *storage) Entries(low, high, maxBytes uint64) ([]*raftpb.Entry, error) {
 	return slices.Clone(entries[:n]), nil
 }
 
-// Snapshot implements raft.Storage. Only its index counts: what is sent is a checkpoint that the
-// state machine makes afterwards.
+// Snapshot implements raft.Storage. Only the index of the result matters, because the data that is sent comes
+// from a checkpoint that the state machine creates later.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	if s.applied.Index == 0 || s.applied.Index < s.base.index {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -126,7 +131,7 @@ func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 
 func (s *storage) firstRecent() uint64 { return s.last + 1 - uint64(len(s.recent)) }
 
-// extend notes that the log has one more entry.
+// extend records that one entry was appended to the log.
 func (s *storage) extend(e position) {
 	if term, _ := s.Term(s.last); term != e.term {
 		s.terms = append(s.terms, e)
@@ -134,7 +139,7 @@ func (s *storage) extend(e position) {
 	s.last = e.index
 }
 
-// append adds entries, which replace all from their first index on.
+// append adds entries, overwriting any existing entries from the first new index onwards.
 func (s *storage) append(entries []*raftpb.Entry) {
 	if from := entries[0].GetIndex(); from <= s.last {
 		kept := max(from, s.firstRecent()) - s.firstRecent()
@@ -154,8 +159,8 @@ func (s *storage) forget(entries []*raftpb.Entry) {
 	clear(entries)
 }
 
-// evict drops entries from memory: those up to applied, and more while they exceed maxBytes, but none
-// from unsaved on.
+// evict drops entries from memory. It drops all entries up to applied, and further entries while the total
+// exceeds maxBytes, but never an entry at or after unsaved.
 func (s *storage) evict(applied, unsaved, maxBytes uint64) {
 	for len(s.recent) > 0 {
 		if index := s.recent[0].GetIndex(); index >= unsaved || index > applied && s.recentBytes <= maxBytes {
@@ -166,14 +171,14 @@ func (s *storage) evict(applied, unsaved, maxBytes uint64) {
 	}
 }
 
-// compact gives up the entries up to index.
+// compact discards the entries up to and including index.
 func (s *storage) compact(index uint64) {
 	if term, err := s.Term(index); err == nil {
 		s.base, s.terms = position{index, term}, slices.Delete(s.terms, 0, s.termsUpTo(index))
 	}
 }
 
-// reset replaces the whole log by a snapshot.
+// reset discards the whole log and restarts it after a snapshot's position.
 func (s *storage) reset(to position) {
 	s.base, s.last, s.terms, s.recent, s.recentBytes = to, to.index, nil, nil, 0
 }
