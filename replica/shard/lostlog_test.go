@@ -82,6 +82,6 @@ func TestOldCopyOfData(t *testing.T) {
 		n.start()
 		_, err := n.tryOpen(0, false)
 		require.ErrorIs(t, err, ErrDataLost)
-		require.ErrorContains(t, err, "log begins")
+		require.ErrorContains(t, err, "the log starts after")
 	})
 }
