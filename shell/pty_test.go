@@ -321,7 +321,7 @@ func TestInterruptsInATerminal(t *testing.T) {
 	x.line("key encode still here", "0005")
 	time.Sleep(time.Second) // so long Ctrl-C is still meant for the command
 	x.types(ctrlC)
-	x.waits("once more to leave", editing, "temp> ")
+	x.waits("press Ctrl-C again to exit", editing, "temp> ")
 	x.types(ctrlC)
 	x.ends(0)
 }
