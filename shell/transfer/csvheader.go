@@ -216,11 +216,11 @@ func (h *header) lacks(m *mapper) error {
 		return m.faultOf(w, fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice))
 	}
 	if !h.hasEnough(m) && len(m.needed) == 0 {
-		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns, "+
-			"and --header confirms a single one", h.names())
+		return fmt.Errorf(
+			"the only column is %s; set the separator with --delimiter, or confirm a single column with --header", h.names())
 	}
 	if !h.hasEnough(m) {
-		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns", h.names())
+		return fmt.Errorf("the only column is %s; set the separator with --delimiter", h.names())
 	}
 	return nil
 }

@@ -144,7 +144,7 @@ func chooseDialect(lines []textfile.Piece, candidates string, m *mapper) (dialec
 }
 
 func errTwoDelimiters(line int64, a, b byte) error {
-	return fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", line, a, b)
+	return fmt.Errorf("line %d: both %q and %q could separate the columns; choose one with --delimiter", line, a, b)
 }
 
 // hasOtherDelimiter reports whether the first cell of every row has the same character that might separate columns.

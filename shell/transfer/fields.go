@@ -164,7 +164,7 @@ func (w *FieldWriter) split(r Record) error {
 	return w.members.each(bytes.TrimSpace(r.Value), func(name string, value []byte) error {
 		at := w.placeOf(name)
 		if len(w.places) > maxFieldColumns {
-			return fmt.Errorf("the documents have more than %d different fields; name those to export", maxFieldColumns)
+			return fmt.Errorf("the documents have more than %d different fields; list the fields to export", maxFieldColumns)
 		}
 		if at == len(w.cells) {
 			w.cells = append(w.cells, fieldCell{})
