@@ -7,11 +7,11 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// This file warns of rows that are valid CSV but may not mean what they are read as. Each check
-// takes the row that has just been split.
+// This file warns about rows that are valid CSV but are probably not parsed as their author intended. Each
+// check examines the row that has just been split.
 
-// warnOfSwallowedRows finds two stray quotes that have joined rows into one cell. Such a cell begins
-// with the rest of one row, and ends with the start of another up to the same column.
+// warnOfSwallowedRows warns if two stray quotes appear to have merged several rows into one cell. Such a cell
+// starts with the remainder of one row, and ends with the beginning of a later row up to the same column.
 func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 	delimiter := []byte{r.delimiter}
 	for i, s := range r.spans {
@@ -23,7 +23,7 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 		if firstEnd < 0 {
 			continue
 		}
-		first := i + 1 + bytes.Count(cell[:firstEnd], delimiter) // the cells of the first line, were it a row
+		first := i + 1 + bytes.Count(cell[:firstEnd], delimiter) // number of cells that the first line would have as a row
 		last := cell[bytes.LastIndexAny(cell, "\r\n"):]
 		if len(r.header.cells) <= first && first <= max(len(r.spans), len(r.header.spans)) && bytes.Count(last, delimiter) == i {
 			r.m.warnings.add(whole.Line, `a quoted cell spans lines that look like rows, and they are stored as that one cell; write a quote that begins a cell as """ and end the cell with "`)
@@ -32,9 +32,9 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 	}
 }
 
-// warnOfSecondHeader finds a row that names the needed columns. Either another table begins there, or
-// a line of a preamble was taken for the header. Outside the key's column, the name counts only in a row
-// without numbers, because ID is also a state.
+// warnOfSecondHeader warns about a data row that contains the names of the required columns. Either another
+// table starts there, or a line of a preamble was mistaken for the header. A name in a different column from
+// the header's counts only if the row has no numbers, because "ID" is also the code of a US state.
 func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	if r.exportHeader || len(r.m.needed) == 0 {
 		return
@@ -55,15 +55,16 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	r.m.warnings.add(whole.Line, fmt.Sprintf("the row looks like a header, but is stored as data under the header in line %d; remove a preamble, or import each table on its own", r.header.line))
 }
 
-// warnOfEmptyRecord reports an empty row that could be an early export's record without keys and value.
-// A spreadsheet writes the same for a row that was cleared, so it is skipped.
+// warnOfEmptyRecord warns about an empty row that could be a record with empty keys and value, as early
+// releases exported it. The row is skipped, because a spreadsheet writes a cleared row in the same way.
 func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 	if r.m.keylessAllowed && string(whole.Text) == ",,," && whole.End == "\n" {
 		r.m.warnings.skip(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
 	}
 }
 
-// warnOfKeptEscapes finds backslashes in a file that begins like an export, and is imported as documents.
+// warnOfKeptEscapes warns that backslashes are stored literally when a file with export's header is imported
+// as documents.
 func (r *csvRows) warnOfKeptEscapes(whole textfile.Piece) {
 	names := r.header.cells
 	exported := len(names) > 2 && names[0].name == recordHeader[0] && names[1].name == recordHeader[1]

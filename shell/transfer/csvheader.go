@@ -13,17 +13,17 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// delimiters are those that are detected.
+// delimiters lists the delimiters that can be detected automatically.
 const delimiters = ",;\t|"
 
 const (
-	// maxTitleLines bounds the search for the header.
+	// maxTitleLines is the maximum number of lines that are searched for the header.
 	maxTitleLines = 30
-	// maxHeader bounds a line in that search.
+	// maxHeader is the maximum length of a line in that search, in bytes.
 	maxHeader = 1 << 20
 )
 
-// ParseDelimiter reads the value of --delimiter; empty is 0.
+// ParseDelimiter parses the value of --delimiter. It returns 0 for an empty value.
 func ParseDelimiter(text string) (byte, error) {
 	names := map[string]byte{"": 0, "tab": '\t', `\t`: '\t', "comma": ',', "semicolon": ';', "pipe": '|', "space": ' '}
 	if d, known := names[strings.ToLower(text)]; known {
@@ -35,21 +35,23 @@ func ParseDelimiter(text string) (byte, error) {
 	return text[0], nil
 }
 
-// header is a line, read as the names of the columns.
+// header is a line of a file, interpreted as column names.
 type header struct {
 	splitter
-	row       // has a cell without text for each column
-	found int // of the columns that the mapping needs
-	// columns have the names under which cells are stored. taken has those names, folded, with their last suffixes.
+	row       // one cell per column, with a name but no text
+	found int // number of required columns that the line contains
+	// columns holds the names under which the cells are stored. taken maps each of those names, folded, to the
+	// last suffix used to make it unique.
 	columns []*column
 	taken   map[string]int
-	// maybeSingle says that the rows show no sign of an unknown delimiter.
+	// maybeSingle is true if the rows show no sign of an unknown delimiter, so the file may really have a
+	// single column.
 	maybeSingle bool
-	// short says that the line has one cell less than the rows below it.
+	// short is true if the line has one cell fewer than the rows below it.
 	short bool
 }
 
-// width counts the cells of the line, and any that it lacks.
+// width returns the number of cells in the line, including any that a short header omits.
 func (h *header) width() int { return max(len(h.spans), len(h.cells)) }
 
 const aboveHeader = "skipped, because it is above the header"
@@ -64,9 +66,9 @@ func (m *mapper) headerSplitter(delimiter byte) splitter {
 	return s
 }
 
-// findHeader reads up to the first line that has the columns which the mapping needs. That settles
-// the delimiter too. If no flag names them, the shape of the rows decides.
-// It returns nil for a file without any text.
+// findHeader reads up to the first line that contains the columns which the mapping requires. That line also
+// determines the delimiter. If no flag names any column, the header is guessed from the shape of the rows. It
+// returns nil if the file contains no text.
 func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	candidates := delimiters
 	if m.Delimiter != 0 || m.format.hasBackslashes() {
@@ -118,8 +120,8 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	return nil, search.closest.lacks(m)
 }
 
-// bestHeader tries each delimiter on a line. If the result has the needed columns, the further lines
-// of names with line breaks are consumed.
+// bestHeader splits line with each candidate delimiter and returns the best result. If that result has the
+// required columns, any continuation lines (for names that contain line breaks) are consumed.
 func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *mapper) (*header, error) {
 	line.Text = bytes.Clone(line.Text)
 	best := &header{row: row{line: line.Line}}
@@ -148,7 +150,8 @@ func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *
 	return best, nil
 }
 
-// readHeader splits a line without consuming those that follow. One that is no row has no columns.
+// readHeader parses line as a header, without consuming the lines that follow. If the line is not a valid
+// row, the header has no columns.
 func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper) (*header, error) {
 	whole, fault, err := s.splitRow(in, line)
 	if errors.Is(fault, errColumns) {
@@ -182,7 +185,7 @@ func (h *header) has(w *wanted) bool {
 	return named || (len(w.parts) > 0 && !lacksPart)
 }
 
-// hasEnough reports whether there is anything to store besides the key.
+// hasEnough reports whether the header has any column to store besides the key.
 func (h *header) hasEnough(m *mapper) bool {
 	if len(m.needed) == 0 {
 		return len(h.cells) > 1 || h.maybeSingle || m.Header || len(m.ColumnNames) > 0
@@ -190,7 +193,7 @@ func (h *header) hasEnough(m *mapper) bool {
 	return len(h.cells) > 1 || !m.Spread && m.Model != setting.ModelBins
 }
 
-// lacks returns the error for a header that does not have all needed and named columns, or nil.
+// lacks returns an error if the header is missing a column that the mapping requires or that a flag names.
 func (h *header) lacks(m *mapper) error {
 	for _, w := range slices.Concat(m.needed, m.given) {
 		if h.has(w) {
@@ -225,7 +228,7 @@ func (h *header) lacks(m *mapper) error {
 	return nil
 }
 
-// check refuses a header with which every row would fail, or would lose a cell.
+// check returns an error for a header that would make every row fail or lose a cell.
 func (h *header) check(in *textfile.Reader, m *mapper) error {
 	if err := checkEncoding(in, h.text); err != nil {
 		return malformed(h.line, nil, err)
@@ -263,8 +266,9 @@ func (h *header) checkColumns(m *mapper) error {
 	return nil
 }
 
-// rowSplitter returns the splitter for the rows. If the header has a space after every delimiter, such
-// spaces are not part of the cells, and neither are those before it if it has those too.
+// rowSplitter returns the splitter for the data rows. If the header has a space after every delimiter, spaces
+// after delimiters are treated as padding and removed. If it also has a space before every delimiter, those
+// spaces are removed too.
 func (h *header) rowSplitter(m *mapper) splitter {
 	s := m.newSplitter(h.delimiter)
 	s.skipBefore = (m.Delimiter == 0 || m.Padded) && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1

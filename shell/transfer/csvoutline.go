@@ -10,12 +10,15 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// This file chooses the delimiter of a file whose header no flag identifies, by comparing an outline for each one.
+// This file chooses the delimiter when no flag identifies the header. It splits the start of the file with
+// each candidate delimiter and compares the resulting outlines.
 
-// maxPeekedLines leaves room for cells of several lines in the rows of an outline.
+// maxPeekedLines is the maximum number of lines read for an outline. It is large enough for rows with
+// multi-line cells.
 const maxPeekedLines = 1000
 
-// guessHeader reads up to the header. first is the first line that has text, and has just been read.
+// guessHeader guesses which line is the header, and reads up to and including it. first is the first
+// non-empty line, which has just been read.
 func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
 	best, err := chooseDialect(peekLines(in, first), candidates, m)
 	if err != nil {
@@ -50,14 +53,14 @@ func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	return h, h.check(in, m)
 }
 
-// peekLines returns a line that has just been read and those behind it, and leaves them all to be read again.
-// They are valid until then.
+// peekLines returns line, which has just been read, and the lines that follow it. It unreads all of them, and
+// the result is valid only until they are read again.
 func peekLines(in *textfile.Reader, line textfile.Piece) (lines []textfile.Piece) {
-	var err error // the reader repeats it when its turn comes
+	var err error // ignored here; the reader returns it again at that position
 	for size := 0; err == nil; line, err = in.Line(maxLine) {
 		size += len(line.Text)
 		if size > maxHeader || len(lines) == maxPeekedLines {
-			lines = append(lines, line) // the latest line needs no copy
+			lines = append(lines, line) // the last line read does not need to be copied
 			break
 		}
 		line.Text = bytes.Clone(line.Text)
@@ -69,7 +72,8 @@ func peekLines(in *textfile.Reader, line textfile.Piece) (lines []textfile.Piece
 	return lines
 }
 
-// outlineOf splits lines into rows. A line that is no row has no cells.
+// outlineOf splits lines into the rows of an outline. A line that is not a valid row yields a row without
+// cells.
 func outlineOf(lines []textfile.Piece, s splitter, candidates string) (o outline) {
 	gap := false
 	for len(lines) > 0 && len(o) < outlineRows {
@@ -98,17 +102,18 @@ func outlineOf(lines []textfile.Piece, s splitter, candidates string) (o outline
 	return o.withoutMargin()
 }
 
-// dialect is the beginning of a file as one delimiter splits it.
+// dialect is the result of splitting the start of a file with one candidate delimiter.
 type dialect struct {
 	delimiter byte
 	outline   outline
 	header    outlineRow
-	// merits are compared in order, and the greater one wins.
+	// merits is the dialect's score. Scores are compared lexicographically, and the greater one wins.
 	merits []int64
 }
 
 func newDialect(delimiter byte, o outline, m *mapper) dialect {
-	at := o.findHeader(m, false) // below a rival, the rows of a summary would count against the right delimiter
+	// ignore rival headers, or the rows of a summary table would count against the correct delimiter
+	at := o.findHeader(m, false)
 	h, below := o[at], o[at+1:]
 	fitting := below.count(h.fits)
 	d := dialect{delimiter: delimiter, outline: o, header: h}
@@ -147,7 +152,8 @@ func errTwoDelimiters(line int64, a, b byte) error {
 	return fmt.Errorf("line %d: both %q and %q could separate the columns; choose one with --delimiter", line, a, b)
 }
 
-// hasOtherDelimiter reports whether the first cell of every row has the same character that might separate columns.
+// hasOtherDelimiter reports whether the first cells of all rows share a character that could be a column
+// separator.
 func (o outline) hasOtherDelimiter() bool {
 	return strings.ContainsFunc(delimiters+" :~^#\x01\x1f", func(r rune) bool {
 		return o.columnHasOnly(0, func(text string) bool { return strings.ContainsRune(text, r) })

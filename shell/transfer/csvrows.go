@@ -17,12 +17,12 @@ type csvRows struct {
 	splitter
 	in      *textfile.Reader
 	m       *mapper
-	header  *header // nil: the file is empty
+	header  *header // nil if the file is empty
 	escapes escapeMode
-	// exportHeader says that the header has exactly the columns that export writes for the model.
+	// exportHeader is true if the header has exactly the columns that export writes for the table's data model.
 	exportHeader bool
-	// width is the number of cells in the first row. It exceeds that of the header if the rows end with
-	// a delimiter and the header does not.
+	// width is the number of cells in the first data row. It exceeds the header's width if the rows end with a
+	// delimiter and the header does not.
 	width int
 	row   row
 }
@@ -44,10 +44,11 @@ func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
 	return r, err
 }
 
-// ErrNoRows is the error of a file that has a header with named columns, and nothing else.
+// ErrNoRows is returned for a file that has a header with the requested columns, but no data rows.
 var ErrNoRows = errors.New("the file has a header but no rows")
 
-// atEnd lets a header without rows pass only with export's names: it is the export of an empty table.
+// atEnd returns ErrNoRows for a file that contains only a header. A file with export's column names is
+// accepted, because it is the export of an empty table.
 func (r *csvRows) atEnd() error {
 	if r.header != nil && r.m.named() {
 		return ErrNoRows
@@ -80,7 +81,7 @@ func (r *csvRows) next() (*row, error) {
 	return nil, io.EOF
 }
 
-// nextRow splits the next row that holds data.
+// nextRow reads and splits the next data row, skipping empty rows and repeated headers.
 func (r *csvRows) nextRow() (textfile.Piece, error) {
 	for {
 		line, err := r.in.Line(maxLine)
@@ -108,7 +109,8 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 		if len(whole.Text) > len(line.Text) && !errors.Is(fault, errRowSize) && !r.backslashes {
 			fault = errOpenQuote
 		}
-		if r.backslashes { // its lines are joined by escapes, which cannot be a mistake like a stray quote
+		// the lines were joined by escapes, which unlike a stray quote are deliberate, so reject them all
+		if r.backslashes {
 			return whole, malformed(whole.Line, whole.Text, plainEscapeFault(fault))
 		}
 		first := giveBack(r.in, whole, len(line.Text), line.End)
@@ -116,11 +118,11 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 	}
 }
 
-// isFiller reports whether a line is the fence of a code block, or the end-of-file mark of DOS.
+// isFiller reports whether line is a Markdown code fence or the DOS end-of-file marker.
 func isFiller(line []byte) bool { return textfile.IsFence(line) || string(line) == "\x1a" }
 
-// checkWidth refuses a row whose cells do not line up with the header, as after a delimiter in a cell
-// that has no quotes.
+// checkWidth returns an error if the row's cells do not line up with the header, for example because an
+// unquoted cell contains the delimiter.
 func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	named, n := len(r.header.cells), len(r.spans)
 	if n < named && r.m.ShortRows {
@@ -142,7 +144,8 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	return nil
 }
 
-// adviceOnWidth ends the error for a row whose cells do not line up with the columns.
+// adviceOnWidth returns the advice to append to the error for a row with the wrong number of cells, or "" if
+// there is none.
 func adviceOnWidth(cells, columns int) string {
 	if cells >= columns {
 		return ""
@@ -150,7 +153,8 @@ func adviceOnWidth(cells, columns int) string {
 	return "; --allow_short_rows reads missing last cells as empty"
 }
 
-// pad adds the empty cells that a row lacks. It warns where a row is likely to be short for another reason.
+// pad appends empty cells to a short row. It warns if the row is probably short for another reason, such as a
+// truncated file.
 func (r *csvRows) pad(whole textfile.Piece) {
 	switch {
 	case bytes.ContainsAny(whole.Text, "\r\n") && !r.backslashes:
@@ -166,7 +170,7 @@ func (r *csvRows) pad(whole textfile.Piece) {
 	}
 }
 
-// fill pairs the cells with their columns.
+// fill builds a row from the split text, pairing each cell with its column.
 func (r *csvRows) fill(whole textfile.Piece) *row {
 	r.row = row{line: whole.Line, text: whole.Text, cells: r.row.cells[:0], escaped: r.escapes >= probablyEscaped}
 	for i, c := range r.header.columns[:min(len(r.header.columns), len(r.spans))] {

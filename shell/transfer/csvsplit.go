@@ -11,40 +11,42 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// splitter cuts a row of CSV into cells. encoding/csv cannot serve: it changes the line ends inside
-// cells, has no limits, and cannot go back after a quote that is never closed.
+// splitter splits a CSV row into cells. encoding/csv is not suitable, because it changes line endings inside
+// cells, has no size limits, and cannot backtrack after an unclosed quote.
 //
-// A quote has a meaning only at the start of a cell, so 24" monitor needs none. Files with tabs are
-// often written without any quoting, so there "Weird Al" Yankovic is a cell as it stands.
+// A quote is special only at the start of a cell, so 24" monitor needs no quoting. Tab-separated files are
+// often written without any quoting, so in those files "Weird Al" Yankovic is accepted as a literal cell.
 type splitter struct {
 	delimiter byte
-	// skipBefore and skipAfter drop the spaces around cells, in a file that pads them all.
+	// skipBefore and skipAfter remove the spaces before and after each cell, for files in which all cells are
+	// padded.
 	skipBefore, skipAfter bool
-	// backslashes says that quotes have no meaning, and that a backslash escapes the next character.
+	// backslashes is true if a backslash escapes the next character and quotes are not special.
 	backslashes bool
-	// onlyLineFeeds says that a carriage return ends no row, and belongs to its cell.
+	// onlyLineFeeds is true if a carriage return is part of its cell instead of ending the row.
 	onlyLineFeeds bool
-	// enclosed says that quotes may enclose a cell in spite of backslashes.
+	// enclosed is true if cells may be quoted even though backslashes is set.
 	enclosed bool
 
 	spans []span
-	at    int // where scan goes on
-	open  int // the start of the quoted cell that scan is in; 0 = none
-	// goesOn says that the line ends with a carriage return that belongs to its last cell.
+	at    int // offset at which scan continues
+	open  int // start of the quoted cell that scan is in; 0 if none
+	// goesOn is true if the line ends with a carriage return that is part of its last cell, so the row
+	// continues.
 	goesOn bool
-	// inQuotes says that escapedCell has passed an opening quote, and not the closing one.
+	// inQuotes is true if escapedCell has read an opening quote but not yet the closing one.
 	inQuotes bool
-	closed   int // the place of the latest closing quote that it has passed
-	// passedTab says that some row has had a tab behind a closing quote.
+	closed   int // offset of the last closing quote that escapedCell has read
+	// passedTab is true if any row so far had a tab after a closing quote.
 	passedTab bool
 }
 
-// newSplitter returns a splitter for the format of a file.
+// newSplitter returns a splitter configured for the file's format.
 func (m *mapper) newSplitter(delimiter byte) splitter {
 	return splitter{delimiter: delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL, enclosed: m.format == MySQL && m.Delimiter != 0}
 }
 
-// span is the place of a cell in its row, without the quotes around it.
+// span is the byte range of a cell within its row, excluding any enclosing quotes.
 type span struct {
 	from, to int
 	quoted   bool
@@ -55,11 +57,11 @@ var (
 	errRowSize   = fmt.Errorf("a quote is open for more than the limit of %d MiB", maxRow>>20)
 )
 
-// maxRow bounds a row of several lines: the largest value, and its keys.
+// maxRow is the maximum size of a multi-line row. It allows for the largest value plus its keys.
 const maxRow = maxCell + 1<<20
 
-// split finds the cells of a whole row. It returns errOpenQuote if the row goes on in the next line;
-// scan continues with the longer text then.
+// split finds the cells of a row. It returns errOpenQuote if the row continues on the next line. The caller
+// can then call scan with the extended text.
 func (s *splitter) split(text []byte) error {
 	s.reset()
 	return s.scan(text)
@@ -145,19 +147,21 @@ func (s *splitter) quotedCell(text []byte) error {
 // cell returns the content of cell i, which may alias the row.
 func (s *splitter) cell(text []byte, i int) []byte {
 	cell := text[s.spans[i].from:s.spans[i].to]
-	if s.spans[i].quoted && bytes.IndexByte(cell, '"') >= 0 && (len(cell) <= maxCell || leastDecoded(cell)-bytes.Count(cell, []byte(`""`)) <= maxCell) { // a longer one is refused anyway
+	// skip the copy for an oversized cell, which will be rejected anyway
+	if s.spans[i].quoted && bytes.IndexByte(cell, '"') >= 0 &&
+		(len(cell) <= maxCell || leastDecoded(cell)-bytes.Count(cell, []byte(`""`)) <= maxCell) {
 		return bytes.ReplaceAll(cell, []byte(`""`), []byte(`"`))
 	}
 	return cell
 }
 
-// isBlank reports whether cell i is empty, or has only blanks and no quotes.
+// isBlank reports whether cell i is empty, or is unquoted and contains only white space.
 func (s *splitter) isBlank(text []byte, i int) bool {
 	cell := text[s.spans[i].from:s.spans[i].to]
 	return len(cell) == 0 || !s.spans[i].quoted && len(bytes.TrimSpace(cell)) == 0
 }
 
-// filled is the number of cells up to the last that is not blank.
+// filled returns the number of cells, excluding trailing blank cells.
 func (s *splitter) filled(text []byte) int {
 	n := len(s.spans)
 	for n > 0 && s.isBlank(text, n-1) {
@@ -166,13 +170,13 @@ func (s *splitter) filled(text []byte) int {
 	return n
 }
 
-// splitRow splits the row that begins with the line first, and reads further lines while a cell is
-// open. It returns all that it has read as one piece, which giveBack can take. fault says that this is
-// no row, and err that the file cannot be read.
+// splitRow splits the row that starts with the line first, reading more lines while a quoted cell is open. It
+// returns everything that it has read as one piece, which can be passed to giveBack. fault is set if the text
+// is not a valid row, and err if the file cannot be read.
 func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
 	s.reset()
 	whole = first
-	whole.Text = slices.Clip(first.Text) // it belongs to the reader, so the first append must copy it
+	whole.Text = slices.Clip(first.Text) // the reader owns this slice, so force the first append to copy it
 	for joined := false; ; joined = true {
 		if s.onlyLineFeeds && whole.End == "\r\n" {
 			whole.Text, whole.End = append(whole.Text, '\r'), "\n"
@@ -185,11 +189,11 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 			return whole, errRowSize, nil
 		}
 		if !joined {
-			whole.Text = bytes.Clone(whole.Text) // the next line may overwrite it
+			whole.Text = bytes.Clone(whole.Text) // reading the next line may overwrite it
 		}
 		next, err := in.Line(maxLine)
 		switch {
-		case errors.Is(err, io.EOF) && s.onlyLineFeeds && whole.End != "": // that line end is the end of the cell
+		case errors.Is(err, io.EOF) && s.onlyLineFeeds && whole.End != "": // the line ending is the last part of the cell
 			next = textfile.Piece{}
 		case errors.Is(err, io.EOF):
 			return whole, fault, nil
@@ -203,8 +207,9 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 	}
 }
 
-// giveBack returns the first line of whole, which is n bytes long and has the given end, and unreads
-// the others. So a stray quote costs one row, and not all up to the next quote.
+// giveBack returns the first line of whole and unreads the remaining lines. n is the length of the first
+// line, and end is its line ending. This way a stray quote causes only one row to be rejected, rather than
+// every row up to the next quote.
 func giveBack(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
 	if len(whole.Text) > n && len(whole.Text) >= n+len(end) {
 		in.Unread(textfile.Piece{Line: whole.Line + 1, Text: whole.Text[n+len(end):], End: whole.End})

@@ -9,13 +9,14 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// This file warns of what pandas writes by default, although it is rarely meant to be imported.
+// This file warns about output that pandas writes by default but that users rarely intend to import.
 
 const wholeFrameWarning = "the file is a single JSON object that looks like a whole data frame, " +
 	`but is read as one row; write it with orient="records"`
 
-// looksLikeFrame reports whether a row has the layout "columns", "index" or "split" of pandas's to_json. A document can
-// have objects of one shape too, so their labels must be row numbers unless the document has no key.
+// looksLikeFrame reports whether a row has the "columns", "index" or "split" layout of pandas's to_json. An
+// ordinary document can also consist of objects with identical member names, so if the document has a key,
+// those names must be row numbers.
 func (r *row) looksLikeFrame(hasKey bool) bool {
 	if len(r.cells) == 0 {
 		return false
@@ -32,7 +33,7 @@ func (r *row) looksLikeFrame(hasKey bool) bool {
 	return labels[0] == "0" || r.cells[0].name == "0" || (!hasKey && len(r.cells) > 1)
 }
 
-// firstNames returns the names of an object's first members, and nil for any other value.
+// firstNames returns the names of the first few members of a JSON object, or nil if value is not an object.
 func firstNames(value []byte) (names []string) {
 	const compared = 10
 	d := jsontext.NewDecoder(bytes.NewBuffer(value), lenient...)
@@ -52,7 +53,7 @@ func firstNames(value []byte) (names []string) {
 
 var unnamedIndex = regexp.MustCompile(`^__index_level_\d+__$`)
 
-// warnOfUnnamedIndex reports the column in which pandas has saved the labels of a Parquet file's rows.
+// warnOfUnnamedIndex warns if c is the column in which pandas saved the row index of a Parquet file.
 func (m *mapper) warnOfUnnamedIndex(c *column, marked bool) {
 	if (marked || unnamedIndex.MatchString(c.name)) && m.takesAll() && !m.flagNames(c) {
 		m.warnings.add(0, fmt.Sprintf("the unnamed index of pandas is stored as %q; --ignore_columns %[1]s leaves it out",

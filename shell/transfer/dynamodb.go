@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// attributeKinds has DynamoDB's type descriptors, with the first bytes of the JSON that each may hold.
+// attributeKinds maps each DynamoDB type descriptor to the possible first bytes of its JSON value.
 var attributeKinds = map[string]string{"S": `"`, "N": `"`, "B": `"`, "BOOL": "tf", "NULL": "t", "M": "{", "L": "[", "SS": "[", "NS": "[", "BS": "["}
 
 var errNoAttribute = errors.New(`it is not a value of DynamoDB such as {"S":"text"} or {"N":"3"}`)
@@ -18,13 +18,13 @@ func fitsKind(kind string, first byte) bool {
 	return bytes.IndexByte([]byte(attributeKinds[kind]), first) >= 0
 }
 
-// isAttribute reports whether valid JSON has a type descriptor around it.
+// isAttribute reports whether value, which must be valid JSON, is a DynamoDB attribute such as {"S":"text"}.
 func isAttribute(value []byte) bool {
 	kind, inner := soleChild(value)
 	return inner != nil && fitsKind(kind, inner[0])
 }
 
-// isItem reports whether an object has members, all with type descriptors.
+// isItem reports whether object is non-empty and all its members are DynamoDB attributes.
 func isItem(object []byte) (all bool) {
 	eachChild(object, func(_ string, value []byte) bool {
 		all = isAttribute(value)
@@ -33,14 +33,16 @@ func isItem(object []byte) (all bool) {
 	return all
 }
 
-// appendAttribute appends the plain JSON of an attribute. Sets become arrays, and bytes stay in base64.
+// appendAttribute converts a DynamoDB attribute to plain JSON and appends it to dst. Sets become arrays, and
+// binary values stay in base64.
 func appendAttribute(dst, attribute []byte) (out []byte, binary bool, err error) {
 	a := attributeReader{d: jsontext.NewDecoder(bytes.NewBuffer(attribute), lenient...), out: dst}
 	kind, err := a.attribute()
 	return a.out, kind == "B", err
 }
 
-// attributeReader converts valid JSON in one pass, whatever its depth.
+// attributeReader converts DynamoDB attributes to plain JSON in a single pass, at any nesting depth. Its
+// input must be valid JSON.
 type attributeReader struct {
 	d   *jsontext.Decoder
 	out []byte
@@ -98,7 +100,8 @@ func (a *attributeReader) value(kind string) error {
 	return nil
 }
 
-// copyContainer appends the object or array at which d stands to out, and has child append each value in it.
+// copyContainer reads the next object or array from d and appends it to out. It calls child to read and
+// append each value.
 func copyContainer(d *jsontext.Decoder, out *[]byte, child func() error) error {
 	open, err := d.ReadToken()
 	if err != nil {
@@ -126,10 +129,12 @@ func copyContainer(d *jsontext.Decoder, out *[]byte, child func() error) error {
 	return err
 }
 
-// looseNumber has the sign, the digits without leading zeros, the fraction and the exponent of a quoted number.
+// looseNumber matches a quoted number. It captures the minus sign, the integer digits without leading zeros,
+// the fraction and the exponent.
 var looseNumber = regexp.MustCompile(`^"(?:\+|(-))?0*(\d*)(?:(\.\d+)|\.)?([eE][+-]?\d+)?"$`)
 
-// plainNumber returns the JSON number with the digits of a quoted one.
+// plainNumber converts a quoted number to a JSON number without losing digits. It returns false if quoted is
+// not a number.
 func plainNumber(quoted []byte) ([]byte, bool) {
 	if len(quoted) < len(`"0"`) || quoted[0] != '"' {
 		return nil, false

@@ -15,12 +15,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Export and -o csv write bytes with backslash escapes, while in a file of the same columns that a
-// person has written, a backslash is a backslash. Nothing marks either kind. So at the first row where
-// it matters, the rows from there on are searched for cells that only one kind can have. If there are
-// none, the escapes are undone, and a warning says so.
+// Export and -o csv use backslash escapes, but in a hand-written file with the same columns a backslash is
+// literal. Nothing in a file indicates which kind it is. At the first row where this matters, the import
+// therefore scans ahead for cells that only one kind of file can contain. If it finds none, it decodes the
+// escapes and prints a warning.
 
-// escapeMode says whether the cells of a file have escapes, and how certain that is.
+// escapeMode records whether a file's cells contain escapes, and how certain that decision is.
 type escapeMode int
 
 const (
@@ -36,10 +36,11 @@ var escapeWarnings = [escaped + 1]string{
 	probablyEscaped: `an escape such as \n, \xHH or hex: was decoded; --no_escapes stores the cells as they stand`,
 }
 
-// lookAhead bounds the text that is searched.
+// lookAhead is the maximum number of bytes that are scanned to decide whether a file uses escapes.
 const lookAhead = 4 << 20
 
-// escapeModeOf returns what the options settle. A file whose columns have to be named is not an export.
+// escapeModeOf returns the escape mode that the options imply, or undecided. If flags name the columns, the
+// file is not an export and is read literally.
 func escapeModeOf(o *Options) escapeMode {
 	switch {
 	case o.Escapes:
@@ -56,7 +57,7 @@ func hasForm(cell []byte) bool {
 
 func hasEscapes(cell []byte) bool { return bytes.IndexByte(cell, '\\') >= 0 || hasForm(cell) }
 
-// escapeLen is the length of the escape with which text begins, in CSV or JSON.
+// escapeLen returns the length of the CSV or JSON escape sequence at the start of text.
 func escapeLen(text []byte) int {
 	n := len(`\n`)
 	if bytes.HasPrefix(text, []byte(`\x`)) {
@@ -67,8 +68,8 @@ func escapeLen(text []byte) int {
 	return min(n, len(text))
 }
 
-// leastDecoded is a lower bound for the length of text once its escapes are undone. It lets a cell be
-// refused before memory is taken for it.
+// leastDecoded returns a lower bound on the length of text after its escapes are decoded. It allows an
+// oversized cell to be rejected before memory is allocated for it.
 func leastDecoded(text []byte) (n int) {
 	for {
 		plain := bytes.IndexByte(text, '\\')
@@ -79,7 +80,7 @@ func leastDecoded(text []byte) (n int) {
 	}
 }
 
-// unescape is parse.Field for a cell that may be very long.
+// unescape decodes a cell like parse.Field, but is suitable for very long cells.
 func unescape(cell []byte) ([]byte, error) {
 	if string(cell) == postgresNull {
 		return nil, errors.New(`\N is not an escape of export; --format postgres reads it as NULL, and --no_escapes takes cells as they stand`)
@@ -120,7 +121,8 @@ func badEscape(err error) error {
 	return fmt.Errorf("%.200s; --no_escapes takes cells as they stand", text)
 }
 
-// byteCells returns the keys and values of the row that has just been split, with quotes still doubled.
+// byteCells appends the key and value cells of the row that has just been split to cells. Doubled quotes are
+// not decoded.
 func (r *csvRows) byteCells(text []byte, cells [][]byte) [][]byte {
 	for i, c := range r.header.cells[:min(len(r.header.cells), len(r.spans))] {
 		if byteColumns[c.folded] {
@@ -134,8 +136,8 @@ func (r *csvRows) hasEscapes(text []byte) bool {
 	return slices.ContainsFunc(r.byteCells(text, make([][]byte, 0, 4)), hasEscapes)
 }
 
-// decideEscapes weighs the row first, which has just been split, and those that follow. It gives them
-// all back to be read again.
+// decideEscapes decides whether the file uses escapes, by examining first (the row that has just been split)
+// and the rows that follow. It unreads all of them afterwards.
 func (r *csvRows) decideEscapes(first textfile.Piece) escapeMode {
 	if !r.mayBeFromArion() {
 		r.in.Unread(first)
@@ -151,10 +153,10 @@ func (r *csvRows) decideEscapes(first textfile.Piece) escapeMode {
 	read.Text = bytes.Clone(first.Text)
 	for !e.exported {
 		line, err := r.in.Line(maxLine)
-		if err != nil { // it is repeated when its turn comes
+		if err != nil { // the reader will return the error again at that position
 			break
 		}
-		if r.split(line.Text) == nil { // export writes no row of several lines
+		if r.split(line.Text) == nil { // export never writes multi-line rows
 			e.weigh(r.byteCells(line.Text, nil))
 		}
 		if len(read.Text)+len(line.Text) > lookAhead {
@@ -173,22 +175,24 @@ func (r *csvRows) hasExportHeader() bool {
 		r.m.Model == setting.ModelOrdered && slices.EqualFunc(r.header.cells, orderedHeader, same)
 }
 
-// mayBeFromArion reports whether export or -o csv can have written the header. For an ordered table
-// both write more than key and value, and for bins neither writes a file that can be imported.
+// mayBeFromArion reports whether the header could have been written by export or -o csv. For an ordered
+// table, both write more columns than key and value. For bins, neither writes a CSV file that can be
+// imported.
 func (r *csvRows) mayBeFromArion() bool {
 	own := func(c cell) bool { return c.folded == "indexes" || c.folded == "modifications" }
 	return r.m.Model == setting.ModelRecords || r.m.Model == setting.ModelOrdered && slices.ContainsFunc(r.header.cells, own)
 }
 
-// evidence is what the cells of a file say of its writer.
+// evidence records what a file's cells indicate about whether Arion wrote the file.
 type evidence struct {
 	exportHeader bool
-	exported     bool // a cell is unlikely from anybody but Arion
-	typed        bool // a cell is not from Arion
+	exported     bool // some cell was almost certainly written by Arion
+	typed        bool // some cell cannot have been written by Arion
 }
 
-// verdict prefers escapes, so that an export to which a row has been added keeps its bytes. That row
-// is then rejected if it cannot be decoded.
+// verdict returns the escape mode that the evidence supports. With conflicting evidence it chooses escapes,
+// so that an export with a manually added row is still decoded correctly. The added row is then rejected if
+// it cannot be decoded.
 func (e *evidence) verdict() escapeMode {
 	switch {
 	case e.exported && e.exportHeader && !e.typed:
@@ -200,7 +204,8 @@ func (e *evidence) verdict() escapeMode {
 }
 
 func (e *evidence) weigh(cells [][]byte) {
-	allForms := !slices.ContainsFunc(cells, func(cell []byte) bool { return !isForm(cell) }) // as --hex and --b64 print rows
+	// --hex and --b64 print every cell with a prefix
+	allForms := !slices.ContainsFunc(cells, func(cell []byte) bool { return !isForm(cell) })
 	for i, cell := range cells {
 		switch {
 		case allForms || i == 0 && string(cell) == "hex:":
@@ -229,8 +234,8 @@ func isForm(cell []byte) bool {
 	return err == nil
 }
 
-// weighEscapes looks at the backslashes of a cell. Export writes \\, \n, \r, \t and \xHH in capitals.
-// Only the last is rare in other text, unless it is a path such as C:\x86.
+// weighEscapes updates the evidence from the backslashes in a cell. Export writes \\, \n, \r, \t and \xHH
+// with upper-case digits. Only \xHH is rare in other text, apart from paths such as C:\x86.
 func (e *evidence) weighEscapes(cell []byte) {
 	const capitals = "0123456789ABCDEF"
 	exported, allEscaped := false, len(cell) == len(`\xHH`)*bytes.Count(cell, []byte(`\x`))
@@ -255,12 +260,12 @@ func (e *evidence) weighEscapes(cell []byte) {
 	e.exported = e.exported || exported
 }
 
-// escapedStart matches the cells whose first character export escapes so that they are not taken for
+// escapedStart matches cells whose first character export has escaped, so that they are not mistaken for
 // hex:, b64:, a Windows path or JSON.
 var escapedStart = regexp.MustCompile(`^\\x(68ex:|6264:|[4-7].:\\|[57]B)`)
 
-// needsEscape reports whether export writes the byte with these two digits as \xHH: it is not
-// printable ASCII, or it can begin a formula.
+// needsEscape reports whether export would write the byte with these two hex digits as \xHH, because it is
+// not printable ASCII or can start a spreadsheet formula.
 func needsEscape(digits []byte) bool {
 	var b [1]byte
 	_, err := hex.Decode(b[:], digits)

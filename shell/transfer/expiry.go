@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// isNever reports whether text is one of the ways in which stores say that a record does not expire.
+// isNever reports whether text is one of the values that other stores use for "does not expire".
 func isNever(text string) bool {
 	switch strings.ToLower(text) {
 	case "0", "-1", "never", "none", "null", "infinite", "infinity", "0000-00-00", "0000-00-00 00:00:00":
@@ -20,13 +20,14 @@ func isNever(text string) bool {
 }
 
 var (
-	// clock is the time of day and the zone at the end of a date.
+	// clock matches the time of day and the time zone at the end of a date.
 	clock = regexp.MustCompile(`(?i)(?:T|,? +)(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,]\d+)?)? *([AP]M)? *(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?(?: UTC)?$`)
-	// yearLast is a date in which day and month can be confused.
+	// yearLast matches a date that ends with the year, where the order of day and month is ambiguous.
 	yearLast = regexp.MustCompile(`^(\d{1,2})([/-])(\d{1,2})[/-](\d{4})$`)
-	// shortYear is a date whose century, and often whose order, would have to be guessed.
+	// shortYear matches a date with a two-digit year. Its century, and often the order of its parts, is
+	// ambiguous.
 	shortYear = regexp.MustCompile(`^(\d{1,2}[./ -](\d{1,2}|[A-Za-z]{3,9})[./ -]|[A-Za-z]{3,9} \d{1,2},? )\d\d$`)
-	// plainSpaces replaces the no-break and thin spaces that locales put before PM and before units.
+	// plainSpaces replaces the non-breaking and thin spaces that some locales put before PM and before units.
 	plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ")
 	dateLayouts = []string{
 		"2006-1-2", "2006/1/2", "2006.1.2", "2.1.2006", "20060102",
@@ -34,16 +35,18 @@ var (
 	}
 )
 
-// parseTime reads an expiry time; the zero time is never. A date alone is the start of that day.
-// zoned says whether text has a zone of its own, without which it is in zone.
+// parseTime parses an expiry time. It returns the zero time for "never". A date without a time of day means
+// the start of that day. zoned reports whether text includes a time zone; if it does not, the time is
+// interpreted in zone.
 func parseTime(text string, zone *time.Location, order string) (t time.Time, zoned bool, err error) {
 	return parseTimeWith(unixTime, text, zone, order)
 }
 
-// openOrder matches the start of a date whose first number can be the day or the month.
+// openOrder matches the start of a date whose first number could be either the day or the month.
 var openOrder = regexp.MustCompile(`^\d{1,2}[/-]\d{1,2}[/-]`)
 
-// cutShortYear divides a time behind its date, and reports whether that date ends with a year of two digits.
+// cutShortYear splits text into the date and the time of day, and reports whether the date ends with a
+// two-digit year.
 func cutShortYear(text string) (date, rest string, found bool) {
 	text = plainSpaces.Replace(text)
 	rest = clock.FindString(text)
@@ -51,7 +54,7 @@ func cutShortYear(text string) (date, rest string, found bool) {
 	return date, rest, shortYear.MatchString(date)
 }
 
-// readTime is parseTimeWith under the flags for times.
+// readTime calls parseTimeWith, applying the options for the century, the time zone and the date order.
 func (o *Options) readTime(unix unixReader, text string) (t time.Time, zoned bool, err error) {
 	if text, err = o.withFullYear(text); err != nil {
 		return t, false, err
@@ -59,7 +62,8 @@ func (o *Options) readTime(unix unixReader, text string) (t time.Time, zoned boo
 	return parseTimeWith(unix, text, cmp.Or(o.Zone, time.UTC), o.DateOrder)
 }
 
-// withFullYear applies --century_start. It guesses no order, since 24-03-01 may even begin with its year.
+// withFullYear expands a two-digit year according to --century_start. It does not guess the order of the
+// parts, because a date such as 24-03-01 could even start with its year.
 func (o *Options) withFullYear(text string) (string, error) {
 	if o.CenturyStart == 0 {
 		return text, nil
@@ -76,15 +80,16 @@ func (o *Options) withFullYear(text string) (string, error) {
 	return date[:at] + strconv.Itoa(year) + rest, nil
 }
 
-// unixReader reads a Unix time. n is the value of text, and may have lost its last digits.
+// unixReader converts a Unix timestamp to a time. n is text parsed as a float, and may have lost precision.
 type unixReader func(n float64, text string) (time.Time, error)
 
-// parseTimeWith is parseTime with a given rule for Unix times.
+// parseTimeWith is like parseTime, but uses unix to interpret Unix timestamps.
 func parseTimeWith(unix unixReader, text string, zone *time.Location, order string) (time.Time, bool, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil || isNever(text) {
 		return t, true, nil
 	}
-	// As Unix milliseconds, these digits would lie centuries ahead.
+	// Try the compact form YYYYMMDDhhmmss first. As Unix milliseconds, those 14 digits would be centuries in
+	// the future.
 	if t, err := time.ParseInLocation("20060102150405", text, zone); err == nil && 1970 <= t.Year() && t.Year() < 2200 {
 		return t, false, nil
 	}
@@ -118,7 +123,7 @@ func errNoTime(text string) error {
 	return fmt.Errorf("%q is not a time such as 2030-01-31T12:00:00Z, 2030-01-31 12:00 or 31 Jan 2030", text)
 }
 
-// atoi reads digits that a pattern has matched; none are 0.
+// atoi parses digits that a regular expression has matched. It returns 0 for an empty string.
 func atoi(digits string) int {
 	n, _ := strconv.Atoi(digits)
 	return n
@@ -135,22 +140,23 @@ func fixedZone(name string) *time.Location {
 	return time.FixedZone(name, offset)
 }
 
-// The last year of four digits in Unix seconds, with a day on either side for time zones. Programs use
-// its dates to mean that something never ends.
+// The bounds of the year 9999 in Unix seconds, extended by a day on each side to allow for time zones.
+// Programs use dates in that year to mean "never expires".
 const (
 	year9999  = 253370764800 - 86400
 	year10000 = 253402300800 + 86400
 )
 
-// unixTime reads seconds or milliseconds since 1970. They are told apart by their size, which works
-// from 2001 on. A smaller number is more likely a TTL, or a spreadsheet's count of days.
+// unixTime interprets n as seconds or milliseconds since 1970, depending on its magnitude. This works for
+// dates from 2001 onwards. A smaller number is rejected, because it is more likely a TTL or a spreadsheet's
+// serial date.
 func unixTime(n float64, text string) (time.Time, error) {
 	switch {
 	case 1e9 <= n && n < 1e11, year9999 <= n && n < year10000:
 		return time.Unix(int64(n), 0), nil
 	case 1e12 <= n && n < 1000*year10000:
 		return time.UnixMilli(int64(n)), nil
-	case n == math.MaxInt64: // as a float, which has lost the last digits of both
+	case n == math.MaxInt64: // means "never"; compared as floats, so the last digits are ignored
 		return time.Unix(year9999, 0), nil
 	}
 	return time.Time{}, fmt.Errorf("%s is not a Unix time in seconds or milliseconds; format a spreadsheet's serial number as a date, and use --ttl_column for a duration", text)
@@ -193,8 +199,9 @@ var (
 	}
 )
 
-// ParseTTL reads a time to live: seconds, or a duration such as 90m, 1d12h, "2 weeks", PT15M,
-// 01:30:00 or "1 day 02:00:00". It is rounded up to seconds. 0, -1 and a word such as never give 0.
+// ParseTTL parses a time to live, given in seconds or as a duration such as 90m, 1d12h, "2 weeks", PT15M,
+// 01:30:00 or "1 day 02:00:00". The result is rounded up to whole seconds. It is 0 for 0, -1 and words such
+// as never.
 func ParseTTL(text string) (time.Duration, error) {
 	if isNever(text) {
 		return 0, nil
@@ -224,7 +231,7 @@ func durationSeconds(text string) (seconds float64, ok bool) {
 	for ok = text != ""; ok && text != ""; {
 		found := durationPart.FindStringSubmatch(text)
 		if ok = found != nil && unitSeconds[found[2]] > 0; ok {
-			n, _ := strconv.ParseFloat(found[1], 64) // too large a number is infinite, which the caller refuses
+			n, _ := strconv.ParseFloat(found[1], 64) // an overflow yields infinity, which the caller rejects
 			seconds, text = seconds+n*unitSeconds[found[2]], text[len(found[0]):]
 		}
 	}

@@ -50,7 +50,7 @@ func (w *FieldWriter) writeJSON(columns []Column, places []int) error {
 	return errors.Join(err, out.End())
 }
 
-// encode writes the cell as a member of an object, unless it is missing.
+// encode writes the cell as a member of a JSON object. It writes nothing for a missing field.
 func (c fieldCell) encode(to *jsontext.Encoder, name string) (err error) {
 	value := c.json
 	switch {

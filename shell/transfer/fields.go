@@ -17,38 +17,40 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// AllFields stands for every field at the top level of the documents.
+// AllFields is the field name that selects all top-level fields of the documents.
 const AllFields = "*"
 
-// maxFieldColumns stops an export of documents whose names are data. docs/reference/limits.md states it.
+// maxFieldColumns is the maximum number of field columns in an export. It guards against documents that use
+// data as member names. docs/reference/limits.md documents this limit.
 const maxFieldColumns = 2000
 
-// FieldWriter writes the fields of documents as columns. The header needs the names and types of all of them, so the
-// records wait in a temporary file until End.
+// FieldWriter exports the fields of JSON documents as columns. The header needs the names and types of all
+// fields, so the records are spooled to a temporary file until End is called.
 type FieldWriter struct {
 	csvCells
 	format Format
 	out    io.Writer
-	paths  *expr.Paths // of the first columns of fields; nil if none is named
+	paths  *expr.Paths // the explicitly named fields, which come first; nil if there are none
 	named  int
 	all    bool
 	spool  *os.File
 	held   Writer // writes to spool
-	// probe tells which texts the format keeps. It is nil for formats that keep all.
+	// probe is used to test whether the format can store a string unchanged. It is nil for formats that can
+	// store any string.
 	probe RowWriter
 
-	columns []fieldColumn // the record's own, and then the fields
+	columns []fieldColumn // the record's own columns, followed by the fields
 	places  map[string]int
 	encoded bool // some cell needs base64
 	members memberReader
 	cells   []fieldCell
 }
 
-// The places of the record's own columns.
+// Indexes of the record's own columns.
 const (
 	hashKeyPlace = iota
 	sortKeyPlace
-	valuePlace // for values that are no documents
+	valuePlace // used for values that are not JSON objects
 	expiresPlace
 	firstFieldPlace
 )
@@ -56,18 +58,19 @@ const (
 type fieldColumn struct {
 	Column
 	filled bool
-	// inexact says that a double would round one of its numbers.
+	// inexact is true if a float64 cannot represent one of the column's numbers exactly.
 	inexact bool
 }
 
-// fieldCell is empty for a field that is missing or null.
+// fieldCell is the value of one column in the current row. set is false if the field is missing or null.
 type fieldCell struct {
 	json []byte // nil in the record's own columns
-	text []byte // the content of a string, or else the JSON
+	text []byte // the decoded content for a string, and the JSON text otherwise
 	set  bool
 }
 
-// NewFieldWriter begins a file with the given paths, of which one may be AllFields. The caller must close it.
+// NewFieldWriter returns a writer that exports the given field paths to out. One of the paths may be
+// AllFields. The caller must close the writer.
 func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, err error) {
 	w := &FieldWriter{format: f, out: out, places: map[string]int{}, all: slices.Contains(fields, AllFields)}
 	if f == Binary {
@@ -99,7 +102,8 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	return w, nil
 }
 
-// pathOfName accepts the name of a column such as Product line, with or without double quotes, in place of a path.
+// pathOfName converts a column name such as Product line, with or without double quotes, to a field path.
+// Other text is returned unchanged.
 func pathOfName(text string) string {
 	name, err := strconv.Unquote(text)
 	if err != nil || text[0] != '"' {
@@ -111,7 +115,8 @@ func pathOfName(text string) string {
 	return "$value[" + strconv.Quote(name) + "]"
 }
 
-// columnName is the path, or the bare name of a field that had to be quoted.
+// columnName returns the column name for a path: the path itself, or the unquoted name for a field that had
+// to be quoted.
 func columnName(path string) string {
 	if quoted, ok := strings.CutPrefix(path, "$value["); ok {
 		if name, err := strconv.Unquote(strings.TrimSuffix(quoted, "]")); err == nil {
@@ -142,7 +147,7 @@ func (w *FieldWriter) placeOf(name string) int {
 	return w.places[name]
 }
 
-// split fills w.cells with a record, and adds the columns that are new.
+// split fills w.cells from record r, and adds a column for each new field.
 func (w *FieldWriter) split(r Record) error {
 	w.cells = append(w.cells[:0], make([]fieldCell, len(w.columns))...)
 	w.cells[hashKeyPlace] = fieldCell{text: r.HashKey, set: true}
@@ -179,7 +184,7 @@ func cellOfJSON(value []byte) fieldCell {
 		return fieldCell{json: value}
 	}
 	text, err := decodeJSON(value, false)
-	if err != nil { // a string with half a surrogate pair keeps its escapes
+	if err != nil { // a string with an unpaired surrogate is exported with its escapes
 		text = value
 	}
 	return fieldCell{json: value, text: text, set: true}
@@ -199,7 +204,8 @@ func (w *FieldWriter) Write(r Record) error {
 	return w.held.Write(r)
 }
 
-// widen gives the column a type that holds the cell, and all earlier ones, without loss.
+// widen changes the column's type, if necessary, so that it can represent cell and all earlier cells without
+// loss.
 func (c *fieldColumn) widen(cell fieldCell) {
 	kind := TextColumn
 	switch jsontext.Value(cell.json).Kind() {
@@ -226,10 +232,10 @@ func (c *fieldColumn) widen(cell fieldCell) {
 	}
 }
 
-// Flush does nothing, since nothing is written before End.
+// Flush does nothing, because no output is written until End.
 func (w *FieldWriter) Flush() error { return nil }
 
-// header returns the columns of the file, and their places in w.cells.
+// header returns the columns of the file and their indexes in w.cells.
 func (w *FieldWriter) header() (columns []Column, places []int) {
 	for i, c := range w.columns {
 		if (i == valuePlace || i == expiresPlace) && !c.filled {
@@ -248,7 +254,7 @@ func (w *FieldWriter) header() (columns []Column, places []int) {
 	return columns, places
 }
 
-// unusedName puts underscores before a name until no field has it.
+// unusedName prefixes name with underscores until it differs from every field name.
 func (w *FieldWriter) unusedName(name string) string {
 	for w.places[name] != 0 {
 		name = "_" + name
@@ -256,7 +262,7 @@ func (w *FieldWriter) unusedName(name string) string {
 	return name
 }
 
-// End writes the file.
+// End writes the header and all spooled records to the output.
 func (w *FieldWriter) End() error {
 	if err := w.held.End(); err != nil {
 		return err
@@ -271,7 +277,7 @@ func (w *FieldWriter) End() error {
 	return w.writeCSV(columns, places)
 }
 
-// eachRow reads the records again, and calls write with the cells of each in w.cells.
+// eachRow reads the spooled records. For each one, it fills w.cells and calls write.
 func (w *FieldWriter) eachRow(write func() error) error {
 	if _, err := w.spool.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -297,7 +303,8 @@ func (w *FieldWriter) eachRow(write func() error) error {
 	}
 }
 
-// Warnings names the fields that no record has, and counts the cells that CSV has changed.
+// Warnings reports the requested fields that no record has, and the number of cells that were escaped for
+// CSV.
 func (w *FieldWriter) Warnings() (all []string) {
 	for _, c := range w.columns[firstFieldPlace : firstFieldPlace+w.named] {
 		if !c.filled {

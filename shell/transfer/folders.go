@@ -10,15 +10,17 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Spark, Hive and Arrow write a partitioned data set as events/year=2024/part-0.parquet. The files then lack the
-// column year, whose value is only in the name of their folder.
+// partitionFolder matches the name of a partition folder. Spark, Hive and Arrow write a partitioned data set
+// as events/year=2024/part-0.parquet. The files then have no year column, and its value appears only in the
+// folder name.
 
 var partitionFolder = regexp.MustCompile(`^([\pL_][^=]*)=(.*)$`)
 
-// nullPartition is the value in the name of the folder for NULL.
+// nullPartition is the value that stands for NULL in a partition folder's name.
 const nullPartition = "__HIVE_DEFAULT_PARTITION__"
 
-// folderFields returns the columns that the folders directly above a file name, as strings.
+// folderFields returns the columns encoded in the names of the partition folders directly above file. Their
+// values are strings.
 func folderFields(file string) (fields []Field) {
 	for dir := filepath.Dir(file); ; dir = filepath.Dir(dir) {
 		found := partitionFolder.FindStringSubmatch(filepath.Base(dir))
@@ -27,7 +29,8 @@ func folderFields(file string) (fields []Field) {
 		}
 		f := Field{Name: unescapeFolder(found[1]), JSON: []byte("null")}
 		if found[2] != nullPartition {
-			f.JSON, _ = jsontext.AppendQuote(nil, unescapeFolder(found[2])) // it replaces what is not UTF-8
+			// invalid UTF-8 is replaced, so the error can be ignored
+			f.JSON, _ = jsontext.AppendQuote(nil, unescapeFolder(found[2]))
 		}
 		if !hasField(fields, f.Name) {
 			fields = slices.Insert(fields, 0, f)
@@ -46,7 +49,8 @@ func hasField(fields []Field, name string) bool {
 	return slices.ContainsFunc(fields, func(f Field) bool { return fold(f.Name) == fold(name) })
 }
 
-// chooseFolders keeps the columns of the folders that the mapping takes and the file lacks.
+// chooseFolders keeps only the partition-folder columns that the mapping uses and that the file itself does
+// not have.
 func (r *fieldRows) chooseFolders(ofFile []Field) {
 	r.folders = slices.DeleteFunc(r.folders, func(f Field) bool {
 		named := slices.ContainsFunc(r.m.given, func(w *wanted) bool { return w.folded == fold(f.Name) })

@@ -2,11 +2,12 @@ package transfer
 
 import "fmt"
 
-// headerSearch finds the header of a CSV file or sheet by the columns that the mapping needs.
+// headerSearch finds the header of a CSV file or sheet by looking for a line with the columns that the
+// mapping requires.
 type headerSearch struct {
 	m      *mapper
 	titles []int64
-	// closest is the line that an error describes if none is accepted.
+	// closest is the best candidate so far. The error message describes it if no line is accepted.
 	closest *header
 }
 
@@ -14,11 +15,12 @@ func (s *headerSearch) goesOn() bool {
 	return len(s.titles) == 0 || (s.m.HeaderLine == 0 && len(s.titles) < maxTitleLines)
 }
 
-// skipsToHeaderLine takes the next line that has text, and reports whether it lies above --header_line.
+// skipsToHeaderLine reports whether a non-empty line comes before --header_line and must be skipped. It
+// returns an error if the line given by --header_line turned out to be empty.
 func (m *mapper) skipsToHeaderLine(line int64) (bool, error) {
 	switch {
 	case line < m.HeaderLine:
-		m.warnings.skipped++ // the user has asked for it, and needs no warning
+		m.warnings.skipped++ // no warning, because the user asked to skip it
 		return true, nil
 	case line > m.HeaderLine && m.HeaderLine > 0:
 		return false, fmt.Errorf("--header_line is %d, but that line has no names; the next line with text is %d",
@@ -27,7 +29,7 @@ func (m *mapper) skipsToHeaderLine(line int64) (bool, error) {
 	return false, nil
 }
 
-// endWithoutHeader returns an error if a file that is not empty has ended above --header_line.
+// endWithoutHeader returns an error if a non-empty file ended before --header_line.
 func (m *mapper) endWithoutHeader() error {
 	if m.warnings.skipped == 0 {
 		return nil
@@ -35,7 +37,8 @@ func (m *mapper) endWithoutHeader() error {
 	return fmt.Errorf("--header_line is %d, but the file's text ends above that line", m.HeaderLine)
 }
 
-// accepts reports whether the next line is the header, and then warns of the lines above it.
+// accepts reports whether the candidate h is the header. If so, it adds warnings about the skipped lines
+// above it.
 func (s *headerSearch) accepts(h *header) bool {
 	if h.suffices(s.m) {
 		for _, title := range s.titles {
@@ -59,7 +62,8 @@ func (h *header) isCloserThan(other *header) bool {
 	return len(h.cells) > 1 && len(other.cells) < 2
 }
 
-// chooseSplit chooses among the splits of one line that fit the flags. There must be at least one.
+// chooseSplit picks one of several ways to split the header line, all of which satisfy the flags. fitting
+// must not be empty. It returns an error if the choice is ambiguous.
 func (m *mapper) chooseSplit(fitting []*header) (*header, error) {
 	for _, h := range fitting {
 		if m.prefers(h.delimiter) {
@@ -73,5 +77,5 @@ func (m *mapper) chooseSplit(fitting []*header) (*header, error) {
 	return first, nil
 }
 
-// prefers reports whether the file's format speaks for a delimiter.
+// prefers reports whether the file's format implies the given delimiter.
 func (m *mapper) prefers(delimiter byte) bool { return m.format == TSV && delimiter == '\t' }

@@ -10,16 +10,18 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// ItemTimes finds the newest change of each item in DynamoDB's incremental exports, whose files have random names.
-// The readers of one import share it, and skip all older changes. The zero value is ready to use.
+// ItemTimes tracks the newest change to each item in DynamoDB's incremental exports. The files have random
+// names, so changes are not read in order. All readers of an import share one ItemTimes, and skip older
+// changes. The zero value is ready to use.
 type ItemTimes struct {
-	// Survey, unless nil, is called at the first change, and should read all files once. Without it, an older change
-	// is skipped only if it follows a newer one.
+	// Survey, if not nil, is called when the first change is read, and should read all the files once. Without
+	// it, an older change is skipped only if it is read after a newer one.
 	Survey func()
-	newest map[[16]byte]int64 // microseconds, by a hash of the item's keys
+	newest map[[16]byte]int64 // write time in microseconds, by hash of the item's keys
 }
 
-// maxItemTimes keeps an ItemTimes at about 60 MB. docs/reference/limits.md states it.
+// maxItemTimes is the maximum number of items tracked, which limits an ItemTimes to about 60 MB.
+// docs/reference/limits.md documents this limit.
 const maxItemTimes = 1_500_000
 
 const adviceOnOrder = "import one export at a time, the oldest first"
@@ -29,7 +31,8 @@ var (
 	tooManyItems  = fmt.Sprintf("beyond %d items, the last change that is read remains, and not the newest; %s", maxItemTimes, adviceOnOrder)
 )
 
-// checkNewest notes the time of a change, and returns errSuperseded if a later one is known.
+// checkNewest records the time of a change, and returns errSuperseded if a later change to the same item is
+// known.
 func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 	stamp := valueAt(metadata, "WriteTimestampMicros.N")
 	if stamp == nil {
@@ -67,7 +70,8 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 	return nil
 }
 
-// warnOfFullExport is called for an item of a full export, which does not say when it was written.
+// warnOfFullExport warns if an item of a full export is read after an incremental export. Such an item has no
+// timestamp, so it may overwrite newer data.
 func (t *typedJSON) warnOfFullExport() {
 	if len(t.m.ItemTimes.newest) > 0 {
 		t.m.warnings.add(0, "a full export follows an incremental one, and replaces its items even if they are newer; "+adviceOnOrder)

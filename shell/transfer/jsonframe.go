@@ -9,39 +9,40 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// jsonFramer finds the documents of a JSON file: objects on a line each or over several, with or
-// without an array around them. It only counts brackets, which lets it go on after a document that a
-// parser would give up on, and bound the size of each before it is parsed.
+// jsonFramer finds the boundaries of the documents in a JSON file. Documents are objects on one or more
+// lines, optionally enclosed in an array. The framer only counts brackets, so it can continue after a
+// malformed document that would stop a parser, and can limit the size of each document before it is parsed.
 type jsonFramer struct {
 	in       *textfile.Reader
 	warnings *warnings
 
-	piece   textfile.Piece // Text is what is left of it
-	atStart bool           // of a line
-	array   int64          // the line where the open array begins; 0 = none
-	skipped bool           // a comment
+	piece   textfile.Piece // Text is the unread remainder
+	atStart bool           // at the start of a line
+	array   int64          // line on which the open array starts; 0 if none
+	skipped bool           // a comment has been skipped
 
-	// The document that is being read.
+	// State of the document being read.
 	text              []byte
 	line              int64
 	depth             int
 	inString, escaped bool
 	fault             error
-	// doubtAt is the offset in text of the first further line that begins with a brace, or 0. doubtLine is its number.
+	// doubtAt is the offset in text of the first continuation line that starts with a brace, or 0 if there is
+	// none. doubtLine is that line's number.
 	doubtAt   int
 	doubtLine int64
 }
 
 var errDepth = fmt.Errorf("it is nested deeper than the limit of %d levels", maxDepth)
 
-// next reads a document into text, which is valid until the next call.
+// next reads the next document into f.text, which is valid until the following call.
 func (f *jsonFramer) next() error {
 	if err := f.skipToDocument(); err != nil {
 		return err
 	}
 	f.text, f.line, f.depth, f.inString, f.escaped, f.fault = f.text[:0], f.piece.Line, 0, false, false, nil
 	f.doubtAt = 0
-	wholeLine := f.array == 0 && f.piece.Text[0] != '{' // no object: there is no telling where it ends
+	wholeLine := f.array == 0 && f.piece.Text[0] != '{' // not an object, so its end cannot be found by counting brackets
 	for {
 		n, done := len(f.piece.Text), false
 		if !wholeLine {
@@ -60,10 +61,13 @@ func (f *jsonFramer) next() error {
 	}
 }
 
-// advanceInDocument reads the next piece of an unfinished document, and reports whether it belongs to
-// it. A line that begins with a brace does so only where a value may follow, and is read again if the document then
-// stays open. So a line that was cut off costs only itself. Within an array of documents, such a line ends a document
-// only once that is known to be broken.
+// advanceInDocument reads the next piece of input for an unfinished document, and reports whether the piece
+// belongs to that document.
+//
+// A line that starts with a brace belongs to it only if a value is expected at that point, and is read again
+// as a new document if the current one is never closed. A truncated line therefore does not affect the
+// documents after it. Inside an array of documents, such a line ends the current document only if that
+// document is already known to be malformed.
 func (f *jsonFramer) advanceInDocument() (bool, error) {
 	if !f.piece.More && f.inString {
 		f.inString, f.escaped, f.fault = false, false, errors.New("a string is not closed at the end of its line")
@@ -71,7 +75,7 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 	if err := f.advance(); err != nil {
 		if errors.Is(err, io.EOF) {
 			f.giveBackDoubted()
-			return false, nil // the parser says what is missing
+			return false, nil // the parser will report what is missing
 		}
 		return false, err
 	}
@@ -91,13 +95,14 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 	return true, nil
 }
 
-// expectsValue reports whether the document is sound so far, and ends where a value can begin.
+// expectsValue reports whether the document is valid so far and ends at a point where a value can start.
 func (f *jsonFramer) expectsValue() bool {
 	text := bytes.TrimSpace(f.text)
 	return f.fault == nil && bytes.ContainsAny(text[len(text)-1:], ",[:")
 }
 
-// giveBackDoubted ends a broken document before the lines that may be documents of their own.
+// giveBackDoubted truncates a malformed document before the first continuation line that starts with a brace,
+// and unreads the rest, which may contain separate documents.
 func (f *jsonFramer) giveBackDoubted() {
 	if f.doubtAt == 0 {
 		return
@@ -118,7 +123,8 @@ func (f *jsonFramer) advance() (err error) {
 	return err
 }
 
-// scan returns how much of text belongs to the document, and whether that ends it.
+// scan returns the number of bytes of text that belong to the current document, and whether the document ends
+// there.
 func (f *jsonFramer) scan(text []byte) (n int, done bool) {
 	for i, c := range text {
 		switch {
@@ -132,7 +138,7 @@ func (f *jsonFramer) scan(text []byte) (n int, done bool) {
 			if f.depth++; f.depth > maxDepth {
 				f.fault = errDepth
 			}
-		case f.depth == 0 && (c == ',' || c == ']'): // behind an element that is no object
+		case f.depth == 0 && (c == ',' || c == ']'): // end of an array element that is not an object
 			return i, true
 		case c == '}' || c == ']':
 			if f.depth--; f.depth <= 0 {
@@ -143,7 +149,7 @@ func (f *jsonFramer) scan(text []byte) (n int, done bool) {
 	return len(text), false
 }
 
-// skipToDocument passes over blanks, commas, comments and the brackets of an array of documents.
+// skipToDocument skips white space, commas, comments and the brackets of an array of documents.
 func (f *jsonFramer) skipToDocument() error {
 	for inComment := false; ; {
 		rest := bytes.TrimLeft(f.piece.Text, " \t,\ufeff\x1a")

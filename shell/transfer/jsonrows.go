@@ -18,13 +18,14 @@ type jsonRows struct {
 	jsonFramer
 	typed   typedJSON
 	members memberReader
-	columns map[string]*column // by name; emptied when full, for files in which names are data
+	columns map[string]*column // cache by name; cleared when full, for files that use data as member names
 	row     row
-	// begun is set after the first document. isFrame says that this is the only one so far, and looks like a data frame.
+	// begun is true after the first document. isFrame is true if only one document has been read and it looks
+	// like a pandas data frame.
 	begun, isFrame bool
 }
 
-// maxName bounds the name of a member, which can become a sort key.
+// maxName is the maximum length of a member name in bytes. A name can become a sort key.
 const maxName = 1 << 16
 
 func newJSONRows(in *textfile.Reader, m *mapper) *jsonRows {
@@ -85,21 +86,22 @@ func (r *jsonRows) add(name string, text []byte) error {
 	return nil
 }
 
-// memberReader parses objects, and reuses its memory for the next.
+// memberReader iterates over the members of JSON objects, reusing its memory from one object to the next.
 type memberReader struct {
 	decoder jsontext.Decoder
 	seen    map[string]bool
 }
 
-// lenient defers two checks to the values that are used. The text beside b64 may be invalid, and the
-// search for repeated names takes memory for each.
+// lenient disables the decoder's checks for invalid UTF-8 and duplicate names. They are applied later, only
+// to the values that are used. The utf8 member next to a b64 member may be invalid, and detecting duplicates
+// needs memory for every name.
 var lenient = []jsontext.Options{jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)}
 
 func eachMember(object []byte, f func(name string, value []byte) error) error {
 	return new(memberReader).each(object, f)
 }
 
-// each calls f for the members of an object, in their order. The values alias the object.
+// each calls f for each member of object, in order. The values alias object.
 func (m *memberReader) each(object []byte, f func(name string, value []byte) error) error {
 	if len(object) == 0 || object[0] != '{' {
 		return errors.New("it is not a JSON object; --format names another format")
@@ -146,7 +148,7 @@ func (m *memberReader) name() (string, error) {
 	return name, err
 }
 
-// plainJSONError rewrites the errors of package jsontext for people who do not know it.
+// plainJSONError rewrites an error from package jsontext into a message suitable for users.
 func plainJSONError(err error) error {
 	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
 	switch {
@@ -158,9 +160,9 @@ func plainJSONError(err error) error {
 	return fmt.Errorf("it is not valid JSON: %.200s", strings.TrimPrefix(syntax.Error(), "jsontext: "))
 }
 
-// decodeJSON returns the content of a string, and the compact text of any other value. With tagged,
-// {"utf8":"…"} and {"b64":"…"} stand for bytes. Of those b64 takes precedence, because -o jsonl prints a
-// lossy utf8 beside it.
+// decodeJSON returns the content of a JSON string, or the compact text of any other JSON value. If tagged is
+// true, {"utf8":"…"} and {"b64":"…"} are decoded as bytes. If both members are present, b64 is used, because
+// -o jsonl prints a lossy utf8 member next to it.
 func decodeJSON(text []byte, tagged bool) ([]byte, error) {
 	if tagged && text[0] == '{' {
 		switch plain, b64, mixed := bytesObject(text); {
@@ -180,7 +182,7 @@ func decodeJSON(text []byte, tagged bool) ([]byte, error) {
 		return b, plainJSONError(err)
 	}
 	b, err := jsontext.AppendUnquote(make([]byte, 0, min(len(text), maxCell)), text)
-	if err != nil { // replacing it would make different keys equal
+	if err != nil { // replacing the invalid characters could make different keys equal
 		return nil, errors.New(`it has an unpaired surrogate or is not UTF-8; write bytes that are no text as {"b64":"…"}`)
 	}
 	return b, nil
@@ -197,8 +199,8 @@ func decodeBase64(quoted []byte) ([]byte, error) {
 	return base64.StdEncoding.AppendDecode([]byte{}, digits)
 }
 
-// bytesObject returns the quoted members of an object that has only the strings utf8 and b64. mixed
-// says that it has one of those names, but is not such an object.
+// bytesObject returns the utf8 and b64 members, still quoted, of an object that contains only those string
+// members. mixed is true if the object has one of those names but is not of that form.
 func bytesObject(object []byte) (plain, b64 []byte, mixed bool) {
 	const usual = `{"utf8":"`
 	if bytes.HasPrefix(object, []byte(usual)) && bytes.IndexByte(object[len(usual):], '"') == len(object)-len(usual)-len(`"}`) {
@@ -227,7 +229,8 @@ func isBytesObject(object []byte) bool {
 	return plain != nil || b64 != nil
 }
 
-// countValues counts the values in valid JSON, as far as that can exceed maxBinValues.
+// countValues returns the number of values in valid JSON, for comparison with maxBinValues. It returns 0 if
+// text is too short to exceed that limit, and stops counting once the limit is exceeded.
 func countValues(text []byte) (n int) {
 	if len(text) < maxBinValues {
 		return 0

@@ -15,7 +15,7 @@ import (
 
 // A key comes from one column, is joined from several, or is generated.
 
-// wantKey is want for a flag that may name several columns, as in "city,day".
+// wantKey is like want, for a key flag that may list several columns, as in "city,day".
 func (m *mapper) wantKey(name, usual, flag string) *wanted {
 	w := m.want(name, usual, flag)
 	if strings.Contains(name, ",") && m.Model != setting.ModelBins {
@@ -26,12 +26,12 @@ func (m *mapper) wantKey(name, usual, flag string) *wanted {
 	return w
 }
 
-// readKey returns a key of the row, and whether its cells are empty in the file.
+// readKey returns the row's key for w. blank is true if the key's cells are empty in the file.
 func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) {
 	switch {
 	case w == m.key && m.KeyPrefix != "":
 		return m.generateKey(r)
-	case len(w.parts) > 0 && r.cellNamed(w.folded) == nil: // the name of a column may have a comma
+	case len(w.parts) > 0 && r.cellNamed(w.folded) == nil: // prefer a single column whose name contains the comma
 		return m.joinKey(r, w)
 	}
 	c, err := r.need(w)
@@ -42,13 +42,13 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	return key, len(c.text) == 0, m.faultOf(w, err)
 }
 
-// missingKeyError marks the error of a row or a file that has no usable hash key.
+// missingKeyError wraps the error for a row or file that has no usable hash key.
 type missingKeyError struct{ error }
 
-// LacksKey reports whether a row or a file has failed because it has no usable hash key.
+// LacksKey reports whether err means that a row or file has no usable hash key.
 func LacksKey(err error) bool { return errors.As(err, new(missingKeyError)) }
 
-// faultOf marks an error about a column, if that column holds the hash key.
+// faultOf wraps err in a missingKeyError if w is the hash key column. Otherwise it returns err unchanged.
 func (m *mapper) faultOf(w *wanted, err error) error {
 	if err == nil || w != m.key {
 		return err
@@ -58,9 +58,10 @@ func (m *mapper) faultOf(w *wanted, err error) error {
 
 var keyEscapes = strings.NewReplacer(`\`, `\\`, ":", `\:`)
 
-// joinKey joins cells with colons. Colons in all but the last are escaped, so that different cells give different keys.
+// joinKey builds a key by joining several cells with colons. Colons and backslashes are escaped in all cells
+// but the last, so that different cells always give different keys.
 func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) {
-	w.seen = true // each row names a part that it lacks
+	w.seen = true // a missing part is reported for each row instead
 	m.warnOfTotal(r, r.firstText())
 	parts := make([][]byte, len(w.parts))
 	for i, column := range w.parts {
@@ -79,7 +80,8 @@ func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	return bytes.Join(parts, []byte(":")), false, nil
 }
 
-// generateKey numbers the rows. Lines would not do, since an array of JSON may stand on one.
+// generateKey generates a key from KeyPrefix and the row's sequence number. Line numbers would not be unique,
+// because a whole JSON array can be on one line.
 func (m *mapper) generateKey(r *row) (key []byte, blank bool, err error) {
 	m.generated++
 	if len(r.cells) == 0 {
@@ -89,11 +91,12 @@ func (m *mapper) generateKey(r *row) (key []byte, blank bool, err error) {
 	return fmt.Appendf(nil, "%s-%09d", m.KeyPrefix, m.generated), false, nil
 }
 
-// KeyPrefixLen gives 64 bits, so that the files of one table do not share a prefix by chance.
+// KeyPrefixLen is the number of hex digits in the prefix of generated keys. With 64 bits, two files imported
+// into one table are very unlikely to share a prefix.
 const KeyPrefixLen = 16
 
-// addSheetToPrefix keeps the generated keys of a workbook's sheets apart. The default sheet has the prefix of the
-// file, whether or not a flag names it.
+// addSheetToPrefix mixes the sheet's name into the key prefix, so that the sheets of a workbook get different
+// generated keys. The default sheet keeps the file's prefix, even if a flag names it explicitly.
 func (m *mapper) addSheetToPrefix(sheet Sheet) {
 	name, isDefault := sheet.Name()
 	if m.KeyPrefix == "" || isDefault {
@@ -104,8 +107,8 @@ func (m *mapper) addSheetToPrefix(sheet Sheet) {
 	m.countedSince(countsSettledHeaders)
 }
 
-// soleWrapper returns an error if the only document of a file has an array of objects. Since it needs no key,
-// it would become a single record, whereas those objects are probably meant.
+// soleWrapper returns an error if the file's only document contains an array of objects. With generated keys,
+// the whole document would be imported as a single record, but the user probably wants one record per object.
 func (r *jsonRows) soleWrapper() error {
 	m := r.typed.m
 	at := slices.IndexFunc(r.row.cells, func(c cell) bool { return isArrayOfObjects(c.text) })
