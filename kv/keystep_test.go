@@ -73,7 +73,7 @@ func TestCheckNamesTheDefectOfATransaction(t *testing.T) {
 		"two parts":            {many[0], many[0]},
 		"must not be empty":    {{Do: put}},
 		"bytes, and the limit": {{HashKey: []byte("a"), Do: put}},
-		"of both kinds":        {{HashKey: []byte("a"), Do: put, Ops: sampleParts()[1].Ops}},
+		"mixes object":         {{HashKey: []byte("a"), Do: put, Ops: sampleParts()[1].Ops}},
 		"malformed condition":  {{HashKey: []byte("a"), If: []Condition{{Test: IfVersion}}}},
 		"malformed operation":  {{Ops: []byte{0}}},
 	} {
