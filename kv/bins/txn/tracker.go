@@ -10,58 +10,61 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Tracker reads the marks in the changes of all shards of a table, and finds the transactions of
-// which only a part had taken effect at a moment.
+// Tracker reads the transaction marks in the changes of all shards of a table, and finds the transactions
+// that were only partly applied at a target time.
 //
-// A transaction is complete if none of its locks is left at that moment, and it can have no others:
-// either it has rolled forward all records that its commit lists, or its deadline has passed in
-// every shard. Nothing here assumes that the clocks of shards agree. A transaction is settled, and
-// forgotten, once it is complete and all are settled that wrote its records before it.
+// A transaction is complete if none of its locks remains at the target time and it cannot have any other
+// locks. That is the case if it has rolled forward all records that its commit lists, or if its deadline has
+// passed in every shard. The shards' clocks are not assumed to agree. A transaction is settled once it is
+// complete and all earlier writers of its records are settled. The Tracker then discards its state.
 type Tracker struct {
-	// AwaitRepeats keeps a transaction for a second after its last mark. The mark of a hash key is repeated
-	// behind each rule, and would otherwise begin a second transaction, which lacks a commit.
+	// AwaitRepeats retains a transaction for one second after its last mark. The mark of a hash key is repeated
+	// after each rule. Without the delay, the repeated mark would look like a second transaction that has no
+	// commit.
 	AwaitRepeats bool
 
 	untilMS  uint64
-	nowSec   uint32 // all marks of earlier seconds have been taken
+	nowSec   uint32 // all marks from earlier seconds have been processed
 	finished map[uint64]bool
 	open     map[uint64]*tracked
-	last     map[string]*tracked // the open transaction that wrote a record last
+	last     map[string]*tracked // by stored key: the unsettled transaction that last wrote it
 }
 
-// tracked is a transaction that is not settled.
+// tracked is the state of a transaction that is not settled yet.
 type tracked struct {
 	id       uint64
 	deadline uint32
-	keepSec  uint32          // it is not settled before this second
-	listed   int             // records that its commit lists; 0 before that
-	locks    map[string]bool // not rolled forward by the moment
+	keepSec  uint32          // must not be settled before this second
+	listed   int             // number of records in the commit; 0 until the commit is seen
+	locks    map[string]bool // locks not rolled forward by the target time
 	written  []string
-	sinceMS  uint64 // of the first of them
-	waitsFor int    // writes of open transactions that its own follow
+	sinceMS  uint64 // time of the first write
+	waitsFor int    // number of earlier writes by unsettled transactions that it depends on
 	next     []*tracked
 }
 
-// Incomplete describes the transactions that a Tracker has found, with those that build on them.
+// Incomplete describes the partly applied transactions that a Tracker has found, and the transactions that
+// depend on them.
 type Incomplete struct {
 	IDs map[uint64]bool
-	// Unwritten are further transactions, which have committed but had written nothing by the moment.
+	// Unwritten lists additional transactions that committed, but had not written anything by the target time.
 	Unwritten []uint64
-	// Records are the stored keys of the records that they had written by the moment or had yet to write, in order.
+	// Records lists the sorted stored keys of the records that the transactions in IDs had written, or had yet
+	// to write, at the target time.
 	Records []string
-	// SinceMS is the time of their earliest write.
+	// SinceMS is the time of the earliest write by any transaction in IDs.
 	SinceMS uint64
-	// HashKeys says that each of Records stands for a hash key; see MarkKey.
+	// HashKeys is true if each element of Records represents a whole hash key; see MarkKey.
 	HashKeys bool
 }
 
-// Lacks reports whether the restored table has none of the changes of a transaction that has committed.
+// Lacks reports whether all changes of the committed transaction id are missing from the restored table.
 func (in *Incomplete) Lacks(id uint64) bool {
 	_, unwritten := slices.BinarySearch(in.Unwritten, id)
 	return unwritten || in.IDs[id]
 }
 
-// Name returns one of Records as people know it: a quoted hash key, or a digest in hexadecimal.
+// Name formats an element of Records for display, as a quoted hash key or a hexadecimal digest.
 func (in *Incomplete) Name(stored string) string {
 	if _, hashKey, _, err := key.DecodeStored([]byte(stored)); in.HashKeys && err == nil {
 		return strconv.Quote(string(hashKey))
@@ -69,9 +72,9 @@ func (in *Incomplete) Name(stored string) string {
 	return hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):]))
 }
 
-// NewTracker returns a Tracker for the moment untilMS. finished are transactions that count as
-// settled whatever their marks say, and locks the stored keys that others had locked before the
-// first mark.
+// NewTracker returns a Tracker for the target time untilMS. The transactions in finished are treated as
+// settled regardless of their marks. locks maps other transactions to the stored keys that they had locked
+// before the first mark.
 func NewTracker(untilMS uint64, finished []uint64, locks map[uint64][][]byte) *Tracker {
 	k := &Tracker{untilMS: untilMS, finished: map[uint64]bool{}, open: map[uint64]*tracked{}, last: map[string]*tracked{}}
 	for _, id := range finished {
@@ -85,7 +88,7 @@ func NewTracker(untilMS uint64, finished []uint64, locks map[uint64][][]byte) *T
 	return k
 }
 
-// Take reads a batch. Batches must come in the order of their stamps, and may go beyond the moment.
+// Take processes one batch. Batches must be passed in timestamp order, and may be later than the target time.
 // Errors wrap feed.ErrMalformed.
 func (k *Tracker) Take(batch []byte) error {
 	stamp := feed.Stamp(batch)
@@ -96,7 +99,7 @@ func (k *Tracker) Take(batch []byte) error {
 	})
 }
 
-// End returns the result, given that all batches stamped up to horizonMS have been taken.
+// End returns the result. All batches with timestamps up to horizonMS must have been passed to Take.
 func (k *Tracker) End(horizonMS uint64) Incomplete {
 	k.advance(horizonMS)
 	for _, t := range k.open {
@@ -122,7 +125,8 @@ func (k *Tracker) End(horizonMS uint64) Incomplete {
 	return out
 }
 
-// advance settles the transactions that have only waited for time to pass.
+// advance moves the current time forward, and settles the transactions that were only waiting for time to
+// pass.
 func (k *Tracker) advance(unixMS uint64) {
 	sec := uint32(max(int64(unixMS/1000)-key.EpochUnix, 0))
 	if sec <= k.nowSec {
@@ -145,7 +149,7 @@ func (k *Tracker) note(stored []byte, mark feed.Txn, stampMS uint64) {
 	}
 	t.deadline = max(t.deadline, mark.Deadline)
 	if k.AwaitRepeats {
-		t.keepSec = k.nowSec + 2 // a rule can move the shard's clock into the next second
+		t.keepSec = k.nowSec + 2 // a rule can advance the shard's clock to the next second
 	}
 	switch name := string(stored); {
 	case mark.Step == feed.Committed:
@@ -154,7 +158,7 @@ func (k *Tracker) note(stored []byte, mark feed.Txn, stampMS uint64) {
 		delete(t.locks, name)
 	case mark.Step == feed.Locked || stampMS > k.untilMS:
 		t.locks[name] = true
-	case k.last[name] == t: // the mark of a hash key is repeated if its changes take several batches
+	case k.last[name] == t: // a hash key's mark is repeated if its changes span several batches
 	default:
 		delete(t.locks, name)
 		if len(t.written) == 0 {
@@ -173,7 +177,8 @@ func (k *Tracker) complete(t *tracked) bool {
 	return len(t.locks) == 0 && (t.listed > 0 && len(t.written) >= t.listed || k.nowSec > t.deadline)
 }
 
-// settle forgets a transaction if it is settled, and then those that have only waited for it.
+// settle discards a transaction if it is settled, and then does the same for the transactions that were
+// waiting for it.
 func (k *Tracker) settle(first *tracked) {
 	for todo := []*tracked{first}; len(todo) > 0; {
 		t := todo[len(todo)-1]
