@@ -32,7 +32,7 @@ const functionShift = 2
 
 func checkSize(encoded []byte, limit int) error {
 	if len(encoded) > limit {
-		return fmt.Errorf("the expression takes %d bytes with its parameters; the limit is %d", len(encoded), limit)
+		return fmt.Errorf("the expression is %d bytes long, including its parameters; the limit is %d", len(encoded), limit)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 	return &Update{actions: actions, encoded: d.all}, nil
 }
 
-var errMalformed = errors.New("it is damaged, or of a later release")
+var errMalformed = errors.New("it is corrupt, or was written by a newer release")
 
 // decoder reads a copy of an encoded expression.
 type decoder struct {

@@ -68,10 +68,10 @@ type tally struct{ tests, values int }
 // admit checks a test, for the parser and the decoder alike.
 func (t *tally) admit(n *node) error {
 	if t.tests++; t.tests > MaxTerms {
-		return fmt.Errorf("a filter can have %d tests", MaxTerms)
+		return fmt.Errorf("a filter can have at most %d tests", MaxTerms)
 	}
 	if t.values += len(n.constants); t.values > MaxValues {
-		return fmt.Errorf("a filter can have %d values", MaxValues)
+		return fmt.Errorf("a filter can have at most %d values", MaxValues)
 	}
 	if n.other != nil && n.path.wildcards()+n.other.wildcards() > 0 {
 		return errors.New("a path with [*] can be compared with values, but not with another path")
@@ -84,11 +84,11 @@ func (t *tally) admit(n *node) error {
 		case c.kind != kindNumber && sized:
 			return errors.New("a size can only be compared with a number")
 		case c.kind != kindText && n.path.root != rootValue && !sized:
-			return errors.New("a key can only be compared with a text")
+			return errors.New("a key can only be compared with a string")
 		case c.kind != kindText && (n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains && n.path.whole()):
-			return fmt.Errorf("%s needs a text here", opNames[n.op])
+			return fmt.Errorf("%s needs a string here", opNames[n.op])
 		case (n.op.orders() || n.op == opBetween) && !c.kind.ordered():
-			return errors.New("only numbers and texts have an order")
+			return errors.New("only numbers and strings can be compared by order")
 		case c.kind == kindNumber && !c.inRange():
 			return errNumberRange
 		}

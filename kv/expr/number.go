@@ -12,7 +12,8 @@ import (
 // maxWrittenExponent stands for any larger exponent in a document. Such a number is still beyond every constant.
 const maxWrittenExponent = 999_999_999
 
-var errNumberRange = fmt.Errorf("a number can have %d significant digits and an exponent from -%d to %[2]d", MaxDigits, MaxExponent)
+var errNumberRange = fmt.Errorf("a number can have at most %d significant digits, and an exponent from -%d to %[2]d",
+	MaxDigits, MaxExponent)
 
 // numberOf reads a number of JSON. The result is missing if text is anything else.
 func numberOf(text []byte) value {

@@ -58,7 +58,7 @@ func (p *parser) term(depth int) (n node) {
 	called := slices.Index(opNames[:opBetween], p.called())
 	switch {
 	case p.peek() == '(' && depth == MaxTerms:
-		p.failAt(p.pos, "parentheses can be nested %d deep", MaxTerms)
+		p.failAt(p.pos, "parentheses can be nested at most %d deep", MaxTerms)
 	case p.symbol("("):
 		n = p.joined(opOr, depth+1)
 		p.need(")")
@@ -161,9 +161,9 @@ func (p *parser) against(n node) node {
 	case p.peek() == '$':
 		n.other = new(p.path())
 	case p.called() != "":
-		p.failAt(start, "a function can only be on the left; nocase(a) = b ignores the case of both sides")
+		p.failAt(start, "a function is only allowed on the left side; nocase(a) = b ignores case on both sides")
 	case word != "" && !isReserved(word):
-		p.failAt(start, "write %.40q for a text, or $value.%.40s for a member", word, word)
+		p.failAt(start, "write %.40q for a string, or $value.%.40s for a member", word, word)
 	default:
 		n.constants = []constant{n.path.operand(p.constant())}
 	}
