@@ -2,7 +2,8 @@ package expr
 
 import "bytes"
 
-// amount takes the number of an increment, as it is written. Anything else is left for action.check to refuse.
+// amount parses the operand of an increment, keeping its spelling, and negates it if sign is negative.
+// action.check later rejects an operand that is not a number.
 func (p *parser) amount(sign int8) []byte {
 	operand := p.document()
 	if sign > 0 {
@@ -14,8 +15,9 @@ func (p *parser) amount(sign int8) []byte {
 	return append([]byte{'-'}, operand...)
 }
 
-// encodeNormalised spells the amounts of checked actions as sums are spelled, since a missing field takes an amount as
-// it is. It returns their encoding, and the one from before if that differs.
+// encodeNormalised rewrites the increment amounts of validated actions in the format that is used for sums.
+// This is needed because an amount is stored verbatim when the field is missing. It returns the new encoding
+// and, if it differs, the original encoding.
 func encodeNormalised(actions []action) (encoded, asWritten []byte) {
 	for i, a := range actions {
 		if a.verb != verbAdd {
@@ -30,11 +32,12 @@ func encodeNormalised(actions []action) (encoded, asWritten []byte) {
 	return encodeUpdate(actions), asWritten
 }
 
-// AsWritten returns the encoding of a parsed update whose amounts keep their spelling, such as 19.90 for 19.9. It is
-// nil if that equals Encoded.
+// AsWritten returns the encoding of a parsed update with its increment amounts spelled as in the source text,
+// for example 19.90 instead of 19.9. It returns nil if that is the same as Encoded.
 func (u *Update) AsWritten() []byte { return u.asWritten }
 
-// NormaliseAmounts turns the result of AsWritten into the result of Encoded. It leaves any other bytes as they are.
+// NormaliseAmounts converts the result of AsWritten into the result of Encoded. Input that is not a valid
+// update is returned unchanged.
 func NormaliseAmounts(update []byte) []byte {
 	if u, err := DecodeUpdate(update); err == nil {
 		update, _ = encodeNormalised(u.actions)

@@ -5,23 +5,26 @@ import (
 	"slices"
 )
 
-// CompiledFilter gives the results of a Filter in less time. It is safe for concurrent use.
-// It is only for reads: its code depends on the processor, and stored bytes must not.
+// CompiledFilter is a faster equivalent of a Filter. It is safe for concurrent use. Use it only for reads: it
+// runs CPU-specific code, and stored data must never depend on the CPU.
 type CompiledFilter struct {
 	tree  *fieldTree
 	tests []compiledTest
 	first int
-	// readsRow says that some test can hold for a value that is not JSON. Otherwise ifMalformed is the result for those.
+	// readsRow is true if some test can succeed for a value that is not JSON. If readsRow is false, ifMalformed
+	// is the filter's result for every such value.
 	readsRow, ifMalformed bool
 }
 
-// compiledTest is a test with the numbers of the tests that follow it. These jumps replace and, or and not.
+// compiledTest is one test of a filter, with the indexes of the tests to run next if it is true or false.
+// These jumps replace the operators "and", "or" and "not".
 type compiledTest struct {
-	node            // whose path starts at field
+	node            // its path is relative to field
 	field           int
 	ifTrue, ifFalse int
 
-	// direct says that the test compares a field or key itself with a few constants. The rest is only for such tests.
+	// direct is true if the test compares a field or key directly with a few constants. The remaining fields
+	// are only used for such tests.
 	direct   bool
 	numbers  []numberRange
 	decimals int
@@ -29,20 +32,20 @@ type compiledTest struct {
 	words    [kindTrue + 1]bool // the results for null, false and true
 }
 
-// These jumps end the evaluation.
+// Jump targets that end the evaluation.
 const (
 	jumpToPass = -1
 	jumpToFail = -2
 )
 
-// CompileFilter compiles a filter that is not nil.
+// CompileFilter compiles f, which must not be nil.
 func CompileFilter(f *Filter) *CompiledFilter {
 	c := &CompiledFilter{tree: newFieldTree(), ifMalformed: f.Match(Row{})}
 	c.first = c.add(&f.top, jumpToPass, jumpToFail)
 	return c
 }
 
-// add appends the tests of a node, and returns the number of the one to begin with.
+// add appends the tests for n, and returns the index of the first test to run.
 func (c *CompiledFilter) add(n *node, ifTrue, ifFalse int) (first int) {
 	if n.negated {
 		ifTrue, ifFalse = ifFalse, ifTrue
@@ -69,7 +72,8 @@ func (c *CompiledFilter) add(n *node, ifTrue, ifFalse int) (first int) {
 	return len(c.tests) - 1
 }
 
-// maxDirectConstants is about where the matcher's binary search overtakes a linear one.
+// maxDirectConstants is roughly the number of constants above which the matcher's binary search is faster
+// than a linear search.
 const maxDirectConstants = 24
 
 func (t *compiledTest) prepareConstants() {
@@ -88,10 +92,11 @@ func (t *compiledTest) prepareConstants() {
 	}
 }
 
-// NeedsKeys reports whether Match may look at the keys of a row.
+// NeedsKeys reports whether Match may read the keys of a row.
 func (c *CompiledFilter) NeedsKeys() bool { return c.readsRow }
 
-// Match is Filter.Match for a row that is not absent. It too validates a document only if that decides the result.
+// Match is equivalent to Filter.Match, except that the row must not be absent. Like Filter.Match, it only
+// validates the JSON document if the result depends on that.
 func (c *CompiledFilter) Match(r *Row) bool {
 	var l locator
 	l.tree = c.tree
@@ -107,7 +112,8 @@ func (c *CompiledFilter) Match(r *Row) bool {
 	return ifMalformed
 }
 
-// run evaluates the filter as if the locator's document were valid. See matcher for found.
+// run evaluates the filter, assuming that the locator's document is valid JSON. See matcher.found for the
+// meaning of found.
 func (c *CompiledFilter) run(r *Row, l *locator) (passes, found bool) {
 	next := c.first
 	for next >= 0 {
@@ -159,7 +165,7 @@ func (t *compiledTest) holdsForRow(r *Row, doc []byte) bool {
 	return new(matcher).test(&t.node, r, doc)
 }
 
-// interpret leaves a test to the matcher. doc starts at the test's field.
+// interpret evaluates the test with the uncompiled matcher. doc must start at the value of the test's field.
 func (t *compiledTest) interpret(r *Row, doc []byte) bool {
 	var m matcher
 	if len(t.path.steps) == 0 {

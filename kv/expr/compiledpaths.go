@@ -1,19 +1,21 @@
 package expr
 
-// compiledPaths is what a Document needs to find all paths of a query in one pass.
+// compiledPaths lets a Document locate all paths of a query in a single pass.
 type compiledPaths struct {
 	locator
 	lists []compiledList
 }
 
-// compiledList has the field of each path in a list, or 0 if the tree does not hold all of its steps.
+// compiledList maps each path in a list to its field in the fieldTree. The field is 0 if the tree does not
+// contain all steps of the path.
 type compiledList struct {
 	paths  *Paths
 	fields []int
 }
 
-// CompilePaths makes a Document read some lists of paths faster, from its next Reset on. Like CompileFilter, it changes
-// no result and is only for reads. It reports whether any of the paths reads a key.
+// CompilePaths speeds up reading the given lists of paths from d, starting with its next Reset. Like
+// CompileFilter, it does not change any result, and must only be used for reads. It reports whether any of
+// the paths reads a key.
 func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	c := &compiledPaths{locator: locator{tree: newFieldTree()}}
 	for _, p := range lists {
@@ -31,7 +33,7 @@ func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	return needsKeys
 }
 
-// fieldOf returns the field of the ith path, or 0 if it has not been compiled.
+// fieldOf returns the fieldTree field for the ith path of p, or 0 if the path was not compiled.
 func (d *Document) fieldOf(p *Paths, i int) int {
 	if d.compiled != nil {
 		for _, list := range d.compiled.lists {
@@ -43,8 +45,8 @@ func (d *Document) fieldOf(p *Paths, i int) int {
 	return 0
 }
 
-// TryAdd is a shortcut for s.Add(d.Value(p, i)) with a compiled path. It reports whether it has added a number, and
-// otherwise leaves the sum as it is.
+// TryAdd is a fast path for s.Add(d.Value(p, i)) when the path is compiled. It reports whether it added a
+// number. If it returns false, s is unchanged.
 func (d *Document) TryAdd(s *Sum, p *Paths, i int) bool {
 	field := d.fieldOf(p, i)
 	if field == 0 || p.list[i].function != noFunction || d.json() == nil {

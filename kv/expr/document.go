@@ -8,24 +8,24 @@ import (
 	"unicode/utf8"
 )
 
-// Document reads paths of a row, and checks only once whether the row is JSON. A Value that it returns is valid until
-// it returns the next.
+// Document evaluates paths against a row, and validates the row's JSON only once. A returned Value is only
+// valid until the Document returns the next Value.
 type Document struct {
 	row     Row
 	checked bool
 	doc     []byte
 	buf     textBuffer
 
-	compiled *compiledPaths // nil without CompilePaths
+	compiled *compiledPaths // nil unless CompilePaths was called
 }
 
-// Reset turns to another row.
+// Reset makes d read from a new row.
 func (d *Document) Reset(r Row) {
 	d.row = r
 	d.checked, d.doc = false, nil
 }
 
-// json returns the row's value, or nil if that is not JSON.
+// json returns the row's value, or nil if the value is not valid JSON.
 func (d *Document) json() []byte {
 	if !d.checked {
 		d.check()
@@ -47,7 +47,8 @@ func (d *Document) check() {
 	d.checked = true
 }
 
-// Value returns the value of the ith path, which has no [*]. $value is a number if it is spelled as one.
+// Value returns the value at the ith path of p, which must not contain [*]. $value is treated as a number if
+// it has the syntax of a number.
 func (d *Document) Value(p *Paths, i int) Value {
 	one := &p.list[i]
 	if len(one.steps) == 0 {
@@ -63,8 +64,8 @@ func (d *Document) Value(p *Paths, i int) Value {
 	return Value{one.function.applyAt(d.doc, start, d.buf[:0])}
 }
 
-// find returns the start of the value to which the first step of a path leads, or -1. If an object has yet to be
-// checked, one pass does both.
+// find returns the offset of the value that the first step of a path selects, or -1 if there is none. If the
+// document is an object that has not been validated yet, find validates it in the same pass.
 func (d *Document) find(s step) (start int) {
 	text := d.row.Value
 	if d.checked || d.compiled != nil || d.row.Absent || s.index != byName || at(text, 0) != '{' {
@@ -80,7 +81,7 @@ func (d *Document) find(s step) (start int) {
 	return start
 }
 
-// Each hands the values of the ith path to yield, until that returns false. Missing values are left out.
+// Each calls yield for each value at the ith path of p, until yield returns false. It skips missing values.
 func (d *Document) Each(p *Paths, i int, yield func(Value) bool) {
 	if p.list[i].wildcards() > 0 {
 		p.list[i].each(d.json(), d.buf[:0], func(v value) bool { return yield(Value{v}) })
@@ -92,8 +93,9 @@ func (d *Document) Each(p *Paths, i int, yield func(Value) bool) {
 	}
 }
 
-// Extract returns the JSON at the ith path, or nil if it is missing. A field keeps its spelling. A path with [*] gives
-// an array of its values, and is missing if it has none.
+// Extract returns the JSON at the ith path of p, or nil if the path is missing. A field is returned exactly
+// as it is written in the document. A path with [*] returns an array of its values, and counts as missing if
+// there are none.
 func Extract(p *Paths, i int, r Row) []byte {
 	var d Document
 	d.Reset(r)
@@ -119,10 +121,11 @@ func Extract(p *Paths, i int, r Row) []byte {
 	return fmt.Appendf(nil, "[%s]", bytes.Join(found, []byte{','}))
 }
 
-// Value is what a path leads to, for ordering, grouping and adding up. The zero Value is missing.
+// Value is the result of evaluating a path. It is used for sorting, grouping and aggregation. The zero Value
+// represents a missing value.
 type Value struct{ v value }
 
-// Integer returns a whole number as a Value.
+// Integer returns n as a Value.
 func Integer(n int64) Value { return Value{numberOf(strconv.AppendInt(nil, n, 10))} }
 
 // IsNull reports whether the value is null or missing.
@@ -131,26 +134,26 @@ func (x Value) IsNull() bool { return x.v.kind <= kindNull }
 // IsNumber reports whether the value is a number.
 func (x Value) IsNumber() bool { return x.v.kind == kindNumber }
 
-// IsText reports whether the value is a text.
+// IsText reports whether the value is a string.
 func (x Value) IsText() bool { return x.v.kind == kindText }
 
-// Compare orders values as index keys do, but by all of their bytes.
+// Compare compares two values in index key order. Unlike index keys, it does not truncate long values.
 func (x Value) Compare(y Value) int { return compare(x.v, y.v) }
 
-// Len returns the bytes that a Clone of a number or text holds.
+// Len returns the number of bytes that Clone copies for a number or a string.
 func (x Value) Len() int { return len(x.v.data) }
 
-// Clone returns a number or text that does not alias its document.
+// Clone returns a copy of a number or a string that does not share memory with its document.
 func (x Value) Clone() Value {
 	x.v.data = bytes.Clone(x.v.data)
 	return x
 }
 
-// AppendKey appends the value as index keys have it.
+// AppendKey appends the index key encoding of the value.
 func (x Value) AppendKey(dst []byte) []byte { return x.v.appendKey(dst) }
 
-// AppendEncoded appends the type, and then the bytes of a text or the JSON of anything else. Equal values have equal
-// encodings, and a missing value has the encoding of null.
+// AppendEncoded appends a type byte, followed by the raw bytes of a string or the JSON of any other value.
+// Equal values have equal encodings. A missing value is encoded as null.
 func (x Value) AppendEncoded(dst []byte) []byte {
 	v := x.v
 	v.kind = max(v.kind, kindNull)
@@ -162,13 +165,13 @@ func (x Value) AppendEncoded(dst []byte) []byte {
 		return v.appendCanonical(dst)
 	case kindArray, kindObject:
 		out := bytes.NewBuffer(dst)
-		_ = json.Compact(out, v.data[:skipValue(v.data, 0)]) // Values come only from valid JSON
+		_ = json.Compact(out, v.data[:skipValue(v.data, 0)]) // a Value always comes from valid JSON
 		return out.Bytes()
 	}
 	return append(dst, words[v.kind]...)
 }
 
-// DecodeValue reads the result of AppendEncoded, and aliases it.
+// DecodeValue decodes the output of AppendEncoded. The result shares memory with encoded.
 func DecodeValue(encoded []byte) (x Value, ok bool) {
 	if len(encoded) == 0 {
 		return x, false
@@ -184,7 +187,8 @@ func DecodeValue(encoded []byte) (x Value, ok bool) {
 	return x, x.v.kind == k
 }
 
-// JSON returns the value as JSON. A byte of a text that is not UTF-8 becomes four characters, such as \xff.
+// JSON returns the value as JSON. In a string, each byte that is not valid UTF-8 is replaced with four
+// characters, such as \xff.
 func (x Value) JSON() []byte {
 	if !x.IsText() {
 		return x.AppendEncoded(nil)[1:]
@@ -202,10 +206,11 @@ func (x Value) JSON() []byte {
 	return appendQuoted(nil, string(text))
 }
 
-// maxPlainExponent bounds the numbers that appendCanonical writes without an exponent.
+// maxPlainExponent is the largest absolute exponent at which appendCanonical still writes a number in plain
+// decimal notation.
 const maxPlainExponent = 40
 
-// appendCanonical appends the one spelling that all equal numbers share.
+// appendCanonical appends the canonical form of a number, which is the same for all equal numbers.
 func (v value) appendCanonical(dst []byte) []byte {
 	exponent := v.exponent
 	if -maxPlainExponent <= exponent && exponent <= maxPlainExponent {

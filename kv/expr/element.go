@@ -1,15 +1,16 @@
 package expr
 
-// Two paths into one array, such as items[*].sku and items[*].n, belong together element by element.
+// Two paths through the same array, such as items[*].sku and items[*].n, are evaluated together, one element
+// at a time.
 
 // Element is one element of an array in a Document, or the whole row.
 type Element struct {
-	depth        int // the number of steps that have led to it
+	depth        int // the number of path steps that lead to the element
 	start, limit int // see eachStart
 }
 
-// SharedDepth returns the number of steps to the elements of the innermost array that the ith path of p and the jth
-// path of q both run through. It is 0 if there is no such array.
+// SharedDepth returns the number of steps that lead to the elements of the innermost array shared by the ith
+// path of p and the jth path of q. It returns 0 if the paths share no array.
 func SharedDepth(p *Paths, i int, q *Paths, j int) int {
 	a, b := p.list[i].steps, q.list[j].steps
 	n := 0
@@ -28,7 +29,8 @@ func throughLastWildcard(steps []step) int {
 	return n
 }
 
-// Elements hands yield what the first depth steps of the ith path lead to, until it returns false.
+// Elements calls yield for each element selected by the first depth steps of the ith path, until yield
+// returns false.
 func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
 	doc := d.json()
 	eachStart(doc, skipSpace(doc, 0), p.list[i].steps[:depth], func(start, limit int) bool {
@@ -36,8 +38,8 @@ func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
 	})
 }
 
-// EachIn is Each within an element through which the path runs. It yields a missing value wherever the path leads
-// nowhere, and for an empty array.
+// EachIn is like Each, but is limited to the element e, which the path must pass through. Unlike Each, it
+// yields a missing value wherever the path does not exist, and for an empty array.
 func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
 	one := &p.list[i]
 	if one.wildcards() == 0 {
@@ -50,7 +52,7 @@ func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
 	})
 }
 
-// eachStartOrGap is eachStart, but yields the offset -1 where the steps lead nowhere.
+// eachStartOrGap is like eachStart, but yields the offset -1 wherever the steps do not exist.
 func eachStartOrGap(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {

@@ -10,24 +10,26 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// The first byte of each encoded form. A change of layout or meaning takes a new one. See docs/formats/expressions.md.
+// The first byte of each encoding. Any change in layout or meaning requires a new value. See
+// docs/formats/expressions.md.
 const (
 	formFilter = 1
 	formPaths  = 2
 	formUpdate = 3
-	// formExtended is added if, and only if, the expression needs release.Arrays.
+	// formExtended is added to the first byte if, and only if, the expression requires release.Arrays.
 	formExtended = 3
-	// formElementWise is the first byte of a filter that needs release.ElementWise.
+	// formElementWise is the first byte of a filter that requires release.ElementWise.
 	formElementWise = 7
 )
 
-// The flags in the byte of an operator.
+// Flags in the encoded operator byte.
 const (
 	flagNegated = 0x80
 	flagOther   = 0x40
 )
 
-// functionShift is where the function lies in the first byte of a path, above the root.
+// functionShift is the bit position of the function in the first byte of an encoded path. The lower bits hold
+// the root.
 const functionShift = 2
 
 func checkSize(encoded []byte, limit int) error {
@@ -108,7 +110,8 @@ func (n *node) appendTo(dst []byte) []byte {
 	return dst
 }
 
-// DecodeFilter reads the result of Filter.Encoded, and keeps no reference to it. No bytes give nil.
+// DecodeFilter decodes the output of Filter.Encoded. It does not retain encoded. Empty input decodes to a nil
+// filter.
 func DecodeFilter(encoded []byte) (*Filter, error) {
 	if len(encoded) == 0 {
 		return nil, nil
@@ -121,7 +124,7 @@ func DecodeFilter(encoded []byte) (*Filter, error) {
 	return newFilter(top, d.all)
 }
 
-// DecodePaths reads the result of Paths.Encoded, and keeps no reference to it. No bytes give nil.
+// DecodePaths decodes the output of Paths.Encoded. It does not retain encoded. Empty input decodes to nil.
 func DecodePaths(encoded []byte) (*Paths, error) {
 	if len(encoded) == 0 {
 		return nil, nil
@@ -137,7 +140,7 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 	return newPaths(list, d.all), nil
 }
 
-// DecodeUpdate reads the result of Update.Encoded, and keeps no reference to it.
+// DecodeUpdate decodes the output of Update.Encoded. It does not retain encoded.
 func DecodeUpdate(encoded []byte) (*Update, error) {
 	d := newDecoder(encoded, MaxUpdateBytes)
 	actions := make([]action, d.count(1, MaxTerms))
@@ -153,7 +156,7 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 
 var errMalformed = errors.New("it is corrupt, or was written by a newer release")
 
-// decoder reads a copy of an encoded expression.
+// decoder decodes an expression from its own copy of the encoding.
 type decoder struct {
 	cursor.Cursor
 	all   []byte
@@ -185,7 +188,8 @@ func (d *decoder) require(ok bool) bool {
 	return d.OK()
 }
 
-// finish also checks that the first byte fits the content, since servers tell the release level by that byte.
+// finish ends decoding, and checks that the first byte matches the content, because servers derive the
+// required release level from that byte alone.
 func (d *decoder) finish(first byte) error {
 	d.require(d.form == first)
 	return d.Finish()

@@ -1,14 +1,16 @@
-// Package expr is the language of filters, conditions, field updates and index definitions:
+// Package expr implements the expression language for filters, conditions, field updates and index
+// definitions:
 //
 //	status = "open" and total > ?           a Filter
 //	set status = "paid", payments += 1      an Update
 //	customer.city                           one of Paths
 //
-// A path leads into a JSON value, or is $hash_key, $sort_key or $value. docs/reference/expressions.md has the language,
-// and docs/formats/expressions.md the encoded forms.
+// A path selects a part of a JSON value, or is $hash_key, $sort_key or $value. docs/reference/expressions.md
+// describes the language, and docs/formats/expressions.md describes the encodings.
 //
-// Logs hold encoded expressions, and indexes hold their keys, so every result and limit here is a stored format. The
-// package therefore reads JSON by itself. Filters, Updates and Paths are immutable, and safe for concurrent use.
+// Encoded expressions are stored in raft logs, and their results are stored as index keys. Every result and
+// limit in this package is therefore part of a storage format and must not change, which is why the package
+// has its own JSON parser. Filter, Update and Paths are immutable and safe for concurrent use.
 package expr
 
 import (
@@ -16,37 +18,41 @@ import (
 	"fmt"
 )
 
-// The limits bound the memory of an expression, and its work on one record.
+// Limits on the memory that an expression uses, and on its work per record.
 const (
-	// MaxTerms bounds the tests of a filter, its nested parentheses, the actions of an update, and a list of paths.
+	// MaxTerms is the maximum number of tests in a filter, actions in an update, or paths in a list. It is also
+	// the maximum nesting depth of parentheses.
 	MaxTerms = 64
-	// MaxValues bounds the constants of a filter, including those in lists.
+	// MaxValues is the maximum number of constants in a filter, including those in lists.
 	MaxValues = 256
-	// MaxSteps bounds the members and indexes of one path.
+	// MaxSteps is the maximum number of member names and array indexes in one path.
 	MaxSteps = 32
-	// MaxBytes bounds an encoded filter or list of paths.
+	// MaxBytes is the maximum size of an encoded filter or list of paths.
 	MaxBytes = 64 << 10
-	// MaxUpdateBytes bounds an encoded update.
+	// MaxUpdateBytes is the maximum size of an encoded update.
 	MaxUpdateBytes = 1 << 20
-	// MaxNesting bounds the arrays and objects within each other. A deeper value does not count as JSON.
+	// MaxNesting is the maximum nesting depth of arrays and objects. A value that is nested more deeply is not
+	// treated as JSON.
 	MaxNesting = 128
-	// MaxDigits bounds the significant digits of a filter's constants, and of the terms and the sum of an increment.
+	// MaxDigits is the maximum number of significant digits in a filter's constants, and in the operands and
+	// the result of an increment.
 	MaxDigits = 128
-	// MaxExponent bounds the power of ten of the same numbers, in both directions. It covers every float64.
+	// MaxExponent is the maximum absolute decimal exponent of the numbers that MaxDigits applies to. Every
+	// float64 is within this limit.
 	MaxExponent = 400
 )
 
-// Row is a record as expressions see it.
+// Row is the record against which an expression is evaluated.
 type Row struct {
 	HashKey, SortKey, Value []byte
-	// Absent says that there is no such record. Every path is then missing, including the keys.
+	// Absent is true if the record does not exist. Every path, including the keys, is then missing.
 	Absent bool
 }
 
 // ErrEncoding is wrapped by the errors of DecodeFilter, DecodePaths and DecodeUpdate.
 var ErrEncoding = errors.New("invalid encoded expression")
 
-// SyntaxError is a mistake in the text of an expression, or in one of its parameters.
+// SyntaxError is an error in the text of an expression, or in one of its parameters.
 type SyntaxError struct {
 	Text   string
 	Offset int // in bytes, from 0

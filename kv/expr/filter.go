@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Filter is a predicate on a record. nil matches everything.
+// Filter is a predicate on a record. A nil Filter matches every record.
 type Filter struct {
 	top     node
 	passes  int
@@ -15,7 +15,7 @@ type Filter struct {
 	parameterSteps StepSet
 }
 
-// op is the operator of a node. The numbers are stored.
+// op is the operator of a node. The values are stored on disk and must not change.
 type op uint8
 
 const (
@@ -31,9 +31,11 @@ const (
 	opBeginsWith
 	opContains
 	opEndsWith
-	// opBetween is only for paths with [*], where one element has to meet both bounds. Other paths take two tests.
+	// opBetween is only used for paths with [*], where a single element must satisfy both bounds. For other
+	// paths, "between" becomes two tests.
 	opBetween
-	// opNull and opNotNull are only for paths with [*]. Each holds for some element, so neither negates the other.
+	// opNull and opNotNull are only used for paths with [*]. Each is true if any element satisfies it, so
+	// neither is the negation of the other.
 	opNull
 	opNotNull
 	endOfOps
@@ -50,7 +52,8 @@ func (o op) testsNull() bool { return o == opNull || o == opNotNull }
 
 func (o op) orders() bool { return opLess <= o && o <= opGreaterOrEqual }
 
-// node either joins two or more parts, or is a test of a path against constants or another path.
+// A node of a filter is either an "and" or "or" of two or more parts, or a test that compares a path with
+// constants or with another path.
 type node struct {
 	op        op
 	negated   bool
@@ -62,10 +65,10 @@ type node struct {
 
 func compareConstants(a, b constant) int { return compare(a.value, b.value) }
 
-// tally counts what the limits of a filter bound.
+// tally counts the tests and constants of a filter, to enforce MaxTerms and MaxValues.
 type tally struct{ tests, values int }
 
-// admit checks a test, for the parser and the decoder alike.
+// admit validates a test and counts it against the limits. Both the parser and the decoder use it.
 func (t *tally) admit(n *node) error {
 	if t.tests++; t.tests > MaxTerms {
 		return fmt.Errorf("a filter can have at most %d tests", MaxTerms)
@@ -108,7 +111,8 @@ func (t *tally) admitAll(n *node) error {
 	return nil
 }
 
-// And returns the filter that needs both a and b, either of which may be nil. It fails if together they exceed a limit.
+// And returns a filter that matches if both a and b match. Either may be nil. It fails if the combined filter
+// exceeds a limit.
 func And(a, b *Filter) (*Filter, error) {
 	if a == nil {
 		return b, nil
@@ -130,7 +134,8 @@ func newFilter(top node, encoded []byte) (*Filter, error) {
 	return &Filter{top: top, passes: top.passes(), encoded: slices.Clip(encoded)}, nil
 }
 
-// otherPath returns the path on the right as it is read: nocase on the left applies to both sides.
+// otherPath returns the right-hand path as it is evaluated. If the left-hand path uses nocase, nocase applies
+// to both sides.
 func (n *node) otherPath() *path {
 	other := *n.other
 	if n.path.function == functionNoCase {
@@ -139,7 +144,7 @@ func (n *node) otherPath() *path {
 	return &other
 }
 
-// passes adds up the passes of all paths.
+// passes returns the total number of passes over a value that the paths in n need.
 func (n *node) passes() (count int) {
 	for i := range n.parts {
 		count += n.parts[i].passes()
@@ -153,7 +158,7 @@ func (n *node) passes() (count int) {
 	return count
 }
 
-// Encoded returns the form that DecodeFilter reads. The caller must not change it.
+// Encoded returns the encoding that DecodeFilter accepts. The caller must not modify it.
 func (f *Filter) Encoded() []byte {
 	if f == nil {
 		return nil
@@ -161,15 +166,17 @@ func (f *Filter) Encoded() []byte {
 	return f.encoded
 }
 
-// Cost returns how many passes over a value Match takes at worst. It is 0 only if Match never looks at the value.
+// Cost returns the maximum number of passes that Match makes over a record's value. It is 0 only if Match
+// never reads the value.
 func (f *Filter) Cost() int {
 	if f == nil || f.passes == 0 {
 		return 0
 	}
-	return f.passes + 1 // to check that it is JSON
+	return f.passes + 1 // one more to validate the JSON
 }
 
-// String returns a text that parses to the same filter, with the parameters filled in. It is empty for nil.
+// String returns source text that parses to the same filter, with the parameters substituted. It returns ""
+// for a nil filter.
 func (f *Filter) String() string {
 	if f == nil {
 		return ""
@@ -177,7 +184,7 @@ func (f *Filter) String() string {
 	return string(f.bracketed().appendText(nil, false, false))
 }
 
-// Shape is String with a ? in place of each value or list of values.
+// Shape is like String, but replaces each value or list of values with ?.
 func (f *Filter) Shape() string {
 	if f == nil {
 		return ""

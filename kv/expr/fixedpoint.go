@@ -2,13 +2,15 @@ package expr
 
 import "math"
 
-// Compiled tests and sums work on machine words. They leave longer numbers, and exponents, to number.go.
+// Compiled tests and sums use int64 fixed-point arithmetic. Longer numbers, and numbers with an exponent,
+// fall back to the code in number.go.
 
-// maxFixedDigits is how many digits fit an int64 even when they are doubled.
+// maxFixedDigits is the number of decimal digits that fit in an int64 even after the number is doubled.
 const maxFixedDigits = 18
 
-// fixedPointAt reads the number at i of a valid document, in halves of its last wanted decimal. The result is odd if
-// further decimals have been cut off, so it still compares correctly with any number that has lost none.
+// fixedPointAt parses the number at offset i of a valid document as a fixed-point value with the given number
+// of decimals, multiplied by two. If non-zero decimals were truncated, the result is odd. It therefore still
+// compares correctly with any number that was not truncated.
 func fixedPointAt(doc []byte, i, decimals int) (halves int64, ok bool) {
 	sign := int64(1)
 	if at(doc, i) == '-' {
@@ -39,13 +41,15 @@ func fixedPointAt(doc []byte, i, decimals int) (halves int64, ok bool) {
 	return sign * (2*n + cut), at(doc, i)|0x20 != 'e'
 }
 
-// numberRange is a closed range of results of fixedPointAt.
+// numberRange is an inclusive range of values as returned by fixedPointAt.
 type numberRange struct{ least, most int64 }
 
-// has needs only one comparison, which is easier to predict than two.
+// has reports whether n is in the range. It uses a single comparison, which is better for branch prediction
+// than two.
 func (v numberRange) has(n int64) bool { return uint64(n-v.least) <= uint64(v.most-v.least) }
 
-// numberRanges returns the numbers that a test accepts, if its constants fit.
+// numberRanges returns the ranges of numbers that a test accepts. ok is false if a constant does not fit in
+// fixed point.
 func (n *node) numberRanges() (accepted []numberRange, decimals int, ok bool) {
 	var numbers []value
 	for _, c := range n.constants {

@@ -5,7 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// function is what is applied to the values of a path. The numbers are stored.
+// function identifies a function that is applied to the values of a path. The values are stored on disk and
+// must not change.
 type function uint8
 
 const (
@@ -17,7 +18,7 @@ const (
 
 var functionNames = [endOfFunctions]string{"", "size", "nocase"}
 
-// apply returns the function's result for a value. It may append to buf.
+// apply applies the function to v. It may use buf to store the result.
 func (f function) apply(v value, buf []byte) value {
 	switch {
 	case f == functionSize:
@@ -28,7 +29,7 @@ func (f function) apply(v value, buf []byte) value {
 	return v
 }
 
-// applyAt is valueAt followed by apply, each with one half of buf.
+// applyAt calls valueAt and then apply, and gives each of them half of buf.
 func (f function) applyAt(doc []byte, i int, buf []byte) value {
 	if f == noFunction {
 		return valueAt(doc, i, buf)
@@ -37,7 +38,8 @@ func (f function) applyAt(doc []byte, i int, buf []byte) value {
 	return f.apply(valueAt(doc, i, buf[:0:half]), buf[half:half])
 }
 
-// sizeOf counts elements, members, the characters of a text, or the bytes of $value. Other values have no size.
+// sizeOf returns the number of elements in an array, members in an object, characters in a string, or bytes
+// in $value. For any other value, the result is missing.
 func sizeOf(v value, buf []byte) value {
 	n := 0
 	switch v.kind {
@@ -64,7 +66,8 @@ func sizeOf(v value, buf []byte) value {
 	return numberOf(strconv.AppendInt(buf, int64(n), 10))
 }
 
-// operand returns a constant as it is compared with the path: nocase applies to both sides.
+// operand converts a constant for comparison with the path. If the path uses nocase, the constant is
+// case-folded too.
 func (p *path) operand(c constant) constant {
 	if p.function == functionNoCase && c.kind == kindText {
 		return textConstant(appendFolded(nil, c.data))

@@ -2,11 +2,11 @@ package expr
 
 import "iter"
 
-// JSON is the text of one valid value, without space around it. It lets other code of apply read JSON without
-// encoding/json, whose results may change with the compiler.
+// JSON is the text of one valid JSON value, without surrounding whitespace. It lets other code that runs
+// during apply read JSON without encoding/json, whose results may change between Go versions.
 type JSON []byte
 
-// ParseJSON checks a text that may have so many levels of arrays and objects.
+// ParseJSON validates text as JSON whose arrays and objects are nested at most levels deep.
 func ParseJSON(text []byte, levels int) (v JSON, ok bool) {
 	if !isJSON(text, levels) {
 		return nil, false
@@ -25,7 +25,7 @@ func (v JSON) IsArray() bool { return at(v, 0) == '[' }
 // IsObject reports whether the value is an object.
 func (v JSON) IsObject() bool { return at(v, 0) == '{' }
 
-// Text returns the text of a string.
+// Text returns the unescaped contents of a JSON string. ok is false for any other value.
 func (v JSON) Text() (text string, ok bool) {
 	if at(v, 0) != '"' {
 		return "", false
@@ -61,7 +61,7 @@ func (v JSON) Members() iter.Seq2[string, JSON] {
 	}
 }
 
-// Numbers yields the numbers at any depth of the value.
+// Numbers yields every number in the value, at any nesting depth.
 func (v JSON) Numbers() iter.Seq[JSON] {
 	return func(yield func(JSON) bool) {
 		for i := 0; i < len(v); {

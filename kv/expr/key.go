@@ -6,15 +6,17 @@ import (
 	"slices"
 )
 
-// KeyCut is how many bytes of a text, and digits of a number, an index key holds. Values that differ only later get the
-// same key.
+// KeyCut is the maximum number of bytes of a string, or digits of a number, that an index key contains.
+// Values that only differ beyond that length get the same key.
 const KeyCut = 256
 
-// AppendKey appends the index key of a row. Keys sort like the values of the paths, and none is a prefix of another. The
-// order of types is: missing, null, false, true, numbers, texts, arrays, objects. All arrays have the same key, and so have
-// all objects. $value is a number if it is spelled as one, and otherwise a text.
+// AppendKey appends the index key of a row. Keys sort in the same order as the values of the paths, and no
+// key is a prefix of another. The order of types is: missing, null, false, true, numbers, strings, arrays,
+// objects. All arrays share one key, and all objects share another. $value is treated as a number if it has
+// the syntax of a number, and otherwise as a string.
 //
-// If the first path is missing, the row has no key, and dst is returned. A path with [*] counts as missing; see Keys.
+// If the first path is missing, the row has no key, and dst is returned unchanged. A path with [*] counts as
+// missing; see Keys.
 func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	var buf textBuffer
 	doc, checked := r.Value, false
@@ -33,22 +35,25 @@ func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	return dst, p != nil
 }
 
-// A write cannot be refused for the size of an array, since builds and duplication have to take what is stored. Beyond
-// these limits a row has one key, with overflowKey in place of the elements, and every query reads such keys.
+// A write cannot be rejected because an indexed array is too large, since index builds and duplication must
+// accept whatever is already stored. Instead, a row that exceeds these limits gets a single index key, with
+// overflowKey in place of the elements. Every query on the index also reads these keys.
 const (
-	// MaxElements bounds the elements of one row that an index tells apart.
+	// MaxElements is the maximum number of elements per row that are indexed individually.
 	MaxElements = 1000
-	// MaxKeysBytes bounds all keys of one row in one index.
+	// MaxKeysBytes is the maximum total size of one row's keys in one index.
 	MaxKeysBytes = 64 << 10
-	// maxKeysPerByte bounds them by the size of the row's value too. Each key repeats the hash key, so one write of
-	// many small arrays could otherwise fill a server's memory.
+	// maxKeysPerByte also limits the total size of a row's keys, to a multiple of the size of its value. Each
+	// key repeats the hash key, so a single write of many small arrays could otherwise exhaust a server's
+	// memory.
 	maxKeysPerByte = 64
 
 	overflowKey = 0xfe
 )
 
-// Keys is AppendKey for paths of which one has [*]. It returns a key for each distinct element, in ascending order.
-// Without elements that path is missing. Each key has room for extra bytes, which count towards MaxKeysBytes.
+// Keys is like AppendKey, for a list of paths in which one path contains [*]. It returns one key per distinct
+// element, in ascending order. If there are no elements, that path counts as missing. Each key has spare
+// capacity for extra bytes, which count towards MaxKeysBytes.
 func Keys(p *Paths, r Row, extra int) [][]byte {
 	var d Document
 	d.Reset(r)
@@ -82,7 +87,7 @@ func Keys(p *Paths, r Row, extra int) [][]byte {
 	return keys
 }
 
-// elementKeys returns the sorted, distinct keys of a path with [*]. There is at least one.
+// elementKeys returns the sorted, distinct keys for a path with [*]. It always returns at least one key.
 func (d *Document) elementKeys(p *path) (keys [][]byte) {
 	complete := p.each(d.json(), d.buf[:0], func(v value) bool {
 		keys = append(keys, v.appendKey(nil))
@@ -98,7 +103,8 @@ func (d *Document) elementKeys(p *path) (keys [][]byte) {
 	return slices.CompactFunc(keys, bytes.Equal)
 }
 
-// KeyLen returns how many bytes of an index key belong to its first paths, or all if the key is malformed.
+// KeyLen returns the length of the prefix of an index key that encodes the given number of paths. If the key
+// is malformed, it returns the whole length.
 func KeyLen(key []byte, paths int) (n int) {
 	for range paths {
 		n += firstKeyLen(key[n:])
@@ -128,12 +134,12 @@ func firstKeyLen(key []byte) int {
 	return len(key) - len(rest)
 }
 
-// appendKey appends the kind, and then:
+// appendKey appends the kind, followed by:
 //
 //	text:    | bytes, with 00 as 00 ff | 00 01 |
 //	number:  | sign + 1 | exponent, 1 or 5 bytes | 1 + each pair of digits | 00 |
 //
-// Zero ends after its sign. A negative number has the bytes after its sign inverted.
+// The key for zero ends after the sign. In a negative number, the bytes after the sign are inverted.
 func (v value) appendKey(dst []byte) []byte {
 	switch v.kind {
 	case kindText:
@@ -144,7 +150,7 @@ func (v value) appendKey(dst []byte) []byte {
 	return append(dst, byte(v.kind))
 }
 
-// appendTextPrefix appends what the keys of all texts with a prefix begin with.
+// appendTextPrefix appends the common key prefix of all strings that start with prefix.
 func appendTextPrefix(dst, prefix []byte) []byte {
 	dst = append(dst, byte(kindText))
 	for _, c := range prefix[:min(len(prefix), KeyCut)] {

@@ -6,7 +6,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// EncodedLevel returns the release level that a cluster needs for an encoded filter, list of paths or update.
+// EncodedLevel returns the minimum release level that supports an encoded filter, list of paths or update.
 func EncodedLevel(encoded []byte) int32 {
 	switch first := at(encoded, 0); {
 	case first == formElementWise:
@@ -17,13 +17,13 @@ func EncodedLevel(encoded []byte) int32 {
 	return release.Queries.Level()
 }
 
-// Level returns the release level that a cluster needs for the filter.
+// Level returns the minimum release level that supports the filter.
 func (f *Filter) Level() int32 { return EncodedLevel(f.Encoded()) }
 
-// Level returns the release level that a cluster needs for the update.
+// Level returns the minimum release level that supports the update.
 func (u *Update) Level() int32 { return EncodedLevel(u.Encoded()) }
 
-// LevelOf returns the release level that a cluster needs for the paths.
+// LevelOf returns the minimum release level that supports the paths.
 func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 
 func (n *node) extended() bool {
@@ -44,8 +44,9 @@ func (n *node) elementWise() bool {
 	return n.op.testsNull()
 }
 
-// Former returns what release 0.12.0 made of the filter's text, to recognise the cursors of that release. It read
-// "is null" and "is not null" on a path with [*] as "= null" and "!= null".
+// Former returns the filter as release 0.12.0 would have parsed it, so that cursors from that release are
+// still recognised. On a path with [*], that release parsed "is null" as "= null", and "is not null" as "!=
+// null".
 func (f *Filter) Former() *Filter {
 	if f == nil || !f.top.elementWise() {
 		return f

@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// The functions of scan.go and valid.go take one pass over a document for each path, and another to validate it.
-// A locator does all that in one pass with vector instructions. It falls back to those functions on other processors
-// and for unusual documents, so they alone can declare a document malformed.
+// The functions in scan.go and valid.go make one pass over a document for each path, and another to validate
+// it. A locator does all of this in a single pass with SIMD instructions. It falls back to those functions on
+// other CPUs and for unusual documents, so only those functions ever declare a document malformed.
 
 const (
-	maxFields     = 16 // the bits of a fieldSet
+	maxFields     = 16 // the number of bits in a fieldSet
 	maxNameLength = 63
 	maxScanDepth  = 32
 	vectorBytes   = 32
 )
 
-// fieldSet has a bit for each field of a fieldTree.
+// fieldSet is a bit set of the fields in a fieldTree.
 type fieldSet uint16
 
 // fieldTree holds the object members that a query reads. Field 0 is the document itself.
 type fieldTree struct {
 	fields   []field
-	byLength [maxNameLength + 1]fieldSet // the fields whose names have each length
+	byLength [maxNameLength + 1]fieldSet // the fields, indexed by name length
 }
 
 type field struct {
@@ -33,8 +33,8 @@ type field struct {
 
 func newFieldTree() *fieldTree { return &fieldTree{fields: []field{{parent: -1}}} }
 
-// add enters the leading member names of a path, as far as they fit. It returns the last of their fields, and the
-// steps that remain from there.
+// add inserts the leading member names of a path into the tree, as long as they fit. It returns the field for
+// the last name that it inserted, and the remaining steps.
 func (t *fieldTree) add(steps []step) (last int, rest []step) {
 	for ; len(steps) > 0 && steps[0].index == byName; steps = steps[1:] {
 		name := steps[0].name
@@ -55,27 +55,29 @@ func (t *fieldTree) add(steps []step) (last int, rest []step) {
 
 // The states of a locator's vector scan.
 const (
-	scanDeclined = iota // the portable functions have to answer
+	scanDeclined = iota // fall back to the portable functions
 	scanPaused
-	scanComplete // the document is valid, and all fields that it has are found
+	scanComplete // the document is valid, and every field present has been found
 )
 
-// locator finds the fields of a tree in one document. It scans only as far as it has been asked to.
+// A locator finds the fields of a fieldTree in one document. It scans lazily, only as far as the requested
+// field.
 type locator struct {
 	tree   *fieldTree
 	doc    []byte
 	state  int
 	found  fieldSet
-	starts [maxFields]int // of the values that are found, or of white space before them
+	starts [maxFields]int // offsets of the values found, possibly before leading whitespace
 
-	// A paused scan resumes with the value of this field.
+	// current is the field at whose value a paused scan resumes.
 	current int
-	// Up to depth, levels has the fields that are still wanted in each open object. An array has only bit 0.
+	// levels is a stack of the open objects and arrays, and depth is its height. Each entry is the set of
+	// fields that are still wanted in that object. The entry for an array has only bit 0 set.
 	depth  int
 	levels [maxScanDepth + 1]fieldSet //nolint:unused // only the assembly uses it
 }
 
-// reset turns to another document.
+// reset prepares the locator for a new document.
 func (l *locator) reset(doc []byte) {
 	if at(doc, len(doc)-1) <= ' ' {
 		doc = bytes.TrimRight(doc, " \t\r\n")
@@ -88,7 +90,8 @@ func (l *locator) reset(doc []byte) {
 	}
 }
 
-// start returns the offset of a field's value, or -1. The result is meaningful only if the document is valid.
+// start returns the offset of a field's value, or -1 if the field is missing. The result is only meaningful
+// if the document is valid.
 func (l *locator) start(field int) int {
 	bit := fieldSet(1) << (uint(field) % maxFields)
 	if l.found&bit == 0 && l.state == scanPaused {
@@ -105,7 +108,7 @@ func (l *locator) start(field int) int {
 	return start
 }
 
-// valid reports whether the document is JSON.
+// valid reports whether the document is valid JSON.
 func (l *locator) valid() bool {
 	if l.state == scanPaused {
 		vectorScan(l, 0)

@@ -5,13 +5,13 @@ import (
 	"sort"
 )
 
-// Match reports whether a row passes the filter. It allocates only to read a long text that has escapes,
-// or to fold its case.
+// Match reports whether a row matches the filter. It only allocates to unescape or case-fold a long string.
 func (f *Filter) Match(r Row) bool {
 	if f == nil {
 		return true
 	}
-	// Checking a whole document takes longer than finding a member, so it is done only where it decides the answer.
+	// Validating a whole document is slower than finding a member, so validate only if the result depends on
+	// it.
 	var m matcher
 	ifJSON := m.holds(&f.top, &r, r.Value)
 	if !m.found || m.holds(&f.top, &r, nil) == ifJSON {
@@ -20,7 +20,7 @@ func (f *Filter) Match(r Row) bool {
 	return isJSON(r.Value, MaxNesting) == ifJSON
 }
 
-// MayMatch reports whether a record with these keys could pass, as far as the tests of the keys alone can tell.
+// MayMatch reports whether a record with the given keys could match, considering only the tests on the keys.
 func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 	var m matcher
 	r := Row{HashKey: hashKey, SortKey: sortKey}
@@ -30,13 +30,13 @@ func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 }
 
 type matcher struct {
-	// found says that a test has been satisfied by something within the document. Other tests would come out the same
-	// without it, since every test needs a value or an element.
+	// found is true if a test was satisfied by a value inside the JSON document. If it is false, the result
+	// would be the same for an invalid document, because every test needs a value or an element to succeed.
 	found       bool
 	left, right textBuffer
 }
 
-// holds evaluates a node. See path.read for doc.
+// holds reports whether n is true for the row. See path.read for the meaning of doc.
 func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 	if !n.op.joins() {
 		ok := m.test(n, r, doc)
@@ -52,7 +52,8 @@ func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 	return decisive == n.negated
 }
 
-// mayBe reports whether a node can have a result, given which results its tests can have before their negation.
+// mayBe reports whether n can evaluate to result. The callback possible reports whether a single test,
+// ignoring its negation, can evaluate to a given result.
 func (n *node) mayBe(result bool, possible func(test *node, result bool) bool) bool {
 	result = result != n.negated
 	if !n.op.joins() {
@@ -67,7 +68,7 @@ func (n *node) mayBe(result bool, possible func(test *node, result bool) bool) b
 	return !oneSuffices
 }
 
-// test evaluates a test without its negation.
+// test evaluates a single test, ignoring its negation.
 func (m *matcher) test(n *node, r *Row, doc []byte) bool {
 	switch {
 	case n.other != nil:
@@ -83,7 +84,7 @@ func (m *matcher) test(n *node, r *Row, doc []byte) bool {
 	})
 }
 
-// hasNull reports whether the path is missing or null within some element of its innermost array.
+// hasNull reports whether the path is missing or null in at least one element of its innermost array.
 func (m *matcher) hasNull(p *path, doc []byte) bool {
 	outer := throughLastWildcard(p.steps)
 	return !eachStart(doc, skipSpace(doc, 0), p.steps[:outer], func(i, limit int) bool {

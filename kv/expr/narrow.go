@@ -5,21 +5,24 @@ import (
 	"slices"
 )
 
-// Narrowing is what a filter says about the index keys of the rows that pass it.
+// Narrowing describes the ranges of index keys that can belong to rows that match a filter.
 type Narrowing struct {
-	// Spans are sorted and disjoint, and hold a key of every matching row, with any suffix. They may hold other keys
-	// too. There are none if the filter contradicts itself.
+	// Spans are sorted, disjoint key ranges. Every matching row has at least one key in them, whatever suffix
+	// follows the key. They may contain keys of other rows too. Spans is empty if the filter is contradictory.
 	Spans []Span
-	// Used is the number of leading paths that narrow the spans. If it is 0, matching rows may lack a key, and the one
-	// span holds everything.
+	// Used is the number of leading paths that the filter constrains. If it is 0, matching rows may have no
+	// index key, and Spans has a single span that covers everything.
 	Used int
-	// Equal has an element for each leading path that is confined to single keys: the number of those keys.
+	// Equal has one element for each leading path that the filter restricts to specific values. The element is
+	// the number of those values.
 	Equal []int
-	// Ranged says that the path after those is confined to ranges, rather than merely required to exist.
+	// Ranged is true if the path after those in Equal is restricted to ranges, and not merely required to
+	// exist.
 	Ranged bool
 }
 
-// Narrow returns where the matching rows lie in an index on some paths. hashKey, unless empty, is known of all rows.
+// Narrow returns the key ranges that contain the matching rows in an index on the paths p. If hashKey is not
+// empty, all rows are known to have that hash key.
 func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 	n := Narrowing{Spans: []Span{{}}}
 	for i := range p.Len() {
@@ -45,8 +48,9 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 	return n
 }
 
-// OtherSpans returns up to most alternatives to the spans of Narrow, each of which also holds a key of every matching
-// row. They exist if the filter requires several elements of an indexed array.
+// OtherSpans returns alternatives to the spans from Narrow, limited in number by most. Each alternative also
+// contains a key of every matching row. Alternatives exist if the filter has several conditions on the
+// elements of an indexed array.
 func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span) {
 	if f == nil || p.multivalued == 0 {
 		return nil
@@ -76,7 +80,7 @@ func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span
 	return others
 }
 
-// conditions returns the parts that "and" joins, at any depth.
+// conditions flattens nested "and" nodes, and returns their operands.
 func (n *node) conditions() (all []node) {
 	if n.op != opAnd || n.negated {
 		return []node{*n}
@@ -104,7 +108,8 @@ func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed 
 	return known, true
 }
 
-// DecidedBy reports whether each key within a Narrowing belongs to another row, and all of those rows pass.
+// DecidedBy reports whether the index alone decides the filter: every key within n belongs to a different
+// row, and all of those rows match.
 func (f *Filter) DecidedBy(p *Paths, n *Narrowing) bool {
 	return f != nil && p.multivalued == 0 && f.top.decidedBy(p.list[:n.Used])
 }
@@ -113,7 +118,7 @@ func (n *node) decidedBy(paths []path) bool {
 	switch {
 	case n.negated:
 		return false
-	case n.op == opOr && len(paths) > 1: // spans describe alternatives only within one path
+	case n.op == opOr && len(paths) > 1: // spans can only express "or" within a single path
 		return slices.ContainsFunc(paths, func(p path) bool { return n.decidedBy([]path{p}) })
 	case n.op.joins():
 		return !slices.ContainsFunc(n.parts, func(part node) bool { return !part.decidedBy(paths) })
@@ -124,15 +129,16 @@ func (n *node) decidedBy(paths []path) bool {
 	return !cut && slices.ContainsFunc(paths, func(p path) bool { return p.equal(&n.path) })
 }
 
-// NeedsMissing reports whether the filter passes only rows that lack the first path, and so have no index key.
+// NeedsMissing reports whether the filter only matches rows in which the first path is missing. Such rows
+// have no index key.
 func (f *Filter) NeedsMissing(p *Paths) bool {
 	return f != nil && !f.top.mayBe(true, func(test *node, result bool) bool {
 		return result || test.op != opExists || !test.path.equal(&p.list[0])
 	})
 }
 
-// SortKeys returns a span that holds the sort key of every matching row. If no sort key can match, its ends are equal
-// and not empty.
+// SortKeys returns a span that contains the sort key of every matching row. If no sort key can match, the
+// span's bounds are equal and non-empty.
 func (f *Filter) SortKeys() Span {
 	if f == nil {
 		return Span{}
@@ -147,8 +153,9 @@ func (f *Filter) SortKeys() Span {
 	return Span{bytes.Clone(set[0].From), bytes.Clone(set[len(set)-1].To)}
 }
 
-// HashKeys returns the hash keys of which every matching row has one. It returns nil if the filter gives no such list,
-// or allows the empty hash key, whose rows lie all over a table.
+// HashKeys returns a list that contains the hash key of every matching row. It returns nil if the filter does
+// not restrict the hash key to a list, or if it allows the empty hash key, whose rows are spread across the
+// whole table.
 func (f *Filter) HashKeys() (keys [][]byte) {
 	if f == nil {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// appendFolded appends a text without its differences of case. Bytes that are not UTF-8 stay as they are.
+// appendFolded appends the case-folded form of text. Bytes that are not valid UTF-8 are copied unchanged.
 func appendFolded(dst, text []byte) []byte {
 	for len(text) > 0 {
 		r, size := utf8.DecodeRune(text)
@@ -34,10 +34,10 @@ func foldRune(r rune) rune {
 	return r + c.delta
 }
 
-// caseRanges maps each letter beyond ASCII to the lower case of its upper case, by the simple case mappings of the
-// Unicode Character Database 15.0. The Turkish İ and ı stay as they are. Index entries and the results of logged
-// conditions depend on the table, so it must never change. That is why package unicode, which changes with Go,
-// is not used.
+// caseRanges maps each non-ASCII letter to the lower case of its upper case, using the simple case mappings
+// of the Unicode Character Database 15.0. The Turkish İ and ı are left unchanged. Index entries and the
+// results of logged conditions depend on this table, so it must never change. Package unicode is not used,
+// because it changes between Go versions.
 var caseRanges = [...]struct{ first, last, stride, delta rune }{
 	{0xb5, 0xb5, 1, 775}, {0xc0, 0xd6, 1, 32}, {0xd8, 0xde, 1, 32}, {0x100, 0x12e, 2, 1}, {0x132, 0x136, 2, 1},
 	{0x139, 0x147, 2, 1}, {0x14a, 0x176, 2, 1}, {0x178, 0x178, 1, -121}, {0x179, 0x17d, 2, 1},

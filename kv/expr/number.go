@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// maxWrittenExponent stands for any larger exponent in a document. Such a number is still beyond every constant.
+// maxWrittenExponent is the value to which larger exponents in a document are clamped. A clamped number is
+// still outside the range of all constants.
 const maxWrittenExponent = 999_999_999
 
 var errNumberRange = fmt.Errorf("a number can have at most %d significant digits, and an exponent from -%d to %[2]d",
 	MaxDigits, MaxExponent)
 
-// numberOf reads a number of JSON. The result is missing if text is anything else.
+// numberOf parses a JSON number. It returns a missing value if text is not a number.
 func numberOf(text []byte) value {
 	if checkNumber(text, 0) != len(text) {
 		return value{}
@@ -30,7 +31,7 @@ func numberOf(text []byte) value {
 		end = checkDigits(text, point+1)
 	}
 	first, last := 0, end-1
-	for first < end && text[first] <= '0' { // a zero or the point
+	for first < end && text[first] <= '0' { // skip zeros and the decimal point
 		first++
 	}
 	if first == end {
@@ -46,7 +47,7 @@ func numberOf(text []byte) value {
 	return v
 }
 
-// writtenExponent reads a suffix such as e-7, which may be empty.
+// writtenExponent parses an exponent suffix such as e-7. The suffix may be empty.
 func writtenExponent(suffix []byte) int32 {
 	var n int64
 	for _, c := range suffix {
@@ -60,7 +61,8 @@ func writtenExponent(suffix []byte) int32 {
 	return int32(n)
 }
 
-// nextDigit splits the first digit off the data of a number, or 0 if none is left.
+// nextDigit returns the first digit of a number's data, and the remaining data. The digit is 0 if no data
+// remains.
 func nextDigit(data []byte) (digit byte, rest []byte) {
 	if len(data) == 0 {
 		return 0, nil
@@ -98,7 +100,8 @@ func (v value) inRange() bool {
 // lastPlace returns the power of ten of the last significant digit.
 func (v value) lastPlace() int { return int(v.exponent) - v.digitCount() + 1 }
 
-// smallInteger returns a whole number that is small enough for any sum of two to fit an int64.
+// smallInteger returns v as an int64, if v is an integer small enough that the sum of any two such integers
+// cannot overflow.
 func (v value) smallInteger() (n int64, ok bool) {
 	if v.exponent >= 18 || v.lastPlace() < 0 {
 		return 0, false
@@ -112,7 +115,7 @@ func (v value) smallInteger() (n int64, ok bool) {
 	return n * int64(v.sign), true
 }
 
-// scaled returns the number times 10^decimals, which must be whole.
+// scaled returns v times 10^decimals. The product must be an integer.
 func (v value) scaled(decimals int) *big.Int {
 	n, _ := new(big.Int).SetString("0"+strings.Replace(string(v.data), ".", "", 1)+strings.Repeat("0", v.lastPlace()+decimals), 10)
 	if v.sign < 0 {
@@ -121,7 +124,8 @@ func (v value) scaled(decimals int) *big.Int {
 	return n
 }
 
-// appendSum appends a + b without an exponent or needless zeros, and reports whether all three are in range.
+// appendSum appends a + b in plain decimal notation, without redundant zeros. It reports whether a, b and the
+// sum are all in range.
 func appendSum(dst []byte, a, b value) ([]byte, bool) {
 	if x, ok := a.smallInteger(); ok {
 		if y, ok := b.smallInteger(); ok {
@@ -136,7 +140,7 @@ func appendSum(dst []byte, a, b value) ([]byte, bool) {
 	return sum.appendDecimal(dst), sum.inRange()
 }
 
-// appendDecimal appends a number without an exponent or needless zeros.
+// appendDecimal appends the number in plain decimal notation, without redundant zeros.
 func (v value) appendDecimal(dst []byte) []byte {
 	if v.sign < 0 {
 		dst = append(dst, '-')

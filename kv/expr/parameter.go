@@ -10,15 +10,17 @@ import (
 	"strings"
 )
 
-// FieldParameter is a parameter whose form depends on the field that it meets. Where it meets a key or $value, or is a
-// step of a path, it is Value itself.
+// FieldParameter is a parameter whose representation depends on the field that it is compared with or
+// assigned to. If it is used with a key or $value, or as a step of a path, Value is used unconverted.
 type FieldParameter struct {
 	Value any
-	// Convert gets Value, or each of its elements after "in". members are the steps of the path that have names.
+	// Convert converts Value for a field. After "in", it is called for each element of Value. members lists the
+	// member names in the field's path.
 	Convert func(members []string, value any) any
 }
 
-// unquoted yields the offsets and bytes of a text that lie outside quotes. It ends at a malformed quotation.
+// unquoted yields the offset and value of each byte of text that is outside quotes. It stops at a malformed
+// quoted string.
 func unquoted(text string) iter.Seq2[int, byte] {
 	return func(yield func(int, byte) bool) {
 		p := newParser(text, nil)
@@ -36,7 +38,8 @@ func unquoted(text string) iter.Seq2[int, byte] {
 	}
 }
 
-// Parameters returns how many a filter or an update takes: its question marks outside quotes.
+// Parameters returns the number of parameters in the text of a filter or an update, which is the number of
+// question marks outside quotes.
 func Parameters(text string) (n int) {
 	for _, c := range unquoted(text) {
 		if c == '?' {
@@ -46,7 +49,8 @@ func Parameters(text string) (n int) {
 	return n
 }
 
-// SplitList splits a text at the commas outside quotes and brackets, and trims the items. Empty items are kept.
+// SplitList splits text at the commas that are outside quotes and brackets, and trims whitespace from the
+// items. Empty items are kept.
 func SplitList(text string) (items []string) {
 	start, depth := 0, 0
 	for i, c := range unquoted(text) {
@@ -63,17 +67,17 @@ func SplitList(text string) (items []string) {
 	return append(items, strings.TrimSpace(text[start:]))
 }
 
-// parameter takes a ? that stands for one value.
+// parameter parses a ? placeholder for a single value.
 func (p *parser) parameter() constant {
 	return nextParameter(p, func(arg any, adapt adapter) (constant, error) { return constantOf(adapt(arg)) })
 }
 
-// adapter gives a value the form of the field that it meets.
+// An adapter converts a parameter value to the representation of the field that it is used with.
 type adapter func(any) any
 
 func unchanged(value any) any { return value }
 
-// unwrap returns the value of a parameter, and its adapter for a field.
+// unwrap returns the value of a parameter, and the adapter that converts the value for the given field.
 func unwrap(arg any, field []step) (any, adapter) {
 	wrapped, ok := arg.(FieldParameter)
 	if !ok {
@@ -105,7 +109,8 @@ func nextParameter[T any](p *parser, convert func(any, adapter) (T, error)) (out
 	return out
 }
 
-// constantOf copies a parameter. Strings and byte slices are texts, and anything else is what encoding/json makes of it.
+// constantOf copies a parameter into a constant. Strings and byte slices become strings, and any other value
+// is converted with encoding/json.
 func constantOf(arg any) (constant, error) {
 	switch v := arg.(type) {
 	case string:
@@ -124,9 +129,11 @@ func constantOf(arg any) (constant, error) {
 	return jsonConstant(source), nil
 }
 
-// constantsOf converts the parameter of "in ?", or as much of it as shows that it is too long.
+// constantsOf converts the parameter of "in ?" to a list of constants. It stops as soon as the list exceeds
+// MaxValues.
 func constantsOf(arg any, adapt adapter) (list []constant, err error) {
-	// The elements of a slice are converted one by one, since JSON would not keep their bytes.
+	// Convert the elements of a slice individually, because encoding the whole slice as JSON would not preserve
+	// their bytes.
 	if v := reflect.ValueOf(arg); v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8 {
 		list = make([]constant, min(v.Len(), MaxValues+1))
 		for i := 0; i < len(list) && err == nil; i++ {

@@ -2,8 +2,9 @@ package expr
 
 import "slices"
 
-// ParseFilter parses a filter. Each ? stands for the next of args: a string or []byte is a text, and anything else is what
-// encoding/json makes of it. A mistake at some place is a *SyntaxError. An empty text is a mistake.
+// ParseFilter parses a filter. Each ? is replaced with the next element of args. A string or []byte becomes a
+// string, and any other value is converted with encoding/json. An error at a specific position is a
+// *SyntaxError. Empty text is an error.
 //
 //	filter  = all { "or" all }
 //	all     = term { "and" term }
@@ -30,7 +31,8 @@ func (p *parser) filter() (*Filter, error) {
 	return p.parameterSteps.mark(newFilter(top, encodeFilter(&top)))
 }
 
-// joined takes one or more parts with an operator between them, within so many parentheses.
+// joined parses one or more operands separated by the operator o. depth is the current nesting depth of
+// parentheses.
 func (p *parser) joined(o op, depth int) node {
 	var parts []node
 	for {
@@ -71,7 +73,7 @@ func (p *parser) term(depth int) (n node) {
 	return n
 }
 
-// call takes a test that is written as a function.
+// call parses a test that is written as a function call.
 func (p *parser) call(o op) node {
 	p.enterCall()
 	start := p.pos
@@ -86,7 +88,8 @@ func (p *parser) call(o op) node {
 	return n
 }
 
-// comparisons has the longer symbols first.
+// comparisons lists the comparison operators, with the longer symbols first so that they match before their
+// prefixes.
 var comparisons = []struct {
 	symbol  string
 	op      op
@@ -125,7 +128,7 @@ func (p *parser) comparison(left path) node {
 	return n
 }
 
-// test returns a test against constants, and reports its mistakes at an offset.
+// test builds a test against constants, and reports any error in it at the given offset.
 func (p *parser) test(offset int, o op, left path, constants ...constant) node {
 	for i := range constants {
 		constants[i] = left.operand(constants[i])
@@ -145,16 +148,16 @@ func (p *parser) between(left path) node {
 	if p.err != nil || left.wildcards() == 0 {
 		return node{op: opAnd, parts: []node{low, high}}
 	}
-	p.tally.tests-- // the two become one
+	p.tally.tests-- // the two tests are merged into one
 	from, to := low.constants[0], high.constants[0]
 	if from.kind != to.kind || compareConstants(from, to) > 0 {
-		return node{op: opIn, path: left} // nothing lies between them
+		return node{op: opIn, path: left} // an empty range matches nothing
 	}
 	return node{op: opBetween, path: left, constants: []constant{from, to}}
 }
 
-// against completes a test with its operand. A path there has to name its root, or else a text whose quotes were
-// forgotten would pass for a path, and silently match nothing.
+// against parses the right-hand operand of a test. A path on the right must start with its root, such as
+// $value. Otherwise a string with missing quotes would be parsed as a path, and would silently match nothing.
 func (p *parser) against(n node) node {
 	start := p.pos
 	switch word := p.word(); {
@@ -171,7 +174,7 @@ func (p *parser) against(n node) node {
 	return n
 }
 
-// list takes the values after "in", or as many as show that they are too many.
+// list parses the values after "in". It stops as soon as the list exceeds MaxValues.
 func (p *parser) list() (list []constant) {
 	if p.peek() == '?' {
 		return nextParameter(p, constantsOf)
