@@ -20,10 +20,10 @@ import (
 
 // Why RocksDB takes a walk over, beside the errors of package sst.
 var (
-	errNoView   = errors.New("there is no current view")
+	errNoView   = errors.New("no up-to-date view of the table files is open")
 	errFlushed  = errors.New("a memtable has been flushed")
-	errDiffers  = errors.New("a page differs from RocksDB's")
-	errNoMemory = errors.New("the open walks have used up their memory")
+	errDiffers  = errors.New("a directly read page differs from RocksDB's result")
+	errNoMemory = errors.New("direct iterators have reached their memory limit")
 )
 
 // walk is an engine.Iter that reads the memtables and tables of a snapshot directly. At the first page that it is not
