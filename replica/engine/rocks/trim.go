@@ -9,16 +9,17 @@ package rocks
 // #endif
 import "C"
 
-// closedBeforeTrim is the number of closed databases whose memory is worth a trim, which holds up other allocations.
+// closedBeforeTrim is the number of databases that must be closed before the heap is trimmed. Trimming blocks
+// other allocations, so it is only done when it can free a significant amount.
 const closedBeforeTrim = 8
 
-// heapTrimmer returns the memory of closed databases to the system. By itself glibc returns only the end of its heap,
-// so one block that is still in use keeps all freed pages before it resident.
+// heapTrimmer returns the memory of closed databases to the operating system. On its own, glibc releases only
+// the end of its heap, so one block that is still in use keeps all free pages below it resident.
 type heapTrimmer struct {
-	mostOpen int // since the last trim
+	mostOpen int // highest number of open databases since the last trim
 }
 
-// observe takes the number of open databases.
+// observe records the current number of open databases, and trims the heap if enough have been closed.
 func (t *heapTrimmer) observe(open int) {
 	t.mostOpen = max(t.mostOpen, open)
 	if t.mostOpen-open >= closedBeforeTrim {

@@ -14,13 +14,14 @@ import (
 
 var _ engine.Verifier = (*store)(nil)
 
-// checkDatabase finds the damage that RocksDB would overlook, or abort on, when it opens dir.
+// checkDatabase detects corruption that RocksDB would either miss or abort on when it opens dir.
 func checkDatabase(dir string) error { return cmp.Or(checkTables(dir), checkCurrentManifest(dir)) }
 
 // VerifyFile implements engine.Verifier.
 func (s *store) VerifyFile(path string) error { return s.classify(VerifyFile(path)) }
 
-// VerifyFile checks a table or a manifest. The other files of a database have no checksums, and are only read.
+// VerifyFile verifies the checksums of a table file or a manifest. Other database files have no checksums, so
+// it only checks that they can be read.
 func VerifyFile(path string) error {
 	switch name := filepath.Base(path); {
 	case strings.HasPrefix(name, manifestPrefix):
@@ -35,6 +36,6 @@ func VerifyFile(path string) error {
 	return take("verify", path, C.arion_verify_table(ptr([]byte(path)), C.size_t(len(path))))
 }
 
-// Verify checks every block of every table. Each reads only those that its records need, which
-// leaves out filters and what a range deletion covers.
+// Verify checks every block of every table. Iterating with Each is not enough, because it skips filter blocks
+// and data that is covered by a range deletion.
 func (r *ReadOnly) Verify() error { return r.s.take("verify", C.arion_verify(r.s.c)) }

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/sst"
 )
 
-// Why RocksDB takes a walk over, beside the errors of package sst.
+// The reasons for which a direct iterator falls back to RocksDB, in addition to the errors of package sst.
 var (
 	errNoView   = errors.New("no up-to-date view of the table files is open")
 	errFlushed  = errors.New("a memtable has been flushed")
@@ -26,37 +26,37 @@ var (
 	errNoMemory = errors.New("direct iterators have reached their memory limit")
 )
 
-// walk is an engine.Iter that reads the memtables and tables of a snapshot directly. At the first page that it is not
-// certain of, an iterator of RocksDB takes over the rest of the range, in the same snapshot.
-// See docs/design/0050-direct-gets.md.
+// A walk is an engine.Iter that reads a snapshot's memtables and table files directly, bypassing RocksDB's
+// iterator. If it cannot produce a page reliably, it falls back to a RocksDB iterator on the same snapshot
+// for the rest of the range. See docs/design/0050-direct-gets.md.
 type walk struct {
 	sn           *snapshot
 	ownsSnapshot bool
 	fallback     engine.Iter
 	failed       error
-	reserved     int64 // of Opener.walkBytes
+	reserved     int64 // bytes reserved in Opener.walkBytes
 	*walkState         // nil once closed
 }
 
-// walkState is the memory of a walk, which the next one uses again.
+// walkState holds the buffers of a walk. It is pooled and reused by later walks.
 type walkState struct {
-	// rest is what the pages so far have left of the range.
+	// rest is the part of the range that has not been returned yet.
 	rest engine.IterOptions
-	// pieces are the parts of the range that merger has yet to begin; see engine.IterOptions.Skip.
+	// pieces are the subranges that merger has not started yet; see engine.IterOptions.Skip.
 	pieces []kv.Span
 	merger sst.Walk
-	begun  bool // merger has a piece
+	begun  bool // merger is positioned in a piece
 
 	whole     [1]kv.Span // a copy of the bounds
-	resume    []byte     // one of the bounds of rest
+	resume    []byte     // buffer for the bound of rest that advances
 	memtables []*memtableReader
 	sources   []sst.Memtable
 }
 
 var walkStates = sync.Pool{New: func() any { return new(walkState) }}
 
-// walkable reports whether direct reads are on, and a range has only records or only index entries. The memtables
-// do not tell about range deletions elsewhere.
+// walkable reports whether a range can be read directly: direct reads must be enabled, and the range must
+// contain only records or only index entries. The memtables do not track range deletions for other keys.
 func (s *store) walkable(o *engine.IterOptions) bool {
 	end := engine.InternalPrefix
 	if bytes.Compare(o.Lower, engine.IndexPrefix) >= 0 {
@@ -77,7 +77,7 @@ func (sn *snapshot) newWalk(o *engine.IterOptions) *walk {
 	if len(o.Skip) > 0 {
 		w.pieces = o.Pieces()
 		w.rest.Skip = w.pieces
-		w.rest.Skip = w.rest.Pieces() // what the pieces leave is a copy of o.Skip, which must not be kept
+		w.rest.Skip = w.rest.Pieces() // the complement of the pieces is a copy of o.Skip, which must not be retained
 	}
 	return w
 }
@@ -104,11 +104,12 @@ func (w *walk) NextInPlace(maxRows, maxBytes int, p *engine.Page, c engine.Consu
 	return err
 }
 
-// tryDirectly fills p. If it fails or sets w.fallback, p has only what c has consumed: each row was certain by itself.
+// tryDirectly fills p with a direct read. If it fails or sets w.fallback, p retains only the summary of the
+// rows that c has already consumed. Those rows are correct regardless of the failure.
 func (w *walk) tryDirectly(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	o := w.sn.s.opener
 	sampled := o.sampled(&o.directPages)
-	if sampled { // c must not see a row before it is confirmed
+	if sampled { // c must not receive rows before they are verified
 		c = nil
 	}
 	err := w.fill(maxRows, maxBytes, p, c)
@@ -141,7 +142,8 @@ func discardCopies(p *engine.Page) {
 	p.Consumed = consumed
 }
 
-// spanAfter returns what a page leaves of a range. The bound that changes is built in buf.
+// spanAfter returns the part of the range [lower, upper) that remains after the page p. The bound that
+// changes is stored in buf.
 func spanAfter(p *engine.Page, lower, upper []byte, reverse bool, buf []byte) (newLower, newUpper, newBuf []byte) {
 	if p.WalkedRows() == 0 {
 		return lower, upper, buf
@@ -153,10 +155,10 @@ func spanAfter(p *engine.Page, lower, upper []byte, reverse bool, buf []byte) (n
 	return buf, upper, buf
 }
 
-// fill takes a page from the first piece that has rows left. It enters the snapshot only for its calls of RocksDB, so
-// that nobody waits for c. Tables may be closed at any time.
+// fill reads a page from the first piece that still has rows. It holds the snapshot's lock only during calls
+// into RocksDB, so that a slow c blocks nobody. Table files may therefore be closed at any time.
 func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
-	passed := 0 // in pieces without a row
+	passed := 0 // dead entries skipped in pieces that had no rows
 	for p.WalkedRows() == 0 && (w.begun || len(w.pieces) > 0) {
 		if !w.begun {
 			if err := w.seek(w.pieces[0]); err != nil {
@@ -165,7 +167,7 @@ func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) er
 			w.pieces = w.pieces[1:]
 		}
 		passed += p.Passed.Entries
-		if passed > 0 { // they are reported in front of the first row
+		if passed > 0 { // they must be reported before the first row
 			c = nil
 		}
 		if err := w.merger.Next(maxRows, maxBytes, p, c); err != nil {
@@ -213,8 +215,9 @@ func (w *walk) seek(piece kv.Span) error {
 	return w.merger.Seek(&sn.view.View, r, w.sources)
 }
 
-// reserve counts the buffers that the walk may come to need, if they fit. One query can have hundreds of walks open,
-// and RocksDB's iterators keep their blocks in the block cache instead.
+// reserve reserves memory for the buffers that the walk may need, and returns false if that would exceed the
+// limit. The limit exists because one query can have hundreds of walks open. RocksDB's iterators, the
+// fallback, keep their blocks in the block cache instead.
 func (w *walk) reserve() bool {
 	o := w.sn.s.opener
 	need := int64(w.sn.view.WalkBytes() + int(w.sn.moment.memtables)*memtableBytes)
@@ -234,7 +237,8 @@ func orUnlimited(limit int) int {
 	return limit
 }
 
-// hashKeyOf returns the slot, length and hash key that all keys of a span begin with, or nil.
+// hashKeyOf returns the prefix (slot, length and hash key) shared by all keys in s, or nil if s is not within
+// one hash key.
 func hashKeyOf(s kv.Span) []byte {
 	const head = key.SlotLen + 2
 	if len(s.Lower) < head || bytes.HasPrefix(s.Lower, engine.InternalPrefix) {
@@ -264,17 +268,19 @@ func (w *walk) Close() {
 	w.walkState, w.failed = nil, engine.ErrClosed
 }
 
-// memtableReader implements sst.Memtable. It copies the rows in pages, since a flush may free the memtable at any time.
+// memtableReader implements sst.Memtable. It copies rows out in pages, because a flush may free the memtable
+// at any time.
 type memtableReader struct {
 	sn       *snapshot
 	memtable C.size_t
 	rest     sst.Range
-	resume   []byte // one of the bounds of rest
-	rows     int    // of the next page; 0 at the end
+	resume   []byte // buffer for the bound of rest that advances
+	rows     int    // row limit of the next page; 0 at the end
 	page     engine.Page
 }
 
-// A memtableReader doubles its pages from the first number of rows to the last, within memtableBytes.
+// A memtableReader's pages start at firstMemtableRows rows and double up to lastMemtableRows, but never
+// exceed memtableBytes.
 const (
 	firstMemtableRows, lastMemtableRows = 16, 256
 	memtableBytes                       = 32 << 10

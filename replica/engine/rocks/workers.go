@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// workers are the goroutines that merge the tables of all databases of an Opener. They serve the
-// databases in turn, one job at a time.
+// workers is the pool of goroutines that run the merges of all databases of an Opener. It serves the
+// databases round-robin, one job per turn.
 type workers struct {
 	done sync.WaitGroup
 
@@ -30,7 +30,7 @@ func (w *workers) start(n int) {
 	}
 }
 
-// halt waits for the running jobs.
+// halt stops the workers and waits for their running jobs to finish.
 func (w *workers) halt() {
 	w.mu.Lock()
 	w.halted = true
@@ -39,7 +39,7 @@ func (w *workers) halt() {
 	w.done.Wait()
 }
 
-// add queues c, unless it waits already.
+// add queues c unless it is already queued.
 func (w *workers) add(c *compactor) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,7 +49,7 @@ func (w *workers) add(c *compactor) {
 	}
 }
 
-// next waits for a database to work on, and returns nil after halt.
+// next blocks until a compactor is queued, and returns it. It returns nil after halt.
 func (w *workers) next() *compactor {
 	w.mu.Lock()
 	defer w.mu.Unlock()
