@@ -1,7 +1,7 @@
 package native
 
-// The C++ is built for any RocksDB from 7.8 on. The headers of version 10 need C++20. Some builds of
-// the library lack type information, so our classes, which derive from its own, have none either.
+// The C++ code supports RocksDB 7.8 and later. The headers of version 10 require C++20. Some builds of the
+// library have no RTTI, so our classes, which derive from RocksDB's, are compiled without it too.
 
 // #cgo CXXFLAGS: -std=c++20 -fno-rtti -O2 -g1 -Wall -Wextra
 // #cgo darwin,arm64 CPPFLAGS: -I/opt/homebrew/include

@@ -2,7 +2,7 @@
 
 package native
 
-// The system's shared RocksDB brings its compression libraries along.
+// The system's shared RocksDB library pulls in its own compression libraries.
 
 // #cgo LDFLAGS: -lrocksdb
 // #cgo linux LDFLAGS: -ldl -lpthread

@@ -2,8 +2,8 @@
 
 package native
 
-// With the tag "static", RocksDB and what it is built on are part of the program, which then needs
-// only libc and libm. This takes a linker for ELF. readwatch.cc explains the two wrapped functions.
+// With the build tag "static", RocksDB and its dependencies are linked into the program, which then needs
+// only libc and libm. This requires an ELF linker. readwatch.cc explains the two wrapped functions.
 
 // #cgo CPPFLAGS: -DARION_STATIC
 // #cgo LDFLAGS: -l:librocksdb.a -l:libsnappy.a -l:liblz4.a -l:libzstd.a -l:libbz2.a -l:libz.a

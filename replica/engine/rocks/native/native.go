@@ -1,12 +1,13 @@
-// Package native compiles the C++ of package rocks, and links it with RocksDB. Its interface is src/shim.h.
+// Package native compiles the C++ code of package rocks, and links it with RocksDB. Its interface is
+// src/shim.h.
 //
-// It imports nothing of Arion, so that Go compiles the C++ again only when the C++ has changed.
+// It imports no other Arion package, so that Go recompiles the C++ code only when that code has changed.
 package native
 
 import "embed"
 
-// Go's build cache and go mod vendor see the files of a subdirectory only if they are embedded.
-// Nothing refers to them, so they do not become part of the program.
+// Go's build cache and go mod vendor notice files in a subdirectory only if they are embedded. Nothing refers
+// to the embedded files, so they are not linked into the program.
 //
 //go:embed src
 var _ embed.FS

@@ -1,5 +1,6 @@
-// All of the engine's C++, as one translation unit. Most of the time of compiling a single file goes into
-// RocksDB's headers, which are thus read only once. Private names must differ between the files.
+// This file compiles all of the engine's C++ code as one translation unit. RocksDB's headers dominate the
+// compile time of each source file, and this way they are parsed only once. As a consequence, file-local
+// names must be unique across the files.
 #include "src/db.cc"
 #include "src/direct.cc"
 #include "src/filter.cc"
