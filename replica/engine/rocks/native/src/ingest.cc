@@ -28,7 +28,7 @@ struct arion_table final : rocksdb::WriteBatch::Handler {
   rocksdb::SstFileWriter writer{rocksdb::EnvOptions(options), options, nullptr, /*invalidate_page_cache=*/false};
 
   Status PutCF(uint32_t, const Slice& key, const Slice& value) override { return writer.Put(key, value); }
-  Status DeleteCF(uint32_t, const Slice&) override { return Status::InvalidArgument("a table takes only puts"); }
+  Status DeleteCF(uint32_t, const Slice&) override { return Status::InvalidArgument("a table file accepts only puts"); }
 };
 
 arion_result arion_table_new(const char* path, size_t len, arion_table** out) {
@@ -48,7 +48,7 @@ void arion_table_free(arion_table* t) { delete t; }
 
 arion_result arion_ingest(arion_db* d, const char* paths, size_t len) {
   // RocksDB would number the files from 0, and abort.
-  if (d->errors->EverFailed()) return Result(Status::Aborted("after an error of its disk the database must be opened again"));
+  if (d->errors->EverFailed()) return Result(Status::Aborted("the database must be reopened after a disk error"));
   std::vector<std::string> files;
   for (const char* p = paths; p < paths + len; p += files.back().size() + 1) files.emplace_back(p);
   rocksdb::IngestExternalFileOptions o;

@@ -130,10 +130,10 @@ arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out)
   if (!s.ok()) return Result(s.IsIOError() || s.IsCorruption() ? s : Status::Corruption(s.ToString()));
   const auto p = i->table->GetTableProperties();
   if (p->num_deletions + p->num_range_deletions + p->num_merge_operands > 0) {
-    return Result(Status::Corruption("the file has deletes or merges, and only puts are loaded"));
+    return Result(Status::Corruption("the file contains deletes or merges, but only puts can be loaded"));
   }
   if (p->comparator_name != rocksdb::BytewiseComparator()->Name()) {
-    return Result(Status::Corruption("the file is not sorted by bytes"));
+    return Result(Status::Corruption("the file is not sorted in bytewise order"));
   }
   rocksdb::ReadOptions o;
   o.fill_cache = false;
@@ -183,7 +183,7 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
   }
   i->missed = memory.Missed();
   if (i->missed) return NotInMemory();
-  if (i->failed.ok() && i->it->status().IsIncomplete()) return {0, strdup("a long run of deletes"), ARION_TOO_MUCH};
+  if (i->failed.ok() && i->it->status().IsIncomplete()) return {0, strdup("too many consecutive deleted entries"), ARION_TOO_MUCH};
   filled->bytes = used;
   return Result(i->failed.ok() ? i->it->status() : i->failed, n);
 }

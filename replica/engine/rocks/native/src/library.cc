@@ -81,7 +81,7 @@ arion_result arion_check_library(void) {
   // The layout of RocksDB's classes changes with every minor version, and the name of its library may not.
   const std::string built = std::to_string(ROCKSDB_MAJOR) + "." + std::to_string(ROCKSDB_MINOR);
   if (rocksdb::GetRocksVersionAsString(/*with_patch=*/false) != built) {
-    return {0, strdup(("this program was built for version " + built + "; build it again").c_str()), ARION_ERROR};
+    return {0, strdup(("this program was built for version " + built + "; rebuild it").c_str()), ARION_ERROR};
   }
   const auto& supported = rocksdb::GetSupportedCompressions();
   for (const auto needed : {rocksdb::kLZ4Compression, rocksdb::kZSTD}) {
@@ -90,7 +90,7 @@ arion_result arion_check_library(void) {
     }
   }
   if (!arion::ReadWatch::Works()) {
-    return {0, strdup("as a shared library it would hide read errors; use 8.7 or later, or build with the tag static"),
+    return {0, strdup("as a shared library, this version would hide read errors; use 8.7 or later, or build with the tag static"),
             ARION_ERROR};
   }
   return Ok();
