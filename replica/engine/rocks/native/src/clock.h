@@ -1,4 +1,4 @@
-// The shard clock by which compactions drop expired records.
+// The shard clock that compactions use to drop expired records.
 #ifndef ARION_ROCKS_CLOCK_H
 #define ARION_ROCKS_CLOCK_H
 
@@ -11,14 +11,14 @@
 
 namespace arion {
 
-// After a crash, the log entries since the last flush are applied again, each at its own time. They must find
-// the records that they found the first time. So a time counts for compactions only once the writes before
-// it are durable.
+// After a crash, the log entries since the last flush are replayed, each with its original timestamp. They
+// must find the same records as they did the first time. Compactions may therefore use a clock value only
+// after all writes before it are durable.
 class Clock final : public rocksdb::EventListener {
  public:
   const char* Name() const override { return "arion.Clock"; }
 
-  // The writes that have led to sec are in the database.
+  // Sets the clock. All writes up to the time sec must already be in the database.
   void Set(uint32_t sec) {
     const std::lock_guard lock(mu_);
     latest_ = sec;
@@ -36,7 +36,8 @@ class Clock final : public rocksdb::EventListener {
     return durable_;
   }
 
-  // Runs a function that makes all writes so far durable, and returns its status.
+  // Calls flush, which must make all earlier writes durable, and returns its status. On success, the clock
+  // value from before the call becomes durable.
   template <typename Flush>
   rocksdb::Status During(Flush flush) {
     const uint64_t id = Add(kNever);
@@ -45,7 +46,8 @@ class Clock final : public rocksdb::EventListener {
     return s;
   }
 
-  // No write is under way here, so the latest time belongs to this memtable or an earlier one.
+  // No write is in progress during this callback, so the latest clock value belongs to this memtable or an
+  // earlier one.
   void OnMemTableSealed(const rocksdb::MemTableInfo& info) override {
     if (info.num_entries > 0) Add(info.first_seqno);
   }
@@ -55,7 +57,7 @@ class Clock final : public rocksdb::EventListener {
   }
 
  private:
-  // sec becomes durable with the memtable that holds the sequence number.
+  // A clock value, sec, that becomes durable when the memtable containing the sequence number is flushed.
   struct Mark {
     uint64_t id, sequence;
     uint32_t sec;
@@ -80,7 +82,7 @@ class Clock final : public rocksdb::EventListener {
   mutable std::mutex mu_;
   uint32_t latest_ = 0, durable_ = 0;
   uint64_t last_id_ = 0;
-  std::vector<Mark> marks_;  // one for each memtable that is being flushed, and each call of During
+  std::vector<Mark> marks_;  // one per memtable being flushed, and one per running call of During
 };
 
 }  // namespace arion

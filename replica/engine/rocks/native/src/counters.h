@@ -1,4 +1,4 @@
-// The few of RocksDB's statistics that Arion reports.
+// The subset of RocksDB's statistics that Arion reports.
 #ifndef ARION_ROCKS_COUNTERS_H
 #define ARION_ROCKS_COUNTERS_H
 
@@ -11,7 +11,8 @@
 
 namespace arion {
 
-// RocksDB's own class keeps hundreds of counters and reads the clock for its histograms.
+// A cheap replacement for RocksDB's own statistics class, which maintains hundreds of counters and reads the
+// clock for its histograms.
 class Counters final : public rocksdb::Statistics {
  public:
   enum Kind { kCacheHits, kCacheMisses, kFlushedBytes, kStallMicros, kKinds };
@@ -51,7 +52,8 @@ class Counters final : public rocksdb::Statistics {
  private:
   static constexpr unsigned kStripes = 32;
 
-  // Merges read past the cache, and a refused read is counted when it is repeated.
+  // Counts a block cache access. Merges are excluded because they bypass the cache, and a memory-only read
+  // that was refused is counted when it is retried.
   void AddRead(Kind kind, uint64_t count) {
     if (Merging::Current() == nullptr && !MemoryOnly::Refusing()) Add(kind, count);
   }
@@ -61,7 +63,7 @@ class Counters final : public rocksdb::Statistics {
     stripes_[mine].counts[kind].fetch_add(count, std::memory_order_relaxed);
   }
 
-  // Threads count in different cache lines.
+  // Each stripe has its own cache line, to avoid contention between threads.
   struct alignas(64) Stripe {
     std::atomic<uint64_t> counts[kKinds] = {};
   } stripes_[kStripes];

@@ -1,4 +1,4 @@
-// Point reads, writes, maintenance and figures.
+// Point reads, writes, maintenance and statistics.
 #include "db.h"
 
 #include <rocksdb/convenience.h>
@@ -21,8 +21,8 @@ using rocksdb::PinnableSlice;
 using rocksdb::Slice;
 using rocksdb::Status;
 
-// Where gets miss memory, the filters are too many for the processor's caches or even for the block cache.
-// A look into a run then costs about so many times as much, and merges pay off that much sooner.
+// When gets miss memory, the filters no longer fit in the CPU caches, or even in the block cache. Probing a
+// run is then about this many times more expensive, so merges pay off that much sooner.
 static constexpr size_t kLookupsPerMiss = 8;
 
 static int32_t CodeOf(const Status& s) {
@@ -99,7 +99,8 @@ static uint64_t IntProperty(DB* db, const std::string& name) {
   return v;
 }
 
-// Waits where RocksDB does not, see ErrorKeeper::EverFailed. A memtable counts until its table is in the manifest.
+// Waits for pending flushes in the case where RocksDB fails to; see ErrorKeeper::EverFailed. A memtable
+// counts as pending until its table is in the manifest.
 static Status AwaitFlushes(arion_db* d) {
   while (IntProperty(d->db.get(), DB::Properties::kNumImmutableMemTable) > 0) {
     if (Status s = d->errors->Get(); !s.ok()) return s;
@@ -111,8 +112,7 @@ static Status AwaitFlushes(arion_db* d) {
 arion_result arion_flush(arion_db* d, int wait) {
   rocksdb::FlushOptions o;
   o.wait = wait != 0;
-  // Otherwise a flush first waits until compaction has caught up, and the caller
-  // is raft's Sync.
+  // Without this, a flush first waits for compaction to catch up, which would block raft's Sync.
   o.allow_write_stall = true;
   if (!o.wait) return Result(d->db->Flush(o));
   return Result(d->filter->clock->During([&] {
@@ -121,17 +121,18 @@ arion_result arion_flush(arion_db* d, int wait) {
   }));
 }
 
-// RocksDB's check leaves out the partitions of the filter. They are read when a table is opened to pin them.
+// Verifies a table file. RocksDB's verification skips the filter partitions, so they are pinned, which makes
+// RocksDB read them when it opens the table.
 static Status VerifyTable(const std::string& path) {
   rocksdb::BlockBasedTableOptions t = arion::TableFormat();
   t.block_cache = rocksdb::NewLRUCache(1 << 20, 0);
   t.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
-  // It is never freed, since threads may outlive static destructors.
+  // Never freed, because threads may outlive static destructors.
   static rocksdb::Env* const env = rocksdb::NewCompositeEnv(arion::TableFiles()).release();
   rocksdb::Options o;
   o.env = env;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
-  rocksdb::ReadOptions reads;  // with fill_cache, without which version 9 would not read the partitions
+  rocksdb::ReadOptions reads;  // fill_cache stays on, or version 9 would not read the partitions
   reads.readahead_size = 1 << 20;
   return rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), reads, path);
 }
@@ -156,8 +157,8 @@ arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const
   using Bottom = rocksdb::BottommostLevelCompaction;
   rocksdb::CompactRangeOptions o;
   o.exclusive_manual_compaction = false;
-  // In the order of setting.Bottom. The first rewrites the last level too, where
-  // most expired records lie, but not what this very compaction put there.
+  // Indexed by setting.Bottom. The first option also rewrites the last level, which holds most expired
+  // records, but skips the files that this compaction itself has written there.
   static constexpr Bottom kBottoms[] = {Bottom::kForceOptimized, Bottom::kForce, Bottom::kSkip};
   o.bottommost_level_compaction = kBottoms[bottom >= 0 && bottom < 3 ? bottom : 0];
   o.canceled = &cancel->set;
@@ -213,7 +214,8 @@ void arion_get_stats(arion_db* d, arion_stats* out) {
   using P = DB::Properties;
   DB* db = d->db.get();
   out->size_bytes = IntProperty(db, P::kLiveSstFilesSize);
-  const uint64_t all_bytes = IntProperty(db, P::kTotalSstFilesSize);  // tables may come and go between the two
+  // tables may be added or removed between the two calls
+  const uint64_t all_bytes = IntProperty(db, P::kTotalSstFilesSize);
   out->held_bytes = all_bytes > out->size_bytes ? all_bytes - out->size_bytes : 0;
   out->estimated_keys = IntProperty(db, P::kEstimateNumKeys);
   out->memtable_bytes = IntProperty(db, P::kCurSizeAllMemTables);

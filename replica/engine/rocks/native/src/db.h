@@ -1,4 +1,4 @@
-// What the C++ files of the shim share.
+// Declarations shared by the C++ files of the shim.
 #ifndef ARION_ROCKS_DB_H
 #define ARION_ROCKS_DB_H
 
@@ -17,15 +17,15 @@
 #include "shim.h"
 #include "unflushed.h"
 
-// Remembers the error that stopped background work until RocksDB recovers.
+// Stores the error that stopped background work, until RocksDB recovers from it.
 class ErrorKeeper final : public rocksdb::EventListener {
  public:
   const char* Name() const override { return "arion.ErrorKeeper"; }
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* s) override;
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override;
   rocksdb::Status Get();
-  // Whether there was an error since the database was opened. RocksDB 7.8 goes on counting one that has
-  // recovered as stopped, with the status OK: calls then skip their work and report success.
+  // Reports whether any background error has occurred since the database was opened. RocksDB 7.8 still treats
+  // a recovered database as stopped, but with an OK status, so calls skip their work and report success.
   bool EverFailed() const { return ever_failed_.load(); }
 
  private:
@@ -34,7 +34,7 @@ class ErrorKeeper final : public rocksdb::EventListener {
   rocksdb::Status status_;
 };
 
-// Tells Go that memtables are about to become durable, and that they have.
+// Calls into Go just before and just after memtables become durable.
 class FlushHook final : public rocksdb::EventListener {
  public:
   explicit FlushHook(uintptr_t hook) : hook_(hook) {}
@@ -55,7 +55,7 @@ inline const rocksdb::Snapshot* SnapshotOf(const arion_snapshot* at) {
 }
 
 struct arion_db {
-  ~arion_db() { db.reset(); }  // first: its threads use the other members
+  ~arion_db() { db.reset(); }  // destroy the database first, because its threads use the other members
 
   std::unique_ptr<rocksdb::DB> db;
   std::shared_ptr<arion::FilterState> filter = std::make_shared<arion::FilterState>();
@@ -65,18 +65,21 @@ struct arion_db {
   std::atomic<bool> fill_cache{true};
   alignas(64) std::atomic<uint64_t> reads{0};
 
-  // Threads add their lookups in lots, to whichever database they read last. That is right on average.
+  // Counts n lookups. To avoid contention, each thread accumulates a batch and adds it to whichever database
+  // it read last, which is correct on average.
   void CountReads(size_t n) {
     thread_local size_t uncounted = 0;
     if ((uncounted += n) >= 64) reads.fetch_add(std::exchange(uncounted, 0), std::memory_order_relaxed);
   }
 
-  // Copies the values of keys, if the newest memtable has them all and they fit. Returns their bytes.
+  // Copies the values of keys into buf, if the newest memtable contains all of them and they fit. Returns the
+  // number of bytes copied.
   std::optional<size_t> CopyRecent(const arion_snapshot* at, std::span<const rocksdb::Slice> keys, char* buf,
                                    size_t cap, arion_row* rows) const;
 
   rocksdb::ReadOptions Reads(const arion_snapshot* at) const {
-    // By default each thread counts its comparisons and steps for a profile that nobody reads.
+    // By default, each thread counts its comparisons and steps for RocksDB's perf context, which is not used
+    // here.
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
     rocksdb::ReadOptions o;
     o.snapshot = SnapshotOf(at);
@@ -93,8 +96,8 @@ inline arion_result Ok(uint64_t n = 0) { return {n, nullptr, ARION_OK}; }
 inline arion_result NotInMemory() { return {0, nullptr, ARION_NOT_IN_MEMORY}; }
 arion_result Result(const rocksdb::Status& s, uint64_t n = 0);
 
-// Bytes borrowed from Go. An empty slice of Go may have a null pointer, on which
-// RocksDB's assertions (on in Debian's library) abort.
+// Returns a slice of bytes borrowed from Go. An empty Go slice may have a null pointer, which would trip
+// RocksDB's assertions (enabled in Debian's library).
 inline rocksdb::Slice View(const char* p, size_t n) { return n == 0 ? rocksdb::Slice() : rocksdb::Slice(p, n); }
 
 #endif

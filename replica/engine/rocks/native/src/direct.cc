@@ -1,15 +1,17 @@
-// What gets and walks need of RocksDB when they read its tables directly. See direct.go.
+// Support for gets and iterators that read RocksDB's table files directly. See direct.go.
 #include <algorithm>
 
 #include "db.h"
 #include "tablefile.h"
 
 namespace rocksdb {
-// The hash of the filters. It is part of the table format, but not of the installed headers.
+// The hash function of the Bloom filters. It is part of the table format, but is not declared in the
+// installed headers.
 uint64_t Hash64(const char* data, size_t n);
 }  // namespace rocksdb
 
-// RocksDB's look into a run takes about so many times as long as a direct one, so merges pay off that much later.
+// RocksDB takes about this many times longer to probe a run than a direct get does, so with direct gets,
+// merges pay off that much later.
 static constexpr unsigned kProbesPerLookup = 4;
 
 uint64_t arion_epoch(arion_db* d) { return d->unflushed->Now().epoch; }
@@ -23,7 +25,7 @@ arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len) {
 
 std::optional<size_t> arion_db::CopyRecent(const arion_snapshot* at, std::span<const rocksdb::Slice> keys, char* buf,
                                            size_t cap, arion_row* rows) const {
-  // First, so that no later memtable has writes up to it.
+  // Read the sequence number first, so that no newer memtable can contain writes at or below it.
   const uint64_t sequence = at != nullptr ? SnapshotOf(at)->GetSequenceNumber() : db->GetLatestSequenceNumber();
   size_t used = 0;
   const bool all = unflushed->ReadNewest([&](const arion::Unflushed::Member& memtable) {
@@ -39,7 +41,8 @@ std::optional<size_t> arion_db::CopyRecent(const arion_snapshot* at, std::span<c
   return all ? std::optional(used) : std::nullopt;
 }
 
-// A direct walk reads a block of each run, which takes about as long as so many of RocksDB's looks into one.
+// A direct iterator reads one block from each run, which takes about as long as this many RocksDB probes of a
+// run.
 static constexpr size_t kLookupsPerWalk = 3;
 
 arion_copied arion_copy_memtable(arion_db* d, arion_moment at, size_t memtable, const char* lower, size_t lower_len,

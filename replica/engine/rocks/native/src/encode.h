@@ -1,4 +1,4 @@
-// Writes what lsm.Decoder reads.
+// Encodes numbers and strings in the format that Go's cursor.Cursor decodes.
 #ifndef ARION_ROCKS_ENCODE_H
 #define ARION_ROCKS_ENCODE_H
 

@@ -9,7 +9,7 @@ namespace {
 using rocksdb::CompactionFilter;
 using rocksdb::Slice;
 
-// The record header of replica/record/record.go; change both or neither.
+// The layout of the record header. It must match replica/record/record.go.
 constexpr size_t kHeaderLen = 19;
 constexpr char kFormat = 1;
 constexpr char kForeign = '\x80';
@@ -42,19 +42,19 @@ uint32_t BigEndian16(const char* p) {
 constexpr size_t kFieldEntryHeadLen = 13;
 bool IsFieldEntry(const Slice& key) { return key.starts_with(Slice("\xff\xff\xff\xffy", kIndexPrefixLen)); }
 
-// The twin of fieldindex.RecordAt.
+// The C++ equivalent of fieldindex.RecordAt.
 Slice RecordOfFieldEntry(const Slice& key) {
   if (key.size() < kFieldEntryHeadLen + 2) return {};
   const size_t end = key.size() - 2, start = kFieldEntryHeadLen + BigEndian16(key.data() + end);
   return start > end ? Slice() : Slice(key.data() + start, end - start);
 }
 
-// The records that the compaction of this thread has left out of its output so far.
+// The number of records that this thread's compaction has dropped so far.
 thread_local uint64_t left_out = 0;
 
-// Serves one compaction and runs on one thread. The value of the clock at its start is
-// safe throughout: the clock grows, and when it is set back, what has expired by it is
-// deleted first and what is written later is not in this compaction.
+// A compaction filter for one compaction on one thread. It can safely use the clock value from the start of
+// the compaction throughout. The clock normally only advances. Before it is set back, the records that have
+// expired are deleted, and records written afterwards are not part of this compaction.
 class Filter final : public CompactionFilter {
  public:
   explicit Filter(const FilterState& state)
@@ -80,7 +80,8 @@ class Filter final : public CompactionFilter {
   const uint64_t owned_;
 };
 
-// A compaction that fails or is cancelled has discarded nothing, and the next one meets the same records.
+// Counts dropped records only for successful compactions. A failed or cancelled compaction drops nothing, and
+// the next one sees the same records again.
 class DropCounter final : public rocksdb::EventListener {
  public:
   explicit DropCounter(std::shared_ptr<FilterState> state) : state_(std::move(state)) {}
@@ -96,8 +97,7 @@ class DropCounter final : public rocksdb::EventListener {
   const std::shared_ptr<FilterState> state_;
 };
 
-// Makes a filter per compaction. Rules that an operator sets will be read here once
-// per compaction.
+// Creates one filter per compaction, so that each compaction reads the filter state once.
 class Factory final : public rocksdb::CompactionFilterFactory {
  public:
   explicit Factory(std::shared_ptr<FilterState> state) : state_(std::move(state)) {}
@@ -112,7 +112,7 @@ class Factory final : public rocksdb::CompactionFilterFactory {
   const std::shared_ptr<FilterState> state_;
 };
 
-// The name is stored in every table; a new rule needs a new name.
+// The name is stored in every table file, so changing the prefix rule requires a new name.
 class HashKeyTransform final : public rocksdb::SliceTransform {
  public:
   const char* Name() const override { return "arion.HashKey.1"; }
@@ -122,7 +122,7 @@ class HashKeyTransform final : public rocksdb::SliceTransform {
   Slice Transform(const Slice& key) const override { return Slice(key.data(), std::min(PrefixLen(key), key.size())); }
 
  private:
-  // Slot, length and hash key.
+  // The length of the prefix that consists of slot, hash key length and hash key.
   static size_t PrefixLen(const Slice& key) { return key.size() < 4 ? 4 : 4 + BigEndian16(key.data() + 2); }
 };
 
@@ -135,9 +135,9 @@ bool CutBetween(const Slice& before, const Slice& key) {
   return next != cuts->end() && key.compare(*next) >= 0;
 }
 
-// A compaction of new records takes all files between its first and its last key along.
-// New rows of a log lie in front of the old ones, whose files it leaves alone if no
-// file holds both rows and records.
+// Keeps log rows (engine.LogPrefix) and records in separate files. A compaction of new records includes every
+// file between its first and last key. New log rows sort before the old ones, so the files with old log rows
+// are left alone, provided that no file contains both log rows and records.
 class LogPartitioner final : public rocksdb::SstPartitioner {
  public:
   const char* Name() const override { return "arion.Log"; }

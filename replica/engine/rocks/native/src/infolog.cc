@@ -1,8 +1,7 @@
-// The info log of a database, the file LOG in its directory.
+// A database's info log, which is the file LOG in its directory.
 //
-// RocksDB's own aborts the process on a full disk where assertions are on, as in
-// Debian's library: it appends to a file after an append that failed. This one
-// leaves out what does not fit.
+// RocksDB's own logger aborts the process on a full disk if assertions are enabled, as in Debian's library,
+// because it appends to a file after a failed append. This logger drops the lines that it cannot write.
 #include <fcntl.h>
 #include <rocksdb/env.h>
 #include <sys/stat.h>
@@ -21,7 +20,7 @@
 
 namespace {
 
-constexpr off_t kMaxBytes = 4 << 20;  // of LOG; with LOG.old twice that per database
+constexpr off_t kMaxBytes = 4 << 20;  // maximum size of LOG; with LOG.old, each database uses up to twice this
 constexpr size_t kMaxLine = 4096;
 
 class InfoLog final : public rocksdb::Logger {
@@ -29,8 +28,8 @@ class InfoLog final : public rocksdb::Logger {
   explicit InfoLog(const std::string& dir) : Logger(rocksdb::WARN_LEVEL), path_(dir + "/LOG") {}
   ~InfoLog() override { Shut(); }
 
-  // One line for each opening, with RocksDB's version. Three hundred follow, with what the
-  // file OPTIONS says too.
+  // Logs only the first header line after opening, which contains RocksDB's version. The 300 lines that
+  // follow repeat the contents of the OPTIONS file.
   void LogHeader(const char* format, va_list ap) override {
     if (!greeted_.exchange(true)) Logv(format, ap);
   }
@@ -60,7 +59,7 @@ class InfoLog final : public rocksdb::Logger {
                                         t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, static_cast<int>(now.tv_usec)));
   }
 
-  // Opens the file at the first line, and puts it aside when it is long.
+  // Opens the file on first use, and rotates it when it reaches kMaxBytes.
   bool Ready() {
     if (!Open()) return false;
     if (size_ < kMaxBytes) return true;

@@ -1,4 +1,4 @@
-// Table files that are written beside a database, and taken into it at once.
+// Writing table files outside a database, and ingesting them atomically.
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
@@ -19,7 +19,7 @@ static rocksdb::Options TableOptions() {
   o.prefix_extractor = arion::HashKeyPrefix();
   o.table_properties_collector_factories = {arion::Summaries()};
   o.compression = rocksdb::kLZ4Compression;
-  o.bytes_per_sync = 1 << 20;  // one burst at the end would hold up the syncs of the raft log
+  o.bytes_per_sync = 1 << 20;  // a single burst of writeback at the end would delay the raft log's syncs
   return o;
 }
 
@@ -47,12 +47,12 @@ arion_result arion_table_finish(arion_table* t) { return Result(t->writer.Finish
 void arion_table_free(arion_table* t) { delete t; }
 
 arion_result arion_ingest(arion_db* d, const char* paths, size_t len) {
-  // RocksDB would number the files from 0, and abort.
+  // After a background error, RocksDB would number the files from 0 and then abort.
   if (d->errors->EverFailed()) return Result(Status::Aborted("the database must be reopened after a disk error"));
   std::vector<std::string> files;
   for (const char* p = paths; p < paths + len; p += files.back().size() + 1) files.emplace_back(p);
   rocksdb::IngestExternalFileOptions o;
   o.move_files = true;
-  o.write_global_seqno = false;  // the files stay as they are, for another attempt after a crash
+  o.write_global_seqno = false;  // leave the files unmodified, so that ingestion can be retried after a crash
   return Result(d->db->IngestExternalFile(files, o));
 }

@@ -1,4 +1,4 @@
-// Page iteration: many rows per crossing.
+// Iteration in pages, so that one cgo call returns many rows.
 #include <rocksdb/options.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/sst_file_reader.h>
@@ -14,17 +14,17 @@
 
 using rocksdb::Slice;
 
-// Bulk walks read tables front to back; this much at once is where disks stop
-// gaining and well below what a block cache shard would notice.
+// The read-ahead size for bulk iterators, which read tables sequentially. Disks gain little from larger
+// reads, and this size is small relative to a block cache shard.
 static constexpr size_t kBulkReadahead = 1 << 20;
 
-// An iterator spends about so many times a lookup on each run of tables.
+// Positioning an iterator in one run of tables costs about this many lookups.
 static constexpr size_t kLookupsPerSeek = 4;
 
-// Stepping over so many entries takes about as long as a seek.
+// Stepping over this many entries takes about as long as a seek.
 static constexpr size_t kLongRun = 32;
 
-// While one lives and is on, RocksDB counts the entries that the iterators of its thread step over.
+// While an enabled PassCounter exists, RocksDB counts the entries that this thread's iterators skip.
 class PassCounter {
  public:
   explicit PassCounter(bool on) { rocksdb::SetPerfLevel(on ? rocksdb::PerfLevel::kEnableCount : rocksdb::PerfLevel::kDisable); }
@@ -39,16 +39,17 @@ struct arion_iter {
   std::string lower, upper;
   Slice lower_slice, upper_slice;  // RocksDB keeps pointers to these
   bool has_upper, reverse, started = false;
-  bool taken = true;  // the row at hand has been returned, or there is none yet
-  size_t passed = 0;  // entries in front of the row at hand, if they make a long run
+  bool taken = true;  // the current row has been returned, or there is none yet
+  size_t passed = 0;  // number of entries skipped before the current row, if at least kLongRun
   bool memory_only = false, missed = false, count_passed = false;
   uint32_t value_prefix;
-  std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
+  // set when iterating over a standalone file; must outlive the iterator
+  std::unique_ptr<rocksdb::SstFileReader> table;
   std::unique_ptr<rocksdb::Iterator> it;
-  rocksdb::Status failed;  // the first read that failed; see ReadWatch
+  rocksdb::Status failed;  // status of the first failed read; see ReadWatch
 
-  // All keys of [lower, upper) belong to the hash key of lower. Then tables
-  // whose filter does not know the hash key need not be opened.
+  // Reports whether all keys in [lower, upper) have the same hash key as lower. If so, tables whose filter
+  // excludes that hash key can be skipped.
   bool WithinHashKey() const {
     const auto& transform = *arion::HashKeyPrefix();
     if (!has_upper || !transform.InDomain(lower_slice)) return false;
@@ -56,7 +57,8 @@ struct arion_iter {
     return upper_slice.starts_with(prefix) || IsSuccessor(prefix, upper_slice);
   }
 
-  // Goes to the next row only when it is wanted: a long run of deletes may lie in front of it.
+  // Moves to the next row. This is done lazily, only when the row is needed, because a long run of tombstones
+  // may precede it.
   void Advance(const PassCounter& counter) {
     if (!std::exchange(taken, false)) return;
     const size_t before = counter.Total();
@@ -78,7 +80,7 @@ struct arion_iter {
   }
 
  private:
-  // Whether upper is the least key above all keys starting with prefix.
+  // Reports whether upper is the smallest key greater than all keys that start with prefix.
   static bool IsSuccessor(const Slice& prefix, const Slice& upper) {
     size_t n = prefix.size();
     while (n > 0 && static_cast<uint8_t>(prefix[n - 1]) == 0xff) n--;
@@ -99,14 +101,14 @@ arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lo
   i->reverse = reverse != 0;
   i->value_prefix = value_prefix;
   i->memory_only = memory_only != 0;
-  i->count_passed = bulk == 0;  // it takes a tenth of a walk's time
+  i->count_passed = bulk == 0;  // counting costs a tenth of an iteration's time
 
   d->CountReads(kLookupsPerSeek);
   rocksdb::ReadOptions o = d->Reads(at);
   o.max_skippable_internal_keys = max_passed;
   if (!i->lower.empty() || i->has_upper) o.iterate_lower_bound = &i->lower_slice;
   if (i->has_upper) o.iterate_upper_bound = &i->upper_slice;
-  // Backwards RocksDB would ask the filter for the hash key of upper.
+  // In reverse, RocksDB would check the filter for the hash key of upper instead.
   o.prefix_same_as_start = !i->reverse && i->WithinHashKey();
   o.total_order_seek = !o.prefix_same_as_start;
   // Obsolete files are deleted by a background thread, not by the reader.
@@ -145,7 +147,7 @@ arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out)
 
 void arion_iter_free(arion_iter* it) { delete it; }
 
-// RocksDB reads the bounds anew at each seek.
+// Changes the iterator's bounds. This works because RocksDB rereads the bounds on every seek.
 void arion_iter_narrow(arion_iter* i, const char* lower, size_t lower_len, const char* upper, size_t upper_len) {
   i->lower_slice = i->lower = View(lower, lower_len).ToString();
   i->upper_slice = i->upper = View(upper, upper_len).ToString();

@@ -16,14 +16,15 @@ using rocksdb::Status;
 
 namespace {
 
-// The index has a key for each block, which is at least as long as the prefix that the block shares with the next one.
-// Under a very long hash key, each record would get a block, and each block a partition of the index. The top level of
-// the index, which stays in memory, would then hold every key. So such blocks grow in proportion to the prefix.
+// Makes data blocks larger when their keys share a long prefix. The index has one key per block, which is at
+// least as long as the prefix that the block shares with the next one. With a very long hash key, each record
+// would get its own block and each block its own index partition. The top level of the index, which stays in
+// memory, would then contain every key. To prevent this, the block size grows in proportion to the prefix.
 class LongPrefixPolicy final : public rocksdb::FlushBlockPolicy {
  public:
   explicit LongPrefixPolicy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
 
-  // Reports whether the block ends before this record.
+  // Reports whether the current block should end before this record.
   bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
     const bool ends = by_size_->Update(key, value) && block_bytes_ >= LeastBytesBefore(key);
     if (ends) block_bytes_ = 0;
@@ -34,7 +35,7 @@ class LongPrefixPolicy final : public rocksdb::FlushBlockPolicy {
   }
 
  private:
-  static constexpr size_t kLongPrefix = 2 << 10;  // two of them do not fit into a partition
+  static constexpr size_t kLongPrefix = 2 << 10;  // two such prefixes do not fit in one index partition
   static constexpr size_t kPrefixesPerBlock = 64;
   static constexpr size_t kLargeBlock = 4 << 20;  // enough for the longest hash key
 
@@ -44,11 +45,12 @@ class LongPrefixPolicy final : public rocksdb::FlushBlockPolicy {
   }
 
   const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
-  size_t block_bytes_ = 0;  // counting each key in full
-  std::string previous_;    // the last key, if it was long
+  size_t block_bytes_ = 0;  // size of the current block, without prefix compression
+  std::string previous_;    // the previous key, if it was long
 };
 
-// It inherits its name, so that RocksDB's tools can load the options of a database.
+// The factory keeps the name of its base class, so that RocksDB's tools can still load the database's
+// options.
 class LongPrefixPolicies final : public rocksdb::FlushBlockBySizePolicyFactory {
  public:
   rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
@@ -64,11 +66,11 @@ rocksdb::BlockBasedTableOptions arion::TableFormat() {
   t.format_version = 5;
   t.checksum = rocksdb::kXXH3;
   t.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // bits per key: about 1 % false positives
-  // A point lookup finds its place in a block by hash instead of by binary search,
-  // about a tenth of the time of a cached get, for less than two bytes per record.
+  // Point lookups use a hash index within each block instead of binary search. This saves about a tenth of
+  // the time of a cached get, and costs less than two bytes per record.
   t.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
-  // Indexes and filters are read and cached in pieces of 4 KB. Whole ones take a megabyte for a table
-  // of small records, which each lookup would read anew once they do not all fit the cache.
+  // Indexes and filters are read and cached in 4 KB partitions. Unpartitioned, they take a megabyte for a
+  // table of small records, and every lookup would reread them once they no longer all fit in the cache.
   t.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   t.partition_filters = true;
   t.flush_block_policy_factory = std::make_shared<LongPrefixPolicies>();
@@ -78,7 +80,8 @@ rocksdb::BlockBasedTableOptions arion::TableFormat() {
 char* arion_library_version(void) { return strdup(rocksdb::GetRocksVersionAsString().c_str()); }
 
 arion_result arion_check_library(void) {
-  // The layout of RocksDB's classes changes with every minor version, and the name of its library may not.
+  // The layout of RocksDB's classes changes with every minor version, but the library's file name may stay
+  // the same.
   const std::string built = std::to_string(ROCKSDB_MAJOR) + "." + std::to_string(ROCKSDB_MINOR);
   if (rocksdb::GetRocksVersionAsString(/*with_patch=*/false) != built) {
     return {0, strdup(("this program was built for version " + built + "; rebuild it").c_str()), ARION_ERROR};

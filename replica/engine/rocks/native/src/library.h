@@ -1,4 +1,5 @@
-// What differs between the versions of RocksDB, and what must not.
+// Adapters for the differences between RocksDB versions, and the table format, which must be the same for all
+// of them.
 #ifndef ARION_ROCKS_LIBRARY_H
 #define ARION_ROCKS_LIBRARY_H
 
@@ -20,13 +21,15 @@ static_assert(ARION_ROCKSDB_FROM(7, 8), "Arion needs RocksDB 7.8 or later");
 
 namespace arion {
 
-// The format of all tables that Arion writes, whatever the defaults of the library. RocksDB 7.8 reads it.
+// Returns the format of all tables that Arion writes, independent of the library's defaults. RocksDB 7.8 can
+// read this format.
 rocksdb::BlockBasedTableOptions TableFormat();
 
-// For CompactFiles on the calling thread, with the compression that the level has.
+// Returns options for running CompactFiles on the calling thread, with the output level's configured
+// compression.
 inline rocksdb::CompactionOptions MergeOptions(uint64_t table_bytes) {
   rocksdb::CompactionOptions o;
-#if !ARION_ROCKSDB_FROM(10, 0)  // the default since
+#if !ARION_ROCKSDB_FROM(10, 0)  // from version 10 on, this is the default
   o.compression = rocksdb::kDisableCompressionOption;
 #endif
   o.output_file_size_limit = table_bytes;
@@ -34,7 +37,7 @@ inline rocksdb::CompactionOptions MergeOptions(uint64_t table_bytes) {
   return o;
 }
 
-// Calls open with the kind of pointer that this version's DB::Open fills.
+// Calls open with the pointer type that DB::Open expects in this version of RocksDB.
 template <typename Open>
 rocksdb::Status OpenInto(std::unique_ptr<rocksdb::DB>* db, Open open) {
 #if ARION_ROCKSDB_FROM(10, 0)

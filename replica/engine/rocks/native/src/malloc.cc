@@ -1,4 +1,4 @@
-// The C heap, in which blocks and memtables live.
+// Tuning of the C heap, which holds cached blocks and memtables.
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -7,16 +7,16 @@
 #include <sched.h>
 #include <stdio.h>
 
-// glibc spreads the threads of a process over up to eight arenas per processor. A
-// block is allocated in the arena of the reader that missed it and freed by whoever
-// evicts it, and each arena keeps the room that its blocks have left. With a block
-// cache of 115 MB and scans on two processors 16 arenas took 290 MB, one took 120 MB,
-// at the same CPU time per page: blocks are few and large, and what is small comes
-// from the threads' own caches. The number is fixed when the second thread allocates,
-// hence a constructor; whoever knows better sets MALLOC_ARENA_MAX.
+// glibc spreads a process's threads over up to eight malloc arenas per CPU. A block is allocated in the arena
+// of the reader that missed it, but freed by whichever thread evicts it, and each arena retains its freed
+// space. With a 115 MB block cache and scans on two CPUs, 16 arenas used 290 MB while one arena used 120 MB.
+// The CPU time per page was the same, because blocks are few and large, and small allocations come from
+// per-thread caches. glibc fixes the arena limit when the second thread allocates, so it is set in a
+// constructor. Set MALLOC_ARENA_MAX to override it.
 static constexpr long kProcessorsPerArena = 4;
 
-// Those that the process may use, by its affinity and the quota of its container. Go is not running yet.
+// Returns the number of CPUs that the process may use, given its affinity mask and its container's quota. The
+// Go runtime has not started yet, so it cannot supply this.
 static long Processors() {
   cpu_set_t set;
   long n = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : sysconf(_SC_NPROCESSORS_ONLN);
