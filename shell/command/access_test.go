@@ -116,15 +116,15 @@ func TestMistakesChangeNoRights(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.rejects(map[string]string{
 			"role set r read,fly":                      "fly",
-			"role quota r":                             "no limit is given",
+			"role quota r":                             "no limit was given",
 			"role quota r --reads 4294967296":          "--reads",
 			"role quota r --reads x --writes 1":        "--reads",
 			"role from r 10.0.0.0/33":                  "10.0.0.0/33",
 			"user from u 10.0.0.1 somewhere":           "somewhere",
 			"oidc set https://id a --authority ca.crt": "file:PATH",
 			"token drop shop ''":                       "empty",
-			"can ada do read in temp":                  "not understood",
-			"can ada read temp other":                  "not understood",
+			"can ada do read in temp":                  "invalid arguments",
+			"can ada read temp other":                  "invalid arguments",
 			"can ada fly":                              "fly",
 		})
 		require.Empty(t, s.asked("access.change"))

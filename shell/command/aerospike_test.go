@@ -26,7 +26,7 @@ func TestCursorOfACopyFromAerospike(t *testing.T) {
 	require.Contains(t, s.ok(line), "no record was read")
 	s.rejects(map[string]string{
 		line + " --table other": "another copy", line + " --set users": "another copy", strings.Replace(line, "2h", "3h", 1): "another copy",
-		line + " --source_user ada": "--source_password_file", line + " --source_ca c": "no certificate",
+		line + " --source_user ada": "--source_password_file", line + " --source_ca c": "does not contain a PEM certificate",
 		line + " --source_tls_name db": "--source_ca",
 	})
 }

@@ -64,14 +64,14 @@ func TestMistakesAboutBins(t *testing.T) {
 		s.rejects(map[string]string{
 			"bins get s digest:abcd":             "40 hexadecimal",
 			"bins del s digest:":                 "40 hexadecimal",
-			"bins get s int:1.5":                 "whole number",
+			"bins get s int:1.5":                 "64-bit integer",
 			"bins operate s k put a=1":           "not an operation",
 			"bins operate s k write a":           "NAME=VALUE",
 			"bins operate s k remove a=1":        "NAME=VALUE",
 			"bins operate s k write a=1 read":    "name of a bin",
 			"bins operate s k touch --ttl soon":  "soon",
 			"bins del s k --if_generation 65536": "65535",
-			"bins import -":                      "give a file",
+			"bins import -":                      "name a file",
 		})
 		require.Empty(t, s.ok("bins scan"))
 	})
@@ -101,7 +101,7 @@ func TestFilesOfBins(t *testing.T) {
 	})
 	scenario(t, "what has expired stays away", func(t *testing.T, s *testShell) {
 		s.write("x", ada+`{"set":"users","key":"old","expires":"2020-01-01T00:00:00Z","bins":{"n":1}}`)
-		require.Contains(t, s.ok("bins import x"), "1 had expired")
+		require.Contains(t, s.ok("bins import x"), "1 already expired")
 		require.Equal(t, `"users" "ada" : {"n":1}`, s.ok("bins scan"))
 	})
 	scenario(t, "a line that is no record is named", func(t *testing.T, s *testShell) {

@@ -285,8 +285,8 @@ func TestLastChangeThatCannotBePrintedFailsTheCommand(t *testing.T) {
 func TestCreatingAGroupAgainSaysSo(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("envs set changes.keep 1h")
-		require.NotContains(t, s.ok("group create mailer"), "exists already")
-		require.Contains(t, s.ok("group create mailer --start copy"), `the group "mailer" exists already`)
-		require.NotContains(t, s.ok("group create search"), "exists already")
+		require.NotContains(t, s.ok("group create mailer"), "already exists")
+		require.Contains(t, s.ok("group create mailer --start copy"), `the group "mailer" already exists`)
+		require.NotContains(t, s.ok("group create search"), "already exists")
 	})
 }

@@ -93,7 +93,7 @@ func TestOnlyAStandaloneServerGetsOneReplicaUnasked(t *testing.T) {
 				fakekv.Action{Reply: &wire.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(code.InvalidParameters)}})
 			said := s.ends(tc.exit, "create new -p 2 "+tc.flags)
 			if tc.exit == 0 {
-				require.Contains(t, said, "the table has one replica")
+				require.Contains(t, said, "the table has only one replica")
 			} else {
 				require.Contains(t, said, "cannot place it")
 			}

@@ -41,7 +41,7 @@ func TestHotKeyIsLookedForAtTheLeader(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		leader := s.kv.Script(fakekv.Match{RPC: frame.RPCDetectHotkey, Node: s.kv.Node(2)}, 0,
 			fakekv.Action{Reply: &wire.DetectHotkeyResponse{Err: codeOK, HotkeyResult_: new("ada")}})
-		_, query, _ := strings.Cut(s.ok("detect_hotkey -a 1 -p 2 -t write -c start"), "ask with: ")
+		_, query, _ := strings.Cut(s.ok("detect_hotkey -a 1 -p 2 -t write -c start"), "get the result with: ")
 		s.kv.MoveLeader("temp", 2) // the detection stays where it was started
 		require.Contains(t, s.ok(query), "hot write key: ada")
 		require.Equal(t, 2, leader.Hits())

@@ -32,7 +32,7 @@ func TestDryRunFindsWhatTheServersWouldRefuse(t *testing.T) {
 		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 1\nb:1 replica true 0.1.0 1 1")
 		for line, cause := range map[string]string{
 			"node replace nonsense": "no node has", "node drain nonsense": "no node has", "node resume nonsense": "no node has",
-			"node forget nonsense": "no node has", "node replace " + node0: "does not wait", "node forget 0a": "is alive",
+			"node forget nonsense": "no node has", "node replace " + node0: "is not waiting", "node forget 0a": "is alive",
 			"node move_to_disk " + node0 + " temp.0 ssd9": "no disk", "node move_to_disk " + node0 + " temp.1 ssd1": "no replica of",
 			"node remove_disk " + node0 + " ssd9": "no disk", "cluster add_meta nonsense": "not an address",
 			"cluster remove_meta b:1": "no meta server has", "cluster finalize": "b:1 does not", "table replicas temp 9": "1 to 5",

@@ -252,7 +252,7 @@ func TestDupSwitch(t *testing.T) {
 		s.readyToSwitch()
 		s.sendsTo(setting.Duplication{ID: 1, Metas: []string{s.to}, Table: "temp", PegasusID: 2})
 		before := s.temp(s.there).Envs
-		require.NotContains(t, s.ok("dup switch temp"), "sends changes back")
+		require.NotContains(t, s.ok("dup switch temp"), "sends its changes back")
 		require.True(t, s.standsBy(s.here))
 		require.Equal(t, before, s.temp(s.there).Envs)
 	})

@@ -113,9 +113,9 @@ func TestNothingTypedIsDropped(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("table create t -e default_ttl=60 -e changes.keep=10m --partitions 4 --shards 2")
 		require.Equal(t, "600 60 2", s.cells("value", "envs get t"))
-		require.Contains(t, s.ok("table create t -e default_ttl=1m"), "existed already")
+		require.Contains(t, s.ok("table create t -e default_ttl=1m"), "already exists, and is ready")
 		require.Contains(t, s.ends(ExitFailed, "table create t -e default_ttl=5 --dry-run"), `default_ttl="60" instead of "5"`)
-		require.Contains(t, s.ok("envs del misspelt default_ttl"), "is taken for a setting")
+		require.Contains(t, s.ok("envs del misspelt default_ttl"), "is treated as a setting")
 
 		s.ok("multi_set d a 1 b json c 3")
 		for _, check := range []string{"a -t bytes_equal -o 1 -o json", "a -o json -t bytes_equal -o 1", "b -t bytes_equal -o json -o json", "a -t exist -o json"} {
@@ -127,7 +127,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		s.rejects(map[string]string{
 			"scan u" + cursor:                                         "another hash key",
 			"scan d --below a" + cursor:                               "another range",
-			"scan d --prefix c" + cursor:                              "another filter",
+			"scan d --prefix c" + cursor:                              "different value filter",
 			"scan d --reverse" + cursor:                               "another direction",
 			"clear_data --prefix ab --prefix a":                       "more than once",
 			"scan --limt 3":                                           "did you mean: --limit",
@@ -151,7 +151,7 @@ func TestValueThatIsOverriddenGetsAWarning(t *testing.T) {
 			"envs set business.info a business.info b":                 "business.info is given more than once",
 			"create u --model bins -e storage.model=ordered --dry-run": "storage.model is given more than once",
 			"create u --ikv id -e ikv.primary_key=other --dry-run":     "--ikv has no effect",
-			"batch_set a b 1 a b 2":                                    "keeps only one value",
+			"batch_set a b 1 a b 2":                                    "only one of its values is kept",
 			"table list -j -o csv":                                     "--output has no effect beside --json",
 			"scan --hex --b64":                                         "--hex has no effect beside --b64",
 			"full_scan -t 900 --timeout 2s":                            "--timeout has no effect beside --timeout_ms",

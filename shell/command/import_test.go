@@ -31,7 +31,8 @@ func TestImportCountsEachLineOnce(t *testing.T) {
 	s.ok("clear_data -f")
 	s.write("x.csv", s.read("x.csv")+"no record\nold,s,v,2020-01-01T00:00:00Z\n")
 	resume := s.interrupt("import x.csv")
-	require.Contains(t, s.ends(ExitFailed, "import x.csv"+resume), `40 records imported into "temp", 1 had expired, 1 rejected`)
+	require.Contains(t, s.ends(ExitFailed, "import x.csv"+resume),
+		`40 records imported into "temp", 1 already expired, 1 rejected`)
 	require.Equal(t, 40, s.kv.Len("temp"))
 	require.Contains(t, s.read("x.csv.rejects"), `"line":42`)
 }

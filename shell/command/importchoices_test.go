@@ -37,7 +37,7 @@ func TestStoredFieldsDecideAnAmbiguousHeader(t *testing.T) {
 		require.Contains(t, out, "1 row skipped")
 		require.Contains(t, out, "--delimiter ',' --header_line 3 --generate_keys --types item=text,cost=number")
 		s.rejects(map[string]string{
-			importDocuments + " --header_line 0":                        "counts from 1",
+			importDocuments + " --header_line 0":                        "starts at 1",
 			importDocuments + " --header_line 2":                        "the next line with text is 3",
 			importDocuments + " --header_line 9":                        "ends above that line",
 			importDocuments + " --header_line 1 --hash_key_column item": `no column "item"`,

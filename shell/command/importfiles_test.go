@@ -41,7 +41,7 @@ func TestImportResumesInTheFileThatStoppedIt(t *testing.T) {
 	resume, _, _ = strings.Cut(resume, "\n")
 
 	s.write("0.csv", "hash_key,value\n")
-	require.Contains(t, s.ends(ExitUsage, "import *.csv"+resume), "matches other files")
+	require.Contains(t, s.ends(ExitUsage, "import *.csv"+resume), "no longer matches the same files")
 	require.NoError(t, os.Remove("0.csv"))
 
 	s.write("a.csv", "not read again")
@@ -94,7 +94,7 @@ func TestImportOfASnapshotIntoAFilledTable(t *testing.T) {
 func TestUnixTimeIsNoTTLOfAnImport(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "hash_key,value\na,1\n")
-		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like a time")
+		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like a timestamp")
 		require.Zero(t, s.kv.Len("temp"))
 		require.Contains(t, s.ok("import x.csv --ttl 2000000000"), "more than 31 years")
 	})

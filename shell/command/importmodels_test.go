@@ -38,7 +38,7 @@ func TestCompressedExportCanBeResumed(t *testing.T) {
 			path := strings.Fields(resume)[1]
 			state := s.read(path)
 			s.write(path, strings.Replace(state, `"form"`, `"other"`, 1))
-			require.Contains(t, s.ends(ExitUsage, line+resume), "an earlier release began")
+			require.Contains(t, s.ends(ExitUsage, line+resume), "an earlier release started")
 			s.write(path, state)
 			s.ok(line + resume)
 			require.Equal(t, magic, s.read(file)[:2])

@@ -93,7 +93,7 @@ func TestExportOfPlainCSV(t *testing.T) {
 
 		s.ok("export c.csv --fields sum")
 		require.Contains(t, s.read("c.csv"), "\u00a0\\x3D1")
-		s.rejects(map[string]string{"export x.jsonl --no_escapes": "for csv"})
+		s.rejects(map[string]string{"export x.jsonl --no_escapes": "only to csv"})
 	})
 }
 

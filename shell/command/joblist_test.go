@@ -82,10 +82,10 @@ func TestJobCancel(t *testing.T) {
 			require.Equal(t, []string{args}, s.asked(command))
 		}
 		s.rejects(map[string]string{
-			"job cancel compact:temp":   "ends by itself",
+			"job cancel compact:temp":   "cannot be cancelled",
 			"job cancel bulk_load:temp": "bulk_load cancel temp",
-			"job cancel drain:":         "names no job",
-			"job show " + node2:         "names no job",
+			"job cancel drain:":         "is not a job name",
+			"job show " + node2:         "is not a job name",
 		})
 	})
 }

@@ -36,7 +36,7 @@ func TestLock(t *testing.T) {
 	scenario(t, "fails when it is lost", func(t *testing.T, s *testShell) {
 		table := s.useOrdered()
 		time.AfterFunc(time.Second, func() { table.EndSession(1) })
-		require.Contains(t, s.ends(ExitFailed, "lock /l --hold 1m"), "the lock is lost")
+		require.Contains(t, s.ends(ExitFailed, "lock /l --hold 1m"), "the lock was lost")
 	})
 }
 

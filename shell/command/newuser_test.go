@@ -23,7 +23,7 @@ func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
 		"token create shpo":               "if you meant shop",
 		"user from shpo 10.0.0.1":         "if you meant shop",
 		"grant shop writer temp --part a": "",
-		"grant shop admin temp --part a":  "with --part the grant does not give create,metadata,control,grant",
+		"grant shop admin temp --part a":  "with --part the grant does not include create,metadata,control,grant",
 		"grant shop writer tmep":          "there is no table tmep; did you mean temp?",
 	} {
 		scenario(t, line, func(t *testing.T, s *testShell) {

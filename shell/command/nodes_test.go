@@ -131,7 +131,7 @@ func TestNodeThatIsDead(t *testing.T) {
 	scenario(t, "is no part of a rolling restart", func(t *testing.T, s *testShell) {
 		s.declaresNode1Dead()
 		require.Contains(t, s.ok("cluster restart --dry-run"), "2 nodes")
-		s.rejects(map[string]string{"cluster restart --node " + node1: "no such node"})
+		s.rejects(map[string]string{"cluster restart --node " + node1: "no matching node"})
 	})
 }
 

@@ -63,7 +63,7 @@ func TestOrderedWrites(t *testing.T) {
 		s.rejects(map[string]string{
 			"set /a v --index state":                   "INDEX=KEY",
 			"set /a v --ephemeral 1s":                  "2 seconds",
-			"set /a v --new --if_version 3":            "exclude each other",
+			"set /a v --new --if_version 3":            "cannot be combined",
 			`set "\xff" v`:                             "UTF-8",
 			"del /a /b --partition_key p":              "--partition_key",
 			"del /a ''":                                "is empty",

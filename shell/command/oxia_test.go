@@ -30,7 +30,7 @@ func TestResumedOxiaCopyKeepsItsIndexes(t *testing.T) {
 	require.NoError(t, cli.WriteCursor("c", bulk.OxiaCursor{Copy: `namespace "default", indexes ["a" "b"], to "o"`}))
 	const line = "copy_oxia 127.0.0.1:1 --cursor_file c --index b"
 	s.rejects(map[string]string{line: "another copy", line + " --index a --index c": "another copy"})
-	require.Contains(t, s.ends(ExitFailed, line+" --index a --index b"), "goes on from c")
+	require.Contains(t, s.ends(ExitFailed, line+" --index a --index b"), "to resume from c")
 }
 
 // stillOxia serves the namespace shop, which has one shard with one record and never changes.

@@ -87,8 +87,8 @@ func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 			"balance -g temp.-1 -p move_pri -f a -t b":    "is not a partition",
 			"balance -g 9.0 -p move_pri -f a -t b":        "no table with id 9",
 			"balance -g 1.0 -p copy_pri -f a -t b":        "the leader is " + node0,
-			"balance -g 1.0 -p copy_sec -t b -f " + node0: "has no follower",
-			"balance -g 1.0 -p move_pri -t b -f " + node0: "has no replica",
+			"balance -g 1.0 -p copy_sec -t b -f " + node0: "is not a follower",
+			"balance -g 1.0 -p move_pri -t b -f " + node0: "has no up-to-date replica",
 			"propose -g 1.0 -p PROMOTE -t a -n b":         "PROMOTE",
 		})
 		require.Empty(t, requests)

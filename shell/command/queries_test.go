@@ -242,7 +242,7 @@ func TestVerifyFailsOnAMissingRecord(t *testing.T) {
 			}
 			return kv.Selected{Count: 1}, kv.RowEncoder{}.AppendRecord(nil, key.AppendStored(nil, []byte("c1"), []byte("05")), new(kv.Record))
 		})
-		require.Regexp(t, `(?s)lacks 1 record.*"c1" : "05"`, s.ends(ExitFailed, "index verify temp by_status"))
+		require.Regexp(t, `(?s)is missing 1 record.*"c1" : "05"`, s.ends(ExitFailed, "index verify temp by_status"))
 	})
 }
 
@@ -267,9 +267,9 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 			cursor, token := s.positionsAfter("scan k --limit 1" + filter)
 			for _, position := range []string{cursor, token} {
 				assert.Equal(t, rest, s.cells("sort_key", "scan k"+filter+position), filter)
-				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "comes from a scan with another"})
+				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "comes from a scan with a different"})
 			}
-			s.rejects(map[string]string{"scan k" + token: "comes from a scan with another"})
+			s.rejects(map[string]string{"scan k" + token: "comes from a scan with a different"})
 			assert.Equal(t, rest, s.cells("sort_key", "scan k"+cursor), filter)
 		}
 	})
@@ -314,7 +314,7 @@ func TestReleasedMarkAdmitsOnlyItsFilter(t *testing.T) {
 					if next == first {
 						require.Equal(t, first.rest, s.cells("sort_key", line))
 					} else {
-						s.rejects(map[string]string{line: "another filter on values"})
+						s.rejects(map[string]string{line: "a different value filter"})
 					}
 				}
 			}
@@ -331,7 +331,8 @@ func TestCursorStaysWithAPatternTooLongForAnExpression(t *testing.T) {
 			cursor, token := s.positionsAfter(filtered + " --limit 1")
 			for _, position := range []string{cursor, token} {
 				require.Equal(t, "c", s.cells("sort_key", filtered+position))
-				s.rejects(map[string]string{scan + position: "another filter", filtered + "y" + position: "another filter"})
+				s.rejects(map[string]string{scan + position: "different value filter", filtered + "y" +
+					position: "different value filter"})
 			}
 		}
 	})

@@ -83,7 +83,7 @@ func TestShortCursorBelongsToItsScan(t *testing.T) {
 		cursor := " --cursor " + regexp.MustCompile(`cursor: (\S{1,30})\b`).FindStringSubmatch(s.ok("scan k --limit 1"))[1]
 		require.Equal(t, "b c", s.cells("sort_key", "scan k -q"+cursor))
 		for _, other := range []string{"scan", "scan u", "scan k --reverse", "scan k --to b", "scan k --prefix b", "scan k --table other"} {
-			s.rejects(map[string]string{other + cursor: "comes from a scan with another"})
+			s.rejects(map[string]string{other + cursor: "comes from a scan with a different"})
 		}
 	})
 }

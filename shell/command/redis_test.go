@@ -59,7 +59,7 @@ func TestCopyOfRedis(t *testing.T) {
 
 	require.Contains(t, s.ends(ExitFailed, "copy_redis "+address), "--source_password_file")
 	require.Contains(t, s.ok(run+" --dry-run"), "1 server with 4 keys")
-	require.Contains(t, s.ends(ExitFailed, run+" --compare_only"), "0 keys verified, but 4 not")
+	require.Contains(t, s.ends(ExitFailed, run+" --compare_only"), "0 keys verified, but verification failed for 4")
 	require.Zero(t, s.kv.Len("temp"))
 
 	result := s.object(run + " --cursor_file cursor")
@@ -75,7 +75,8 @@ func TestCopyOfRedis(t *testing.T) {
 	do("HDEL", "small", "a")
 	do("HSET", "large", "new", 1)
 	out := s.ends(ExitFailed, run+" --cursor_file cursor") // after a verified copy it only compares
-	for _, want := range []string{`with another value: 1 ("empty")`, `with another expiry: 1 ("text")`, "with other fields: 2"} {
+	for _, want := range []string{`with a different value: 1 ("empty")`, `with a different expiry: 1 ("text")`,
+		"with different fields: 2"} {
 		require.Contains(t, out, want)
 	}
 	require.Equal(t, `""`, s.ok("get empty ''"))
@@ -94,7 +95,7 @@ func TestCopyOfRedis(t *testing.T) {
 	s.ok(run + " --source_database 2 --match 'else*' --table other")
 	require.Equal(t, 1, s.kv.Len("other"))
 	s.ok("envs set default_ttl 60")
-	require.Contains(t, s.ends(ExitRefused, run), "the permanent keys would expire")
+	require.Contains(t, s.ends(ExitRefused, run), "keys without an expiry would expire")
 }
 
 func TestCopyOfRedisTakesNoKeyInPart(t *testing.T) {
@@ -136,7 +137,7 @@ func TestCopyOfRedisResumes(t *testing.T) {
 	s.kv.Script(fakekv.Match{RPC: "PUT"}, keys*3/4, fakekv.Action{})
 	s.ends(ExitBusy, run)
 	full.Remove()
-	require.Contains(t, s.ends(ExitUsage, run+" --table other"), "the cursor of another copy")
+	require.Contains(t, s.ends(ExitUsage, run+" --table other"), "the cursor file of another copy")
 
 	result := s.object(run)
 	require.EqualValues(t, keys, result["verified"])
@@ -171,7 +172,7 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 		run + " --remove_surplus --compare_only":         "excludes",
 		run + " --remove_surplus --cursor_file finished": "clients have written",
 	})
-	require.Contains(t, s.ends(ExitRefused, run+" --remove_surplus --source_database 5"), "now 6 of 6")
+	require.Contains(t, s.ends(ExitRefused, run+" --remove_surplus --source_database 5"), "currently 6 of 6")
 	require.Equal(t, 8, s.kv.Len("temp"))
 
 	require.EqualValues(t, 2, s.object(sessions + " --cursor_file another --remove_surplus")["removed"])
@@ -209,7 +210,7 @@ func TestDoubtfulRedisRemovesNoKeys(t *testing.T) {
 	do("SET", "unrelated", 1)
 	run := "copy_redis " + address + " --source_password_file password --remove_surplus"
 	for _, flags := range []string{"", " --match 'session:*'"} {
-		require.Contains(t, s.ends(ExitRefused, run+flags), "now 3 of 3")
+		require.Contains(t, s.ends(ExitRefused, run+flags), "currently 3 of 3")
 	}
 	require.ErrorContains(t, openRedis(t, address, 0).CheckIntact("an earlier run"), "restarted")
 

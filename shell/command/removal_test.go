@@ -48,7 +48,7 @@ func TestSettingsThatRemoveRecordsSaySo(t *testing.T) {
 		held  = "default_ttl 8 manual_compact.once.trigger_time 5 manual_compact.once.default_ttl 8@5 manual_compact.disabled true"
 	)
 	for _, tc := range []struct{ before, change, want string }{
-		{"business.info x", "set " + rules, "existing records that match the rules are deleted"},
+		{"business.info x", "set " + rules, "existing records that match the rules will be deleted"},
 		{rules, "set business.info x", ""},
 		{rules, "del user_specified_compaction", ""},
 		{"business.info x", "set default_ttl 8", ""},

@@ -20,7 +20,8 @@ func TestReportsOfMetaServers(t *testing.T) {
 	})
 	scenario(t, "people get counts of one in the singular", func(t *testing.T, s *testShell) {
 		s.says("repair.status", "1 shards are not as they should be; the meta level is steady; 1 replica servers do not obey these metas\n1.0  no leader\n")
-		require.Contains(t, s.ok("cluster status"), "1 shard is not as it should be; the meta level is steady; 1 replica server does not obey")
+		require.Contains(t, s.ok("cluster status"),
+			"1 shard is unhealthy; the meta level is steady; 1 replica server rejects")
 	})
 	scenario(t, "a sentence alone is no row", func(t *testing.T, s *testShell) {
 		s.says("repair.status", "every shard has all of its replicas at work\n")

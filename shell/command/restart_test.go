@@ -105,7 +105,7 @@ func TestRollingRestart(t *testing.T) {
 
 func TestEmptyAddressRestartsNoNode(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		s.rejects(map[string]string{"cluster restart --node '' --dry-run": "no such node"})
+		s.rejects(map[string]string{"cluster restart --node '' --dry-run": "no matching node"})
 	})
 }
 

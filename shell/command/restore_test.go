@@ -88,7 +88,7 @@ func TestMistakesAboutBackups(t *testing.T) {
 			"backup restore file:x a --users":           "--users",
 			"backup restore file:x a --until yesterday": "yesterday",
 			"backup restore file:x z":                   `table "z"`,
-			"backup create file:x --every 59s":          "a minute or more",
+			"backup create file:x --every 59s":          "at least one minute",
 			"backup verify file:x":                      "file:///DIR/x",
 		})
 		require.Empty(t, s.asked("backup.restore"))
@@ -113,7 +113,7 @@ func TestRestoreOfUsers(t *testing.T) {
 		s.says("backup.users", `{"Free":["ada"],"Taken":["root"]}`)
 		s.ok("backup restore file:x all")
 		require.Empty(t, s.asked("backup.users"), "old passwords come back only on request")
-		require.Regexp(t, `and ada.*left as they are: root`, s.ok("backup restore file:x all --users --dry-run"))
+		require.Regexp(t, `and ada.*left unchanged: root`, s.ok("backup restore file:x all --users --dry-run"))
 		s.ok("backup restore file:x all --users")
 		require.Equal(t, []string{"file:x b1 look", "file:x b1 look", "file:x b1 add"}, s.asked("backup.users"))
 	})

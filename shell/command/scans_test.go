@@ -72,8 +72,8 @@ func TestFiltersThatExcludeEachOther(t *testing.T) {
 		s.rejects(map[string]string{
 			"scan --prefix a --suffix b":             "only one of",
 			"scan --value_equals a --value_prefix b": "only one of",
-			"scan k --hash_prefix a":                 "exclude each other",
-			"scan k -p 1":                            "exclude each other",
+			"scan k --hash_prefix a":                 "cannot be combined",
+			"scan k -p 1":                            "cannot be combined",
 			"scan --to z":                            "need a hash key",
 			"full_scan -h exact -x a":                "exact",
 			"full_scan -v glob -z a":                 "glob",

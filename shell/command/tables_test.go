@@ -114,7 +114,7 @@ func TestRecalledTableWithoutALeader(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.kv.SetLeader("temp", 0, -1)
 		s.ok("drop temp")
-		require.Contains(t, s.ends(ExitInDoubt, "recall temp"), "is recalled")
+		require.Contains(t, s.ends(ExitInDoubt, "recall temp"), "was recalled")
 	})
 }
 
@@ -159,7 +159,7 @@ func TestCreatingATableThatExists(t *testing.T) {
 		s.fill("k", 2, "v")
 		require.Contains(t, s.ok("create temp -p 4 --dry-run"), `leave table "temp" as it is`)
 		require.EqualValues(t, 1, s.object("create temp -p 4")["table_id"])
-		require.Contains(t, s.ok("table create temp -p 4"), "existed already")
+		require.Contains(t, s.ok("table create temp -p 4"), "already exists, and is ready")
 		require.NotContains(t, s.ok("table create new -p 4"), "existed")
 		s.ends(ExitFailed, "create temp -p 4 --fail_if_exist")
 		require.Equal(t, 2, s.kv.Len("temp"))

@@ -41,7 +41,7 @@ func TestTransactionInDoubtCanBeSettled(t *testing.T) {
 		silence.Remove()
 		require.Contains(t, s.ok(transferTen+" --id second"), "done by an earlier request")
 		require.Contains(t, s.ends(ExitNotFound, "transaction_outcome third"), `on table "temp" in the last 10 minutes, and now cancelled`)
-		require.Contains(t, s.ends(ExitFailed, transferTen+" --id third"), "has cancelled this id")
+		require.Contains(t, s.ends(ExitFailed, transferTen+" --id third"), "this id was cancelled")
 		require.Equal(t, "80 20", s.cells("value", "transaction get ada n get bob n"))
 	})
 }
@@ -91,6 +91,7 @@ func TestRememberedFailureSaysSo(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		require.NotContains(t, s.ends(ExitNotFound, transferTen+" --id once"), "earlier request")
 		s.ok("set ada n 15")
-		require.Contains(t, s.ends(ExitNotFound, transferTen+" --id once"), "earlier request; give another --id")
+		require.Contains(t, s.ends(ExitNotFound, transferTen+" --id once"),
+			"earlier request with the same id; use another --id")
 	})
 }

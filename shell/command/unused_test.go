@@ -88,7 +88,7 @@ func TestTableBeforeTheCommandIsHeededOrWarnedOf(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Origins.Set("table", "flag --table")
 		s.run("grant ada reader --dry-run")
-		require.Contains(t, s.errs.String(), "on all tables, in spite of --table")
+		require.Contains(t, s.errs.String(), "on all tables despite --table")
 		s.reports(func(string) (int64, []*arion.ReplicaReport) { return 1, nil })
 		require.Contains(t, s.ok("table stat"), "--table has no effect")
 		require.NotContains(t, s.ok("envs get"), "warning")

@@ -29,7 +29,7 @@ func TestWriteUnderAVersion(t *testing.T) {
 				require.Equal(t, kind, txn.Then[0].Kind)
 			}
 			capture(s, frame.RPCArionTxn, arion.NewTxnRequest, &arion.TxnResponse{})
-			require.Contains(t, s.ends(ExitNotFound, line+" --if_version 7"), "another version")
+			require.Contains(t, s.ends(ExitNotFound, line+" --if_version 7"), "a different version")
 			s.refuse(frame.RPCArionTxn, "ERR_HANDLER_NOT_FOUND")
 			s.ends(ExitFailed, line+" --if_version 7")
 			require.Zero(t, s.kv.Count("PUT")+s.kv.Count("REMOVE"), "no write without its condition")

@@ -27,7 +27,7 @@ func TestWatch(t *testing.T) {
 	})
 	scenario(t, "mistakes", func(t *testing.T, s *testShell) {
 		s.rejects(map[string]string{
-			"watch 1s table drop temp": "change nothing", "watch 1s watch 1s ls": "inside watch",
+			"watch 1s table drop temp": "read-only commands", "watch 1s watch 1s ls": "inside watch",
 			"watch 0 ls": "duration", "watch 1s ls -n 0": "number of times", "top -i 1ms": "100ms",
 		})
 	})
