@@ -25,5 +25,5 @@ func TestEvidenceSaysThatADamagedReplicaStaysClosed(t *testing.T) {
 	const unreadable = "closed (input/output error); " + ops.Reopens
 	require.Equal(t, unreadable, explainEvidence(unreadable))
 	require.Contains(t, explainEvidence("closed (as d/DAMAGED says: mismatch\n); "+ops.Reopens),
-		"mismatch); a replica with a DAMAGED file does not open again by itself; only a replica that")
+		"mismatch); a replica with a DAMAGED file is not reopened automatically; only a replica that")
 }
