@@ -265,7 +265,7 @@ func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	}
 	if len(c.Args) == 2 && len(options) > 0 {
 		return cli.Usagef(
-			"--if_version and --partition_key apply only to one record, and cannot be used when deleting a range")
+			"--if_version applies only to one record; when deleting a range, omit --if_version and --partition_key")
 	}
 	if c.FlagOn("dry_run") {
 		if len(c.Args) == 1 {
