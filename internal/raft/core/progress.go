@@ -13,10 +13,10 @@ const paceWindow = 15 * time.Second
 
 // Reasons why a follower cannot catch up.
 const (
-	obstacleSlow      = "it takes entries more slowly than they are written"
-	obstacleOutgrown  = "more is written while it catches up than the leader's log can keep"
-	obstacleDisk      = "the disk of the leader's log has no room for the entries that it lacks"
-	obstacleSnapshots = "its snapshots keep failing"
+	obstacleSlow      = "it replicates entries more slowly than they are written"
+	obstacleOutgrown  = "more data is written while it catches up than the leader's log can retain"
+	obstacleDisk      = "the leader's log disk has no room to retain the entries that it still needs"
+	obstacleSnapshots = "snapshot transfers to it keep failing"
 	obstacleNoRoom    = "its disk has no room for the snapshot that it needs"
 )
 

@@ -77,11 +77,11 @@ func (c *Core) validate(m *proto.Message) error {
 		return c.validateAppend(m)
 	case proto.MsgAppendReply:
 		if ofThisLeader && m.Index > c.log.last {
-			return invalid("a reply about entry %d, but the log ends with entry %d", m.Index, c.log.last)
+			return invalid("the reply refers to entry %d, but the log ends at entry %d", m.Index, c.log.last)
 		}
 	case proto.MsgHeartbeatReply:
 		if ofThisLeader && m.Hint > c.asked {
-			return invalid("read %d is confirmed, but there were only %d", m.Hint, c.asked)
+			return invalid("the reply confirms read round %d, but only %d were started", m.Hint, c.asked)
 		}
 	case proto.MsgPreVote, proto.MsgVote:
 		if m.LogTerm >= m.Term {
@@ -100,7 +100,7 @@ func (c *Core) validateHeader(m *proto.Message) error {
 	case m.From == 0 || m.From == c.cfg.ReplicaID || m.Term == 0 || max(m.From, m.Term, m.Index, m.Commit, m.Hint) > maxNumber:
 		return invalid("%v from replica %d in term %d", m.Kind, m.From, m.Term)
 	case c.state.Term > 0 && m.Term > c.state.Term+maxTermStep:
-		return invalid("%v of term %d to a replica in term %d", m.Kind, m.Term, c.state.Term)
+		return invalid("%v of term %d sent to a replica in term %d", m.Kind, m.Term, c.state.Term)
 	case len(m.Entries) > 0 && m.Kind != proto.MsgAppend:
 		return invalid("%v with entries", m.Kind)
 	}
@@ -137,7 +137,7 @@ func (c *Core) validateEntries(m *proto.Message) error {
 	for i := range m.Entries {
 		e := &m.Entries[i]
 		if e.Term < term || e.Term > m.Term {
-			return invalid("entry %d of term %d, between terms %d and %d", e.Index, e.Term, term, m.Term)
+			return invalid("entry %d has term %d, which is not between %d and %d", e.Index, e.Term, term, m.Term)
 		}
 		if term = e.Term; e.Kind == proto.EntryChange && e.Index > m.Commit {
 			changes++
@@ -147,7 +147,7 @@ func (c *Core) validateEntries(m *proto.Message) error {
 		}
 	}
 	if changes > 1 {
-		return invalid("%d changes of members at once", changes)
+		return invalid("%d uncommitted membership changes in one message", changes)
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (c *Core) validateEntry(e *proto.Entry) error {
 		}
 		return validateChange(change)
 	case e.Kind > proto.EntryChange || (e.Kind == proto.EntryEmpty) != (len(e.Cmd) == 0):
-		return fmt.Errorf("it is of kind %d and has %d bytes", e.Kind, len(e.Cmd))
+		return fmt.Errorf("invalid combination of kind %d and a size of %d bytes", e.Kind, len(e.Cmd))
 	case e.Kind == proto.EntryCommand && c.cfg.Check != nil:
 		return c.cfg.Check(e.Cmd)
 	}
@@ -170,7 +170,7 @@ func (c *Core) validateEntry(e *proto.Entry) error {
 
 func validateChange(c proto.Change) error {
 	if c.ReplicaID == 0 || c.ReplicaID > maxNumber || c.Kind > proto.AddNonVoter || c.Kind != proto.Remove && !c.Target.Valid() {
-		return fmt.Errorf("a change of kind %d for replica %d at %q", c.Kind, c.ReplicaID, c.Target)
+		return fmt.Errorf("invalid membership change of kind %d for replica %d at %q", c.Kind, c.ReplicaID, c.Target)
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (c *Core) contradicts(m *proto.Message) error {
 	theirs := position{m.Index, m.LogTerm}
 	for i := 0; theirs.index <= c.state.Commit; i++ {
 		if term, err := c.log.Term(theirs.index); err == nil && term != theirs.term {
-			return invalid("entry %d is of term %d, but is committed here in term %d", theirs.index, theirs.term, term)
+			return invalid("entry %d has term %d, but is committed here in term %d", theirs.index, theirs.term, term)
 		}
 		if i == len(m.Entries) {
 			break
@@ -202,7 +202,7 @@ func (c *Core) validateSnapshot(m *proto.Message, s proto.Snapshot) error {
 		for id, target := range members {
 			both := s.Members.Voting[id] != "" && s.Members.NonVoting[id] != ""
 			if both || s.Members.Removed[id] || validateChange(proto.Change{ReplicaID: id, Target: target}) != nil {
-				return invalid("a snapshot whose member %d is at %q, is removed or is there twice", id, target)
+				return invalid("snapshot member %d at %q is invalid, removed or listed twice", id, target)
 			}
 		}
 	}
