@@ -11,10 +11,10 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// The library trusts its peers. It panics on much of what is refused here, and would store the rest,
-// to fail on it after every restart.
+// The raft library trusts its peers. It would panic on many of the messages that are rejected here, and would
+// store the others and then fail on them after every restart.
 
-// ErrInvalid marks a message that no correct peer sends.
+// ErrInvalid is wrapped by the error for any message that a correct peer would never send.
 var ErrInvalid = errors.New("no correct peer sends this")
 
 func invalid(format string, args ...any) error {
@@ -22,27 +22,31 @@ func invalid(format string, args ...any) error {
 }
 
 const (
-	// maxNumber bounds indexes, terms and ids. Their sums cannot overflow, and the library's reserved ids lie above.
+	// maxNumber is the upper bound for indexes, terms and ids. It ensures that their sums cannot overflow, and
+	// excludes the library's reserved ids.
 	maxNumber = 1 << 62
-	// maxTermStep is how far a message's term may exceed the replica's. With pre-votes, terms grow too
-	// slowly for a real gap of this size.
+	// maxTermStep is the maximum amount by which a message's term may exceed the replica's term. With
+	// pre-votes, terms increase too slowly for such a gap to be genuine.
 	maxTermStep = 1 << 32
 
-	// rejectTime is how long a replica keeps answering the heartbeats of a leader whose commands it
-	// cannot read, for example because they come from a newer release. If a majority stops answering,
-	// the leader steps down, and a successor without those entries can make progress.
+	// rejectTime is how long a replica keeps answering the heartbeats of a leader whose commands it cannot
+	// decode, for example because they come from a newer release. If a majority stops answering, the leader
+	// steps down, and a successor without those entries can make progress.
 	rejectTime = 2 * time.Second
-	// disputeTime is how long appends must contradict the committed entries before the replica fails.
+	// disputeTime is how long the leader's appends must keep conflicting with committed entries before the
+	// replica fails.
 	disputeTime = 10 * time.Second
-	// shortTime is how long the leader may count on lost entries before LogShort says so.
+	// shortTime is how long the leader's commit index must exceed this replica's log before LogShort returns
+	// true.
 	shortTime = 5 * time.Second
-	// A streak does not count after streakPause without a repetition, and begins anew after streakGap.
+	// A streak is ignored once it has had no event for streakPause, and is reset once it has had none for
+	// streakGap.
 	streakPause = time.Second
 	streakGap   = 5 * time.Second
 )
 
-// suspicions are troubles that count only if they last. A single message may be a stranger's,
-// whereas a real leader repeats itself.
+// suspicions tracks problems that are acted on only if they persist. A single bad message may come from
+// outside the group, whereas a real leader keeps resending.
 type suspicions struct{ unreadable, disputed, short streak }
 
 type streak struct{ first, last time.Time }
@@ -54,19 +58,21 @@ func (s *streak) add(now time.Time) {
 	s.last = now
 }
 
-// lasted reports whether the streak has gone on for d, and has not paused since.
+// lasted reports whether the streak has continued for at least d and is still active.
 func (s *streak) lasted(d time.Duration, now time.Time) bool {
 	return !s.first.IsZero() && s.last.Sub(s.first) >= d && now.Sub(s.last) <= streakPause
 }
 
-// follows reports whether the replica may answer its leader's heartbeats.
+// follows reports whether the replica should answer its leader's heartbeats. It returns false if the leader
+// keeps sending entries that the replica cannot decode.
 func (c *Core) follows() bool { return !c.unreadable.lasted(rejectTime, c.now.Time) }
 
-// LogShort reports whether the leader counts on entries that this replica has acknowledged and then
-// lost: to a power failure between two syncs, or with a file. That leader never sends them again.
+// LogShort reports whether this replica has lost entries that it had acknowledged to the leader, through a
+// power failure between two syncs or the loss of a file. That leader will never resend them.
 func (c *Core) LogShort() bool { return c.short.last.Sub(c.short.first) >= shortTime }
 
-// validate checks a message by itself, and against what this replica has sent and committed.
+// validate checks that a message is well formed, and consistent with what this replica has sent and
+// committed.
 func (c *Core) validate(m *proto.Message) error {
 	if err := c.validateHeader(m); err != nil {
 		return err
@@ -113,7 +119,7 @@ func (c *Core) validateAppend(m *proto.Message) error {
 		return err
 	}
 	if m.Term < c.state.Term {
-		return nil // the library tells the sender that it is deposed
+		return nil // the library notifies the sender of the newer term
 	}
 	if err := c.contradicts(m); err != nil {
 		if c.disputed.add(c.now.Time); c.disputed.lasted(disputeTime, c.now.Time) {
@@ -127,8 +133,8 @@ func (c *Core) validateAppend(m *proto.Message) error {
 	return nil
 }
 
-// validateEntries checks that terms never fall, that every entry can be applied, and that at most one
-// change of members is not committed.
+// validateEntries checks that terms never decrease, that every entry can be applied, and that at most one
+// membership change is uncommitted.
 func (c *Core) validateEntries(m *proto.Message) error {
 	if (m.Index == 0) != (m.LogTerm == 0) || m.LogTerm > m.Term {
 		return invalid("entries after entry %d of term %d, in term %d", m.Index, m.LogTerm, m.Term)
@@ -175,8 +181,9 @@ func validateChange(c proto.Change) error {
 	return nil
 }
 
-// contradicts returns an error if an append has another term for an entry that is committed here. The
-// library would not compare them, and acknowledge a log that it does not have.
+// contradicts returns an error if an append has a different term for an entry that this replica has
+// committed. The library does not compare committed entries, and would acknowledge a log that differs from
+// its own.
 func (c *Core) contradicts(m *proto.Message) error {
 	theirs := position{m.Index, m.LogTerm}
 	for i := 0; theirs.index <= c.state.Commit; i++ {
@@ -207,13 +214,13 @@ func (c *Core) validateSnapshot(m *proto.Message, s proto.Snapshot) error {
 		}
 	}
 	if _, member := s.Members.TargetOf(c.cfg.ReplicaID); !member || len(s.Members.Voting) == 0 {
-		return ErrNotNeeded // the leader has not applied the change that adds this replica yet
+		return ErrNotNeeded // the leader has not yet applied the change that adds this replica
 	}
 	return nil
 }
 
-// fitsLog drops valid messages that the library cannot handle, because the logs of two replicas are
-// not what raft has made them.
+// fitsLog reports whether a valid message can be passed to the library. It returns false if the library could
+// not handle the message because a log was changed outside raft, for example by data loss.
 func (c *Core) fitsLog(m *proto.Message) bool {
 	switch {
 	case m.Term < c.state.Term:
@@ -227,13 +234,14 @@ func (c *Core) fitsLog(m *proto.Message) bool {
 	case m.Kind == proto.MsgAppendReply && !m.Reject:
 		c.noteAcknowledged(m)
 	case m.Kind == proto.MsgAppendReply && c.leads() && m.Term == c.state.Term:
-		// A follower that rejects what it has acknowledged before would be asked again at once, for ever.
+		// If a follower rejects entries that it acknowledged earlier, the library would retry immediately and
+		// forever.
 		return m.Index > c.match(m.From)
 	}
 	return true
 }
 
-// match returns the index up to which a follower has acknowledged the log.
+// match returns the highest log index that a follower has acknowledged.
 func (c *Core) match(id uint64) (index uint64) {
 	c.node.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
 		if member == id {
