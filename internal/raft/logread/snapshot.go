@@ -10,12 +10,12 @@ import (
 	"github.com/arionkv/arion/internal/raft/snapfile"
 )
 
-// snapshotDir matches the directories of finished snapshots, in a converted raft directory and in
-// one of an earlier release. Others are left by a crash, and deleted at the next start.
+// snapshotDir matches the directories of completed snapshots, in both the current and the legacy layout.
+// Other directories are left over from a crash, and are deleted at the next start.
 var snapshotDir = regexp.MustCompile(`^(snapshots|snapshot-[0-9A-F]+)$`)
 
-// CheckSnapshots verifies the snapshot files below the raft directory of a node. Those of a meta
-// server hold the catalog as it was before the first entry of the log.
+// CheckSnapshots verifies the snapshot files in a node's raft directory. On a meta server, these files hold
+// the state of the catalog before the first log entry.
 func CheckSnapshots(raftDir string) error {
 	var damaged []error
 	err := fsys.WalkDir(followed(raftDir), func(path string, _ fs.DirEntry, err error) error {
