@@ -51,7 +51,7 @@ func DecodeChange(data []byte) (Change, error) {
 		After:     f.Uint(),
 		Target:    f.target(),
 	}
-	return decoded(c, "change of members", f.Finish())
+	return decoded(c, "membership change", f.Finish())
 }
 
 // AppendTo appends the encoding of s.
@@ -137,7 +137,7 @@ func (f *fields) bytes(n uint64) []byte {
 func (f *fields) byteUpTo(limit byte) byte {
 	b := f.Byte()
 	if b > limit {
-		f.Fail(fmt.Sprintf("it has the unknown kind or flag %d", b))
+		f.Fail(fmt.Sprintf("unknown kind or flag %d", b))
 		return 0
 	}
 	return b
@@ -153,7 +153,7 @@ func readMap[V any](f *fields, readValue func() V) (m map[uint64]V) {
 	for n := f.Uint(); n > 0 && f.OK(); n-- {
 		id := f.Uint()
 		if m != nil && id <= previous {
-			f.Fail("its replica ids are not in ascending order")
+			f.Fail("replica ids are not in ascending order")
 		}
 		m, previous = withItem(m, id, readValue()), id
 	}

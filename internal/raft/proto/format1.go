@@ -50,7 +50,7 @@ func DecodeFormat1Entry(data []byte) (Entry, error) {
 				numbers[field] = binary.BigEndian.Uint64(b)
 			}
 		default:
-			f.Fail(fmt.Sprintf("it has the unknown field %#x", tag))
+			f.Fail(fmt.Sprintf("unknown field %#x", tag))
 		}
 	}
 	e, err := Entry{Index: numbers[format1Index], Term: numbers[format1Term]}, f.Finish()
@@ -66,13 +66,13 @@ func format1Content(entryType uint64, cmd []byte) (EntryKind, []byte, error) {
 		c, err := decodeFormat1Change(cmd)
 		return EntryChange, c.AppendTo(nil), err
 	case entryType > format1Prefixed:
-		return 0, nil, fmt.Errorf("it has the unknown type %d", entryType)
+		return 0, nil, fmt.Errorf("unknown type %d", entryType)
 	case len(cmd) == 0:
 		return EntryEmpty, nil, nil
 	case entryType == format1Plain:
 		return EntryCommand, cmd, nil
 	case cmd[0] != 0 || len(cmd) == 1:
-		return 0, nil, errors.New("its command is compressed or missing")
+		return 0, nil, errors.New("the command is compressed or missing")
 	}
 	return EntryCommand, cmd[1:], nil
 }
@@ -84,7 +84,7 @@ func decodeFormat1Change(data []byte) (c Change, err error) {
 			c.After = v
 		case 2:
 			if v > uint64(AddNonVoter) { // the kinds have kept their numbers
-				return fmt.Errorf("its change of members has the unknown kind %d", v)
+				return fmt.Errorf("the membership change has unknown kind %d", v)
 			}
 			c.Kind = ChangeKind(v)
 		case 3:
@@ -148,7 +148,7 @@ func decodeFormat1Members(data []byte) (m Members, err error) {
 		case 4:
 			m.NonVoting = withItem(m.NonVoting, id, t)
 		case 5:
-			return errors.New("it has a witness among its members")
+			return errors.New("witness members are not supported")
 		}
 		return err
 	})
@@ -202,7 +202,7 @@ func eachProtobufField(data []byte, visit func(field protowire.Number, v uint64,
 		case protowire.BytesType:
 			b, n = protowire.ConsumeBytes(data)
 		default:
-			return fmt.Errorf("its field %d has the unexpected wire type %d", field, wireType)
+			return fmt.Errorf("field %d has unexpected wire type %d", field, wireType)
 		}
 		if n < 0 {
 			return protowire.ParseError(n)
