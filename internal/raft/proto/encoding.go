@@ -10,14 +10,14 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// Numbers are unsigned varints, a flag or a kind is one byte, a target is its length and its bytes,
-// and a map is its size followed by its items in ascending order of keys. Equal values therefore have
-// equal bytes. An empty map is decoded as nil.
+// Numbers are encoded as unsigned varints, flags and kinds as one byte, a target as its length and its bytes,
+// and a map as its size followed by its items in ascending key order. Equal values therefore have identical
+// encodings. An empty map is decoded as nil.
 
-// EntryOverhead is the most that the encoding of an entry adds to its command.
+// EntryOverhead is the maximum number of bytes that an entry's encoding adds to its command.
 const EntryOverhead = 1 + 2*binary.MaxVarintLen64
 
-// AppendTo appends the encoding of e. Its command comes last and has no length.
+// AppendTo appends the encoding of e to dst. The command comes last and has no length prefix.
 func (e *Entry) AppendTo(dst []byte) []byte {
 	dst = append(dst, byte(e.Kind))
 	dst = binary.AppendUvarint(dst, e.Index)
@@ -25,7 +25,7 @@ func (e *Entry) AppendTo(dst []byte) []byte {
 	return append(dst, e.Cmd...)
 }
 
-// DecodeEntry is the inverse of Entry.AppendTo. The command of the result is a part of data.
+// DecodeEntry is the inverse of Entry.AppendTo. The returned command aliases data.
 func DecodeEntry(data []byte) (Entry, error) {
 	f := fieldsOf(data)
 	e := Entry{Kind: EntryKind(f.byteUpTo(byte(EntryChange))), Index: f.Uint(), Term: f.Uint()}
@@ -110,7 +110,8 @@ func appendMap[V any](dst []byte, m map[uint64]V, appendValue func([]byte, V) []
 	return dst
 }
 
-// decoded returns v, or the zero value and err with the name of what was being decoded.
+// decoded returns v if err is nil. Otherwise it returns the zero value, and err annotated with what was being
+// decoded.
 func decoded[T any](v T, what string, err error) (T, error) {
 	if err != nil {
 		var zero T
@@ -121,7 +122,7 @@ func decoded[T any](v T, what string, err error) (T, error) {
 
 var errMalformed = errors.New("malformed")
 
-// fields reads the values of this package's encodings.
+// fields is a cursor that decodes the field types used in this package.
 type fields struct{ cursor.Cursor }
 
 func fieldsOf(data []byte) fields { return fields{cursor.New(data, errMalformed)} }
@@ -147,7 +148,7 @@ func (f *fields) flag() bool { return f.byteUpTo(1) == 1 }
 
 func (f *fields) target() Target { return Target(f.Field()) }
 
-// readMap grows the map item by item, so a false size allocates nothing.
+// readMap decodes a map. It does not preallocate, so a corrupt size cannot cause a large allocation.
 func readMap[V any](f *fields, readValue func() V) (m map[uint64]V) {
 	var previous uint64
 	for n := f.Uint(); n > 0 && f.OK(); n-- {
@@ -160,7 +161,7 @@ func readMap[V any](f *fields, readValue func() V) (m map[uint64]V) {
 	return m
 }
 
-// withItem sets an item of m, which may be nil.
+// withItem sets m[id] to v and returns m, allocating the map if it is nil.
 func withItem[V any](m map[uint64]V, id uint64, v V) map[uint64]V {
 	if m == nil {
 		m = map[uint64]V{}

@@ -9,28 +9,28 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A log of format 1 holds the encodings of dragonboat, the raft library of earlier releases. Such
-// items stay in a converted log until they are truncated. They are only read, never written.
+// A log of format 1 contains records encoded by dragonboat, the raft library of earlier releases. Such
+// records remain in a converted log until they are truncated. They are only read, never written.
 
-// The tags of an entry's fields. Fields that are zero are left out.
+// The tags of an entry's fields. Fields with a zero value are omitted.
 const (
 	format1Term    = 0
 	format1Index   = 1
 	format1Type    = 2 // 3 to 6 describe client sessions, which Arion never used
 	format1Command = 7
 	format1End     = 0x7f
-	format1Wide    = 0x80 // added to a tag: the number has 8 bytes, big-endian, instead of being a varint
+	format1Wide    = 0x80 // flag in a tag: the number is 8 bytes, big-endian, instead of a varint
 )
 
-// The types of entries.
+// The entry types.
 const (
 	format1Plain    = 0
 	format1Change   = 1
-	format1Prefixed = 2 // one byte before the command says how it is compressed
+	format1Prefixed = 2 // the command is preceded by a byte that specifies its compression
 )
 
-// DecodeFormat1Entry decodes an entry of format 1. A change of members is translated to the present
-// encoding; any other command is a part of data.
+// DecodeFormat1Entry decodes an entry of format 1. A membership change is converted to the current encoding;
+// any other command aliases data.
 func DecodeFormat1Entry(data []byte) (Entry, error) {
 	f := fieldsOf(data)
 	var numbers [format1Command]uint64
@@ -83,7 +83,7 @@ func decodeFormat1Change(data []byte) (c Change, err error) {
 		case 1:
 			c.After = v
 		case 2:
-			if v > uint64(AddNonVoter) { // the kinds have kept their numbers
+			if v > uint64(AddNonVoter) { // the kinds have the same numbers in both formats
 				return fmt.Errorf("the membership change has unknown kind %d", v)
 			}
 			c.Kind = ChangeKind(v)
@@ -101,9 +101,9 @@ func decodeFormat1Change(data []byte) (c Change, err error) {
 
 // DecodeFormat1Snapshot decodes a snapshot record of format 1.
 //
-// The record of a state in memory names no index of its last command, so DataIndex is Index. Such a
-// record is known by the type of its state machine. A received record lacks that type, and is known
-// by the size of its file, which the streamed snapshots of shards did not have.
+// The record of an in-memory state machine does not store the index of its last command, so DataIndex is set
+// to Index. Such a record is recognised by its state machine type. A received record has no type, and is
+// recognised by its non-zero file size, which the streamed snapshots of shards did not have.
 func DecodeFormat1Snapshot(data []byte) (Snapshot, error) {
 	const unknownMachine, memoryMachine = 0, 1
 	var s Snapshot
@@ -155,7 +155,7 @@ func decodeFormat1Members(data []byte) (m Members, err error) {
 	return m, err
 }
 
-// decodeFormat1Member decodes one item of a map by replica id.
+// decodeFormat1Member decodes one entry of a map keyed by replica id.
 func decodeFormat1Member(data []byte) (id uint64, t Target, err error) {
 	err = eachProtobufField(data, func(field protowire.Number, v uint64, b []byte) error {
 		switch field {
@@ -186,7 +186,8 @@ func DecodeFormat1Bootstrap(data []byte) (Bootstrap, error) {
 	return decoded(boot, "bootstrap record of format 1", err)
 }
 
-// eachProtobufField passes each field of a message to visit, as a number or as bytes.
+// eachProtobufField calls visit for each field of a protobuf message, with the value as either a number or
+// bytes.
 func eachProtobufField(data []byte, visit func(field protowire.Number, v uint64, b []byte) error) error {
 	for len(data) > 0 {
 		field, wireType, n := protowire.ConsumeTag(data)

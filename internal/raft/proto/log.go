@@ -1,18 +1,19 @@
-// Package proto defines the data that raft replicas store and exchange, and its encodings, which
-// docs/formats/raft.md describes. It depends on no raft library, so that the formats are Arion's own.
+// Package proto defines the data that raft replicas store and exchange, and its encodings, which are
+// described in docs/formats/raft.md. It does not depend on any raft library, so the formats are under Arion's
+// control.
 //
-// A shard id is the number of a raft group. A replica id names a member within its group.
+// A shard id identifies a raft group. A replica id identifies a member within its group.
 package proto
 
-// ID names one replica of one group.
+// ID identifies one replica of one group.
 type ID struct{ ShardID, ReplicaID uint64 }
 
-// EntryKind says what a log entry holds.
+// EntryKind is the type of a log entry.
 type EntryKind uint8
 
-// The kinds of entries. They are stored, so their numbers never change.
+// The entry kinds. They are stored on disk, so their values must never change.
 const (
-	// EntryEmpty is what a new leader appends in order to commit the entries before it.
+	// EntryEmpty is an empty entry, which a new leader appends to commit the entries of earlier terms.
 	EntryEmpty EntryKind = iota
 	// EntryCommand holds a command for the state machine.
 	EntryCommand
@@ -27,38 +28,39 @@ type Entry struct {
 	Cmd         []byte
 }
 
-// State is what a replica must remember besides its entries. The zero State means that there is none.
+// State is a replica's persistent raft state, apart from its entries. The zero value means that no state is
+// stored.
 type State struct{ Term, Vote, Commit uint64 }
 
-// Snapshot records that the state machine holds the effect of all entries up to Index, so that the
-// log no longer has to. It contains no data. An Index of 0 means that there is no snapshot.
+// Snapshot records that the state machine contains the effects of all entries up to Index, so the log no
+// longer needs them. It holds only metadata. An Index of 0 means that there is no snapshot.
 type Snapshot struct {
 	Index, Term uint64
-	// DataIndex is the index of the last command up to Index. A state machine that has applied less
-	// has lost data.
+	// DataIndex is the index of the last command at or before Index. A state machine whose applied index is
+	// lower has lost data.
 	DataIndex uint64
-	// Received marks a snapshot that came from a leader. It is recorded before the state machine
-	// switches to its data, so that switch may still be outstanding after a crash.
+	// Received marks a snapshot that was received from a leader. It is recorded before the state machine
+	// installs the data, so after a crash the installation may still be pending.
 	Received bool
 	Members  Members
 }
 
-// Bootstrap makes a replica known to the log while it has no entries.
+// Bootstrap registers a replica in the log before the replica has any entries.
 type Bootstrap struct {
-	// Members are the founding members of a new group. Only earlier releases stored them here.
+	// Members are the initial members of a new group. Only earlier releases stored them here.
 	Members map[uint64]Target
 	// Join marks a replica that was added to an existing group.
 	Join bool
 }
 
-// Update is what one replica adds to the log. It is stored entirely or not at all.
+// Update is one replica's write to the log. It is stored atomically.
 type Update struct {
 	ShardID, ReplicaID uint64
 	// State replaces the stored state, unless it is zero.
 	State
-	// Snapshot, if there is one, replaces all entries.
+	// Snapshot, if set, replaces all entries.
 	Snapshot Snapshot
-	// EntriesToSave replace the stored entries from their first index on.
+	// EntriesToSave overwrite any stored entries from their first index onwards.
 	EntriesToSave []Entry
 	// Sync makes the update durable even if it changes only the commit index.
 	Sync bool

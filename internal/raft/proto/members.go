@@ -5,22 +5,22 @@ import (
 	"slices"
 )
 
-// Members is the membership of a group. It is immutable: With returns a changed copy.
+// Members is the membership of a group. It is immutable: With returns a modified copy.
 type Members struct {
 	// Index is the log index of the last change that took effect.
 	Index             uint64
 	Voting, NonVoting map[uint64]Target // by replica id
-	Removed           map[uint64]bool   // replica ids that never come back
+	Removed           map[uint64]bool   // removed replica ids, which can never be reused
 }
 
-// ChangeKind says what a Change does.
+// ChangeKind is the type of a membership change.
 type ChangeKind uint8
 
-// The kinds of changes. They are stored, so their numbers never change.
+// The change kinds. They are stored on disk, so their values must never change.
 const (
-	// AddVoter adds a founding member, or promotes a non-voting one.
+	// AddVoter adds an initial member of a new group, or promotes a non-voting member.
 	AddVoter ChangeKind = iota
-	// Remove takes a member out for good.
+	// Remove removes a member permanently.
 	Remove
 	// AddNonVoter adds a member that receives the log but does not count towards a majority.
 	AddNonVoter
@@ -31,9 +31,11 @@ type Change struct {
 	Kind      ChangeKind
 	ReplicaID uint64
 	Target    Target // not needed for Remove
-	// After is the Members.Index that the change was planned on. It has no effect on another membership.
+	// After is the Members.Index on which the change is based. The change has no effect if the membership has
+	// changed since then.
 	After uint64
-	// Founding marks the changes with which the log of a group begins. They ignore After.
+	// Founding marks the changes at the start of a group's log, which define its initial members. After is
+	// ignored for them.
 	Founding bool
 }
 
@@ -46,9 +48,9 @@ func (m Members) TargetOf(replicaID uint64) (Target, bool) {
 	return t, follows
 }
 
-// With returns the membership after the change that was committed at index. A change can be committed
-// and still be refused; With then returns m and false. Logs are replayed through these rules, so they
-// must never change.
+// With returns the membership that results from change c, committed at index. A committed change can still be
+// invalid, in which case With returns m and false. Logs are replayed with these rules, so the rules must
+// never change.
 func (m Members) With(index uint64, c Change) (Members, bool) {
 	if !m.accepts(c) {
 		return m, false
@@ -94,8 +96,8 @@ func writable[V any](m map[uint64]V) map[uint64]V {
 	return out
 }
 
-// FoundingEntries returns the entries with which the log of a new group begins on each of its
-// members: one committed change for each, in term 1.
+// FoundingEntries returns the initial log of a new group, which is the same on all members: one committed
+// membership change per member, in term 1.
 func FoundingEntries(members map[uint64]Target) []Entry {
 	var entries []Entry
 	for i, id := range slices.Sorted(maps.Keys(members)) {

@@ -8,31 +8,31 @@ import (
 	"time"
 )
 
-// MessageKind says what a Message asks or answers.
+// MessageKind is the type of a Message.
 type MessageKind uint8
 
-// The kinds of messages. They are sent, so their numbers never change.
+// The message kinds. They are part of the wire format, so their values must never change.
 const (
-	// MsgAppend carries the entries that follow Index and LogTerm, and the commit index.
+	// MsgAppend carries the commit index and the entries that follow the entry identified by Index and LogTerm.
 	MsgAppend MessageKind = iota + 1
-	// MsgAppendReply acknowledges the log up to Index, or rejects the append behind Index.
+	// MsgAppendReply acknowledges the log up to Index, or rejects the append that follows Index.
 	MsgAppendReply
 	MsgHeartbeat
 	MsgHeartbeatReply
-	// MsgPreVote asks whether the sender could win Term, without disturbing anybody.
+	// MsgPreVote asks whether the sender could win an election for Term, without changing any replica's term.
 	MsgPreVote
 	MsgPreVoteReply
 	MsgVote
 	MsgVoteReply
-	// MsgTakeOver tells a follower to campaign at once, because the leader hands over to it.
+	// MsgTakeOver orders a follower to campaign immediately, as part of a leadership transfer.
 	MsgTakeOver
-	// MsgPulse stands in for the heartbeat of a sleeping leader.
+	// MsgPulse replaces the heartbeat while the leader of an idle group is asleep.
 	MsgPulse
-	// MsgPulseReply confirms a pulse, or rejects it and so wakes the leader.
+	// MsgPulseReply acknowledges a pulse, or rejects it, which wakes the leader.
 	MsgPulseReply
-	// MsgStarted tells the first member of a new group that another one can vote now.
+	// MsgStarted notifies the lowest-numbered member of a new group that the sender has started and can vote.
 	MsgStarted
-	// MsgSnapshot opens the transfer of a snapshot, on a connection of its own.
+	// MsgSnapshot starts a snapshot transfer, on a separate connection.
 	MsgSnapshot
 )
 
@@ -41,7 +41,7 @@ var messageNames = [...]string{
 	"take-over", "pulse", "pulse reply", "started", "snapshot",
 }
 
-// String names the kind in messages and traces.
+// String returns the name of the kind, for error messages and traces.
 func (k MessageKind) String() string {
 	if k == 0 || int(k) >= len(messageNames) {
 		return fmt.Sprintf("message of kind %d", uint8(k))
@@ -49,28 +49,29 @@ func (k MessageKind) String() string {
 	return messageNames[k]
 }
 
-// Message is what one replica says to another one of its group.
+// Message is a message between two replicas of a group.
 type Message struct {
 	Kind MessageKind
 	// Reject marks a negative reply.
 	Reject bool
-	// Unfit says that the sender can hardly write, and should not be made the leader.
+	// Unfit means that the sender has trouble writing, and should not be made the leader.
 	Unfit bool
-	// Transfer marks a request for votes that the leader has ordered.
+	// Transfer marks a vote request that results from a leadership transfer.
 	Transfer bool
-	// Saving says, in the reply to a heartbeat, that the sender has entries which wait for its log.
+	// Saving, in a heartbeat reply, means that the sender has entries that are waiting to be written to its
+	// log.
 	Saving bool
-	// Space is what the sender has left on its disks. Earlier releases send SpaceAmple.
+	// Space is the sender's disk space level. Earlier releases always send SpaceAmple.
 	Space Space
 
 	ShardID, From, To uint64
 	Term              uint64
-	// Index is, in the reply to a heartbeat or a pulse, the last entry that the sender has applied.
+	// In a reply to a heartbeat or a pulse, Index is the sender's applied index.
 	Index, LogTerm uint64
 	Commit         uint64
-	// Hint is, in a rejected append, the last index at which the logs may agree. In a heartbeat
-	// and its reply it numbers the reads that wait for confirmation; 0 means none.
-	// In the offer of a snapshot it is the size in bytes, or 0 if the sender does not say.
+	// The meaning of Hint depends on the kind. In a rejected append, it is the last index at which the logs may
+	// match. In a heartbeat and its reply, it identifies the round of reads that await confirmation, or is 0 if
+	// there are none. In a snapshot offer, it is the size in bytes, or 0 if the size is not given.
 	Hint    uint64
 	Entries []Entry
 }
@@ -84,31 +85,32 @@ const (
 	spaceShift, spaceMask = 4, 3
 )
 
-// Space says how short of disk space a replica is. Raft only carries it to the leader.
+// Space indicates how low a replica is on disk space. Raft only passes it on to the leader.
 type Space uint8
 
-// The degrees of Space, from the best to the worst.
+// The levels of Space, from best to worst.
 const (
 	SpaceAmple Space = iota
-	SpaceLow         // what is left belongs to the writes of clients
-	SpaceFull        // what is left is for work that frees space
+	SpaceLow         // the remaining space is reserved for client writes
+	SpaceFull        // the remaining space is reserved for work that frees space
 	SpaceSpent       // only the reserve is left
 )
 
-// Durations travel as microseconds, in a number that their kind of message has no other use for. Earlier
-// releases send 0 there, and ignore what they receive.
+// Durations are sent as microseconds, in a field that the message's kind does not otherwise use. Earlier
+// releases send 0 in that field, and ignore the received value.
 
-// maxStated bounds a duration in a message.
+// maxStated is the upper bound for a duration in a message.
 const maxStated = time.Hour
 
 func stated(microseconds uint64) time.Duration {
 	return time.Duration(min(microseconds, uint64(maxStated.Microseconds()))) * time.Microsecond
 }
 
-// HeartbeatInterval is how often the sender of an append, a heartbeat or a pulse sends heartbeats, or 0 if it does not say.
+// HeartbeatInterval returns the heartbeat interval of the sender of an append, heartbeat or pulse, or 0 if
+// the message does not include it.
 func (m *Message) HeartbeatInterval() time.Duration { return stated(*m.intervalField()) }
 
-// SetHeartbeatInterval is for an append, a heartbeat or a pulse.
+// SetHeartbeatInterval stores the sender's heartbeat interval in an append, heartbeat or pulse.
 func (m *Message) SetHeartbeatInterval(d time.Duration) {
 	*m.intervalField() = uint64(d.Microseconds())
 }
@@ -120,21 +122,23 @@ func (m *Message) intervalField() *uint64 {
 	return &m.LogTerm
 }
 
-// Lease is the longest lease that may rest on this reply to a heartbeat, or 0 if it states no promise.
+// Lease returns the longest lease that the leader may base on this heartbeat reply, or 0 if the reply does
+// not include one.
 func (m *Message) Lease() time.Duration { return stated(m.LogTerm) }
 
-// SetLease is for the reply to a heartbeat.
+// SetLease stores the lease duration that the sender supports in a heartbeat reply.
 func (m *Message) SetLease(d time.Duration) { m.LogTerm = uint64(d.Microseconds()) }
 
-// MaxMessageEntries bounds the entries of one message. Decoded, they take many times the memory that
-// they have on the wire. A sender stays below it, since it fills a message with 1 MB at most and
-// counts four bytes or more for each entry.
+// MaxMessageEntries limits the number of entries in a message, because decoded entries use many times more
+// memory than encoded ones. A correct sender stays below the limit, since it puts at most 1 MB into a message
+// and counts at least four bytes per entry.
 const MaxMessageEntries = 1 << 18
 
-// ErrMessage means that bytes are no message.
+// ErrMessage means that the input is not a valid message.
 var ErrMessage = errors.New("malformed raft message")
 
-// AppendTo appends the encoding of m. The indexes of its entries are left out, since they follow m.Index.
+// AppendTo appends the encoding of m to dst. The entries' indexes are omitted, because they follow
+// consecutively from m.Index.
 func (m *Message) AppendTo(dst []byte) []byte {
 	flags := byte(m.Space) << spaceShift
 	for i, set := range [...]bool{m.Reject, m.Unfit, m.Transfer, m.Saving} {
@@ -154,8 +158,7 @@ func (m *Message) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// Decode replaces m by the message at the start of b, and returns the bytes after it. The commands
-// are copied.
+// Decode decodes the message at the start of b into m, and returns the remaining bytes. Commands are copied.
 func (m *Message) Decode(b []byte) (rest []byte, err error) {
 	const fixed, leastEntry = 10, 3
 	if len(b) < fixed {

@@ -9,9 +9,8 @@ import (
 	"strings"
 )
 
-// Target names a member of a raft group inside raft's own membership. It is
-// written into the log and cannot change while the member lives, which is why
-// it must not be an address. It has the text form of a UUID:
+// Target identifies the host of a member in raft's membership. It is stored in the log and cannot change
+// during the member's lifetime, so it must not be a network address. It is formatted like a UUID:
 //
 //	6e6f6465-0000-8000-hhhh-hhhhhhhhhhhh   node, h = its 64-bit id
 //	61646472-0000-8000-hhhh-hhhhhhhhhhhh   address, h = hash of "host:port"
@@ -23,11 +22,11 @@ const (
 	addressPrefix = "61646472-0000-8000-"
 )
 
-// NodeTarget is the target of the node with this id.
+// NodeTarget returns the Target for the node with the given id.
 func NodeTarget(nodeID int64) Target { return makeTarget(nodePrefix, uint64(nodeID)) }
 
-// AddressTarget is the target of whoever listens on addr. Meta servers use it:
-// their addresses are configuration and the same on all of them.
+// AddressTarget returns the Target for whichever host listens on addr. It is used for meta servers, whose
+// addresses are fixed by the configuration and identical on all of them.
 func AddressTarget(addr string) Target {
 	sum := sha256.Sum256([]byte(addr))
 	return makeTarget(addressPrefix, binary.BigEndian.Uint64(sum[:]))
@@ -52,15 +51,15 @@ func (t Target) value(prefix string) (uint64, bool) {
 	return v, err == nil
 }
 
-// Valid reports whether t is a target of either kind.
+// Valid reports whether t is a well-formed node target or address target.
 func (t Target) Valid() bool {
 	_, node := t.value(nodePrefix)
 	_, address := t.value(addressPrefix)
 	return node || address
 }
 
-// ParseTarget reads how people and plans write a member: "n" followed by the
-// hex node id, a literal "host:port", or a target itself.
+// ParseTarget parses a member in one of three forms: "n" followed by the node id in hex, a literal
+// "host:port", or a Target.
 func ParseTarget(s string) (Target, error) {
 	if strings.HasPrefix(s, nodePrefix) || strings.HasPrefix(s, addressPrefix) {
 		return Target(s), nil
@@ -76,7 +75,7 @@ func ParseTarget(s string) (Target, error) {
 	return "", fmt.Errorf("raft member %q is neither n<hex node id> nor host:port", s)
 }
 
-// ValidAddress accepts host:port with a port that can be dialled.
+// ValidAddress reports whether s has the form host:port, with a non-empty host and a non-zero port.
 func ValidAddress(s string) bool {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil || host == "" {
