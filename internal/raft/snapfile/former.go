@@ -48,7 +48,7 @@ func ReadFormer(path string, read func(io.Reader) error) error {
 		}
 	}
 	if info.Size() < EmptyFormerSize || binary.LittleEndian.Uint64(tail[:]) != uint64(blocks) {
-		return fmt.Errorf("snapshot %s is cut short, or its end is damaged", path)
+		return fmt.Errorf("snapshot %s is truncated, or its end is damaged", path)
 	}
 	r := &blockReader{path: path, file: file, next: formerHeader, end: formerHeader + blocks, buf: make([]byte, min(blocks, formerBlock))}
 	if _, err := io.CopyN(io.Discard, r, formerSessions); err != nil {

@@ -51,7 +51,9 @@ func ReadState(path string) (index uint64, state []byte, err error) {
 		return 0, nil, fmt.Errorf("snapshot %s is damaged", path)
 	}
 	if format := binary.LittleEndian.Uint32(raw[len(stateMagic):]); format != stateFormat {
-		return 0, nil, fmt.Errorf("snapshot %s has format %d, this build knows up to %d: start the node with the newer release", path, format, stateFormat)
+		return 0, nil, fmt.Errorf(
+			"snapshot %s has format %d, but this build supports formats up to %d: start the node with the newer release", path,
+			format, stateFormat)
 	}
 	return binary.LittleEndian.Uint64(raw[stateHeader-8:]), raw[stateHeader:end], nil
 }
