@@ -83,7 +83,7 @@ func TestDamagedFormerFileDeliversNoWrongByte(t *testing.T) {
 		require.True(t, bytes.HasPrefix(want, got))
 	}
 	for _, size := range []int{0, formerHeader, formerHeader + formerBlock, len(sound) - 1} {
-		require.ErrorContains(t, CheckFormer(fileWith(t, sound[:size])), "cut short", "%d bytes", size)
+		require.ErrorContains(t, CheckFormer(fileWith(t, sound[:size])), "is truncated", "%d bytes", size)
 	}
 }
 
