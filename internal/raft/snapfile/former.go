@@ -9,33 +9,33 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-// A snapshot file of earlier releases, as dragonboat wrote it:
+// Layout of a legacy snapshot file, as written by dragonboat:
 //
 //	┌──────────────┬──────────────────────────────────────┬────────────────────────────┬───────────┐
 //	│ header, 1 KB │ blocks: up to 2 MB, CRC-32 u32 BE, … │ bytes of the blocks u64 LE │ magic u64 │
 //	└──────────────┴──────────────────────────────────────┴────────────────────────────┴───────────┘
 //
-// The header says nothing that varied in Arion. The blocks hold an empty table of client sessions,
-// and then what the state machine wrote.
+// The header contains only settings that Arion never varied. The blocks contain an empty table of client
+// sessions, followed by the state machine's data.
 const (
 	formerHeader   = 1 << 10
 	formerBlock    = 2<<20 + crc32.Size
 	formerTail     = 8 + 8
 	formerSessions = 16
 
-	// EmptyFormerSize is the size of such a file without any state. Those of shards were empty,
-	// except between their arrival from a leader and their installation.
+	// EmptyFormerSize is the size of a legacy snapshot file that contains no state. The files of shards were
+	// always empty, except between their arrival from a leader and their installation.
 	EmptyFormerSize = formerHeader + formerSessions + crc32.Size + formerTail
 )
 
-// ReadFormer passes the state in a snapshot file of earlier releases to read, as a stream. No byte
-// is delivered before the checksum of its block has been verified.
+// ReadFormer streams the state in a legacy snapshot file to read. Each block's checksum is verified before
+// any of its bytes are delivered.
 func ReadFormer(path string, read func(io.Reader) error) error {
 	file, err := fsys.Open(path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	defer func() { _ = file.Close() }() // the file was only read
 	info, err := file.Stat()
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func ReadFormer(path string, read func(io.Reader) error) error {
 	return read(r)
 }
 
-// CheckFormer verifies all checksums of a snapshot file of earlier releases.
+// CheckFormer verifies all checksums in a legacy snapshot file.
 func CheckFormer(path string) error {
 	return ReadFormer(path, func(r io.Reader) error {
 		_, err := io.Copy(io.Discard, r)
@@ -65,7 +65,7 @@ func CheckFormer(path string) error {
 	})
 }
 
-// blockReader reads the blocks between two offsets of a file, without their checksums.
+// blockReader reads the blocks between two offsets of a file, and verifies and strips their checksums.
 type blockReader struct {
 	path        string
 	file        io.ReaderAt

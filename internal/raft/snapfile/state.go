@@ -10,17 +10,17 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-// The endings of the files' names.
+// File name extensions.
 const (
-	// StateExt is that of a state in memory, as it was last made durable.
+	// StateExt is the extension of the last saved copy of an in-memory state.
 	StateExt = ".state"
-	// StagedExt is that of such a state that has been received and not installed.
+	// StagedExt is the extension of a state that has been received but not yet installed.
 	StagedExt = ".staged"
-	// FormerExt is that of a snapshot in the format of earlier releases.
+	// FormerExt is the extension of a snapshot in the format of earlier releases.
 	FormerExt = ".gbsnap"
 )
 
-// A state file, with little-endian integers. The CRC-32C covers all that comes before it.
+// Layout of a state file. Integers are little-endian, and the CRC-32C covers all preceding bytes.
 //
 //	"arionmem" | format u32 | index u64 | state … | crc u32
 const (
