@@ -14,11 +14,11 @@ var ErrDamaged = errors.New("raft log is damaged")
 // Advice is what to do about a damaged log. Going on without a part of it would
 // break promises to the other nodes: a vote may be given twice, an acknowledged
 // write be lost.
-const Advice = "Nothing was changed. Other nodes hold the same data: leave this node stopped, move its data directory aside and start it " +
-	"with an empty one: it joins as a new node, and the missing replicas are made anew from the others. " +
-	"A table with one replica has no others: move only the directory of the log aside then, and `arion shard recover TABLE` goes on with the data " +
-	"that is there. A meta server has to be removed and added again. " +
-	"Do not put back an older copy of the directory. See docs/operating/recovery.md"
+const Advice = "Nothing was changed. Other nodes hold the same data: leave this node stopped, move its data " +
+	"directory aside and start it with an empty one. It then joins as a new node, and the missing replicas are " +
+	"rebuilt from the other nodes. If a table has only one replica, move only the log directory aside instead, and " +
+	"run `arion shard recover TABLE` to continue with the data that remains. A meta server has to be removed and " +
+	"added again. Do not restore an older copy of the directory. See docs/operating/recovery.md"
 
 // Loss is what is known to be missing of one replica's log.
 type Loss struct {
@@ -47,13 +47,13 @@ func (e *DamageError) Error() string {
 	fmt.Fprintf(&b, ": %s.", e.Found)
 	for i, l := range e.Lost {
 		if i == maxListed {
-			fmt.Fprintf(&b, " And of %d more.", len(e.Lost)-i)
+			fmt.Fprintf(&b, " Entries of %d more replicas are lost too.", len(e.Lost)-i)
 			break
 		}
 		fmt.Fprintf(&b, " Lost: entries %d to %d of %s.", l.From, l.To, name(key(l.Shard, l.Replica)))
 	}
 	if len(e.Lost) == 0 && len(e.Replicas) > 0 {
-		b.WriteString(" A part of what was saved is lost, of any of these:")
+		b.WriteString(" Some saved data is lost, and any of these may be affected:")
 		for i, id := range e.Replicas {
 			if i == maxListed {
 				fmt.Fprintf(&b, " and %d more", len(e.Replicas)-i)

@@ -86,7 +86,7 @@ func (s *Store) warn(err error) {
 		return
 	}
 	s.warned = time.Now()
-	s.o.Log.WithError(err).WithField("dir", s.o.Dir).Warn("raft log cannot prepare or free a segment, tried again")
+	s.o.Log.WithError(err).WithField("dir", s.o.Dir).Warn("cannot prepare or free a raft log segment; will retry")
 }
 
 // kick wakes the keeper. It never blocks and may be called with or without s.mu.
@@ -283,7 +283,7 @@ func (s *Store) listLocked() manifest {
 
 func (s *Store) writeManifest(m manifest) error {
 	if err := s.disk.ReplaceFile(manifestFile, m.encode()); err != nil {
-		return fmt.Errorf("list of segments: %w", err)
+		return fmt.Errorf("write the list of segments: %w", err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func decodeManifest(raw []byte) (manifest, error) {
 	line, sum, ok := bytes.Cut(raw, []byte{'\n'})
 	var m manifest
 	if !ok {
-		return m, fmt.Errorf("%d bytes without an end", len(raw))
+		return m, fmt.Errorf("no line terminator in %d bytes", len(raw))
 	}
 	want, err := strconv.ParseUint(string(bytes.TrimSuffix(sum, []byte{'\n'})), 16, 32)
 	if err != nil || uint32(want) != crc32.Checksum(raw[:len(line)+1], castagnoli) {
@@ -65,11 +65,11 @@ func (m manifest) check() error {
 		return newerFormatError(m.Format)
 	}
 	if m.Format < 1 || len(m.Segments) == 0 {
-		return fmt.Errorf("format %d and %d segments make no sense", m.Format, len(m.Segments))
+		return fmt.Errorf("invalid format %d or segment count %d", m.Format, len(m.Segments))
 	}
 	for i, s := range m.Segments {
 		if s.Size < headerLen || i > 0 && s.Seq <= m.Segments[i-1].Seq {
-			return fmt.Errorf("segment %x of %d bytes makes no sense", s.Seq, s.Size)
+			return fmt.Errorf("invalid segment %x of %d bytes", s.Seq, s.Size)
 		}
 	}
 	return nil
@@ -79,5 +79,6 @@ func (m manifest) check() error {
 type newerFormatError int
 
 func (e newerFormatError) Error() string {
-	return fmt.Sprintf("raft log has format %d, this build knows up to %d: start the newer build again", int(e), format)
+	return fmt.Sprintf("raft log has format %d, but this build supports formats up to %d: start the newer build again",
+		int(e), format)
 }

@@ -41,7 +41,7 @@ func (s *Store) moveAll() (more bool) {
 		s.kick()
 		if err != nil && s.o.Log != nil {
 			s.o.Log.WithError(err).WithField("dir", s.o.Dir).
-				Error("an old entry of the raft log cannot be read: replace this node, it may not start again")
+				Error("cannot read an old raft log entry: replace this node, because it may fail to restart")
 		}
 	}
 	return true

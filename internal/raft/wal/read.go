@@ -217,7 +217,7 @@ func (rd *reader) read(id proto.ID, low, high uint64, f func(*proto.Entry) bool)
 			return more && low < end
 		})
 		if err == nil && more && low != end {
-			err = fmt.Errorf("entry %d: %w: it is not in its record", low, errUnreadable)
+			err = fmt.Errorf("entry %d: %w: the entry is missing from its record", low, errUnreadable)
 		}
 		if err != nil || !more {
 			return err

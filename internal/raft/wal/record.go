@@ -252,7 +252,7 @@ func appendState(dst []byte, shard, replica uint64, st proto.State, compacted ui
 
 func parseState(p []byte) (st proto.State, compacted uint64, err error) {
 	if len(p) != stateLen {
-		return st, 0, fmt.Errorf("state of %d bytes", len(p))
+		return st, 0, fmt.Errorf("invalid state size of %d bytes", len(p))
 	}
 	st.Term, st.Vote = binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[8:])
 	st.Commit, compacted = binary.LittleEndian.Uint64(p[16:]), binary.LittleEndian.Uint64(p[24:])

@@ -223,7 +223,7 @@ func (s *Store) checkNewer(n string, seq uint64) error {
 	if err == nil {
 		var data []byte
 		if data, err = readSegment(&segment{file: f, seq: seq, size: size}, nil); err == nil && nextRecord(data, seq, headerLen, 0) >= 0 {
-			err = s.damage(manifestFile, -1, "it does not list %s, which is in use: it is an old copy", n)
+			err = s.damage(manifestFile, -1, "it is an old copy, because it does not list %s, which is in use", n)
 		}
 	}
 	return closeFile(f, err)
@@ -296,11 +296,11 @@ func (s *Store) noManifest(err error) error {
 	for _, n := range names {
 		// Segment 1 alone may be the trace of a crash while the log was made.
 		if seq, ok := parseName(n); ok && (s.o.MustExist || seq != 1) {
-			return s.damage(manifestFile, -1, "the list of segments is missing, but there is %s", n)
+			return s.damage(manifestFile, -1, "the list of segments is missing, but %s exists", n)
 		}
 	}
 	if s.o.MustExist {
-		return s.damage(manifestFile, -1, "there is no log, although there was one")
+		return s.damage(manifestFile, -1, "the log is missing, although it existed before")
 	}
 	return err
 }
@@ -323,7 +323,7 @@ func (s *Store) openSegments(m manifest) error {
 			return err
 		}
 		if size != l.Size {
-			return s.damage(n, -1, "the file has %d bytes and was made with %d", size, l.Size)
+			return s.damage(n, -1, "the file has %d bytes but was created with %d", size, l.Size)
 		}
 		h := make([]byte, headerLen)
 		if _, err := f.ReadAt(h, 0); err != nil && !errors.Is(err, io.EOF) {
@@ -355,7 +355,7 @@ func (s *Store) scanAll() error {
 			return s.damage(segmentName(g.seq), headerLen, "the first record is unreadable")
 		}
 		if i > 0 && g.base < s.segs[i-1].end {
-			return s.damage(segmentName(g.seq), headerLen, "its records are older than those of the segment before")
+			return s.damage(segmentName(g.seq), headerLen, "its records are older than the records of the previous segment")
 		}
 		if err := s.scan(g, data); err != nil {
 			return err
@@ -390,7 +390,7 @@ func (s *Store) findLast() ([]byte, error) {
 	}
 	for _, g := range s.segs[:n] {
 		if g.end == 0 {
-			return nil, s.damage(manifestFile, -1, "it does not say where segment %x ends", g.seq)
+			return nil, s.damage(manifestFile, -1, "it does not record where segment %x ends", g.seq)
 		}
 	}
 	return data, nil
@@ -458,14 +458,16 @@ func (s *Store) scan(g *segment, data []byte) error {
 	s.end = pos
 	if g.end != 0 {
 		if pos != g.end {
-			return s.damage(segmentName(g.seq), int64(off), "the record is unreadable, the log goes on for %d bytes", int64(g.end-pos))
+			return s.damage(segmentName(g.seq), int64(off), "the record is unreadable, but the log continues for %d bytes",
+				int64(g.end-pos))
 		}
 		return nil
 	}
 	for at := nextRecord(data, g.seq, off, g.base); at >= 0; {
 		n, synced, _ := parseRecord(data[at:], g.seq, g.base+uint64(at-headerLen))
 		if synced > pos {
-			return s.damage(segmentName(g.seq), int64(off), "the record is unreadable, one at byte %d says that it was there", at)
+			return s.damage(segmentName(g.seq), int64(off),
+				"the record is unreadable, but the record at byte %d shows that it had been synced", at)
 		}
 		s.torn = g.base + uint64(at+n-headerLen)
 		at = nextRecord(data, g.seq, at+n, g.base)
@@ -505,7 +507,7 @@ func (s *Store) applyItem(it item, at location) error {
 	switch it.kind {
 	case itemEntries, itemMoved:
 		if it.count == 0 || it.index == 0 || it.index+uint64(it.count) < it.index {
-			return fmt.Errorf("%d entries from %d", it.count, it.index)
+			return fmt.Errorf("invalid range of %d entries from %d", it.count, it.index)
 		}
 		if it.kind == itemEntries {
 			r.append(it.index, it.count, at)
@@ -544,7 +546,7 @@ func (s *Store) applyItem(it item, at location) error {
 		r.truncate(it.index + 1)
 		r.last, r.compacted = it.index, 0 // its state says how far it is compacted
 	default:
-		return fmt.Errorf("item of kind %d, which this build does not know", it.kind)
+		return fmt.Errorf("item of kind %d, which this build does not support", it.kind)
 	}
 	return nil
 }
@@ -554,7 +556,7 @@ func (s *Store) applyItem(it item, at location) error {
 func (s *Store) checkReplicas() error {
 	losses := s.losses()
 	if len(losses) > 0 {
-		e := s.damage(manifestFile, -1, "entries are missing in the segments it lists").(*DamageError)
+		e := s.damage(manifestFile, -1, "entries are missing from the listed segments").(*DamageError)
 		e.Lost = losses
 		return e
 	}

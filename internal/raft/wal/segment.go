@@ -65,9 +65,10 @@ func checkHeader(h []byte, seq uint64, size int64) error {
 	case binary.LittleEndian.Uint32(h[8:]) > format:
 		return newerFormatError(binary.LittleEndian.Uint32(h[8:]))
 	case binary.LittleEndian.Uint64(h[16:]) != seq:
-		return fmt.Errorf("the header is of segment %x", binary.LittleEndian.Uint64(h[16:]))
+		return fmt.Errorf("the header belongs to segment %x", binary.LittleEndian.Uint64(h[16:]))
 	case binary.LittleEndian.Uint64(h[24:]) != uint64(size):
-		return fmt.Errorf("the header says %d bytes, the list of segments %d", binary.LittleEndian.Uint64(h[24:]), size)
+		return fmt.Errorf("the size is %d bytes in the header, but %d in the list of segments",
+			binary.LittleEndian.Uint64(h[24:]), size)
 	}
 	return nil
 }

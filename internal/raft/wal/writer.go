@@ -164,7 +164,7 @@ func (s *Store) markLocked(r *replica) {
 // itemEntries for new entries and itemMoved for copies. It refuses entries that would leave a gap.
 func (s *Store) entriesLocked(r *replica, entries []proto.Entry, kind uint16) error {
 	if first := entries[0].Index; first > r.last+1 {
-		return fmt.Errorf("entries of %s begin at %d, the log ends at %d", name(r.id), first, r.last)
+		return fmt.Errorf("entries of %s begin at %d, but the log ends at %d", name(r.id), first, r.last)
 	}
 	for len(entries) > 0 {
 		off, first, n := len(s.buf), entries[0].Index, 0
@@ -367,7 +367,9 @@ func (s *Store) checkpointBound() int64 {
 // held.
 func (s *Store) fail(err error) error {
 	if s.err == nil {
-		s.err = fmt.Errorf("raft log in %s: %w: what was saved last may not be on disk, so the process must stop; check the disk before the next start", s.o.Dir, err)
+		s.err = fmt.Errorf(
+			"raft log in %s: %w: the last write may not be on disk, so the process must stop; check the disk before "+
+				"restarting", s.o.Dir, err)
 		s.cond.Broadcast()
 	}
 	return s.err
