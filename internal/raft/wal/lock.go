@@ -9,9 +9,9 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-// lockDir keeps other writers out of a log. The lock on a server's data directory does not suffice,
-// since the log may lie elsewhere and be shared by mistake. Where the file system cannot lock a
-// directory, the log is used without a lock.
+// lockDir locks a log directory against other writers. The lock on the server's data directory is not enough,
+// because the log may be stored elsewhere and be shared by mistake. If the file system does not support
+// locking a directory, the log is used without a lock.
 func lockDir(dir string) (unlock func() error, err error) {
 	if fsys.Simulated(dir) {
 		return nil, nil
@@ -24,7 +24,8 @@ func lockDir(dir string) (unlock func() error, err error) {
 		return nil, closeFile(f, fmt.Errorf("%s is in use by another server", dir))
 	}
 	return func() error {
-		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // a child process that is just starting shares the file
+		// unlock explicitly: a child process that is starting may share the descriptor
+		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
 		return f.Close()
 	}, nil
 }
