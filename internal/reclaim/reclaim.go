@@ -1,9 +1,9 @@
-// Package reclaim gives the space of deleted files back in small steps.
+// Package reclaim frees the space of deleted files gradually.
 //
-// A file system frees the blocks of a file when its last name and descriptor are gone, and many then tell the
-// disk to discard them. For 64 MB that can hold up every sync for tens of milliseconds, and a compaction
-// deletes dozens of such files at once. A file that is deleted while it is open can be shortened bit by bit
-// instead. A crash leaves nothing behind, since the file has no name.
+// A file system frees a file's blocks when its last link and descriptor are gone, and many file systems then
+// send discard requests to the disk. For a 64 MB file this can delay every sync by tens of milliseconds, and
+// a compaction deletes dozens of such files at once. A file that is still open when it is deleted can be
+// truncated in small steps instead. A crash leaks no space, because the file is already unlinked.
 package reclaim
 
 import (
@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	// StepBytes is how much is freed at once.
+	// StepBytes is the amount of space freed per step.
 	StepBytes = 8 << 20
-	// LeastFreeBytes is the room below which a disk gets its space back at once.
+	// LeastFreeBytes is the free disk space below which files are freed immediately.
 	LeastFreeBytes = 4 << 30
-	// MostFiles bounds the descriptors that wait. From a quarter of that on, no pauses are made.
+	// MostFiles is the maximum number of queued files. Once a quarter of that number is queued, the pauses
+	// between steps are skipped.
 	MostFiles = 256
 	pause     = 25 * time.Millisecond
 )
@@ -31,11 +32,11 @@ type Queue struct {
 	closed bool
 }
 
-// Add takes over a file that has been deleted and is open for writing. It is merely closed if it is small, if its
-// disk is short of space, or if anybody could still read it, by another name or descriptor.
+// Add takes ownership of a deleted file that is open for writing. The file is simply closed if it is small,
+// if its disk is low on space, or if it is still accessible through another link or descriptor.
 func (q *Queue) Add(f *os.File) {
 	if !worthSteps(f) || !q.push(f) {
-		_ = f.Close() // nothing in it is needed
+		_ = f.Close() // the contents are no longer needed
 	}
 }
 
@@ -56,7 +57,7 @@ func (q *Queue) push(f *os.File) bool {
 	return true
 }
 
-// pop forgets the first file, and returns the next or nil.
+// pop removes the first file from the queue, and returns the next file or nil.
 func (q *Queue) pop() *os.File {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -66,7 +67,7 @@ func (q *Queue) pop() *os.File {
 	return q.files[0]
 }
 
-// shorten empties a file. After an error, closing it frees the rest.
+// shorten truncates a file to zero in steps. If a step fails, closing the file frees the rest.
 func (q *Queue) shorten(f *os.File) {
 	info, err := f.Stat()
 	if err != nil {
@@ -76,7 +77,7 @@ func (q *Queue) shorten(f *os.File) {
 		q.mu.Lock()
 		closed, behind := q.closed, len(q.files) >= MostFiles/4
 		q.mu.Unlock()
-		// Without the sync, the file system would gather many steps into one commit.
+		// Without the sync, the file system would combine many steps into one journal commit.
 		if size = max(0, size-StepBytes); closed || f.Truncate(size) != nil || f.Sync() != nil {
 			return
 		}
@@ -86,7 +87,7 @@ func (q *Queue) shorten(f *os.File) {
 	}
 }
 
-// Close frees at once what is left.
+// Close immediately frees all remaining files.
 func (q *Queue) Close() {
 	q.mu.Lock()
 	q.closed = true

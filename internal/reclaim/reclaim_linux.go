@@ -17,8 +17,8 @@ func worthSteps(f *os.File) bool {
 	return err == nil && free >= LeastFreeBytes && unreachable(f)
 }
 
-// unreachable reports whether f is all that leads to its file. Linux grants a write lease only if the file has no
-// other descriptor or mapping, in any process. Without a name it cannot get one later.
+// unreachable reports whether f is the only reference to its file. Linux grants a write lease only if no
+// process has another descriptor or mapping of the file, and an unlinked file cannot be opened later.
 func unreachable(f *os.File) bool {
 	var file unix.Stat_t
 	if unix.Fstat(int(f.Fd()), &file) != nil || file.Nlink > 0 {

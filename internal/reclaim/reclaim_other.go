@@ -4,5 +4,5 @@ package reclaim
 
 import "os"
 
-// worthSteps is false where it cannot be told that nobody else reads a file.
+// worthSteps always returns false on this platform, which cannot verify that a file has no other readers.
 func worthSteps(*os.File) bool { return false }
