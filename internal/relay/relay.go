@@ -1,5 +1,6 @@
-// Package relay lets a server tell a meta server for which client it makes an administrative call. The leader then
-// authorises and audits the change in that client's name. See docs/design/0016-trust.md.
+// Package relay lets a server pass a client's identity to a meta server when it makes an administrative call
+// on that client's behalf. The meta leader then authorises and audits the change as that client. See
+// docs/design/0016-trust.md.
 package relay
 
 import (
@@ -12,11 +13,12 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// CallerField is the Thrift field with the result of auth.Caller.AppendIdentity. No request uses this id, so generated
-// code skips it. It must follow all other added fields: earlier releases stop at the first that they do not know.
+// CallerField is the id of the Thrift field that holds the result of auth.Caller.AppendIdentity. No request
+// type uses this id, so generated code skips the field. It must come after all other added fields, because
+// earlier releases stop at the first unknown one.
 const CallerField = 32003
 
-// For returns q with the identity of its caller, unless that is a server.
+// For returns q with the caller's identity attached. If the caller is a server, it returns q unchanged.
 func For(who *auth.Caller, q frame.Message) frame.Message {
 	if who.Node() {
 		return q
@@ -29,7 +31,8 @@ type request struct {
 	who *auth.Caller
 }
 
-// Write works because the binary protocol writes nothing at the beginning of a struct.
+// Write prepends the caller field to the message. This works because Thrift's binary protocol writes no
+// header at the start of a struct.
 func (r *request) Write(ctx context.Context, p thrift.TProtocol) error {
 	return errors.Join(
 		p.WriteFieldBegin(ctx, "caller", thrift.STRING, CallerField),
