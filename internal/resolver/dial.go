@@ -11,17 +11,18 @@ import (
 )
 
 const (
-	// promptAnswer is the time in which a healthy name service answers; see Prompt.
+	// promptAnswer is the time within which a healthy DNS server is expected to answer; see Prompt.
 	promptAnswer = 100 * time.Millisecond
-	// nextAddressAfter is how long an address may stay silent before the next one is tried too, as in RFC 8305.
+	// nextAddressAfter is how long a connection attempt may be pending before the next address is tried in
+	// parallel, as in RFC 8305.
 	nextAddressAfter = 250 * time.Millisecond
-	// verifyInterval is the pause between lookups for a connection to an address that may be out of date.
+	// verifyInterval is the interval between lookups that verify a connection made to a possibly stale address.
 	verifyInterval = time.Second
 )
 
-// Prompt is Lookup for a caller that is about to connect, and can use the last known addresses. Those may belong to
-// another server by now, so a healthy name service gets promptAnswer to confirm them. A name service that was slower
-// the last time is not waited for at all.
+// Prompt is like Lookup, for a caller that is about to connect and can fall back on the last known addresses.
+// These addresses may have been reassigned, so Prompt waits up to promptAnswer for DNS to confirm them. If
+// the previous lookup took longer than that, it does not wait at all.
 func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 	e, state := c.refresh(query{network, host}, 0, failureTTL)
 	if len(state.IPs) > 0 {
@@ -36,9 +37,9 @@ func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 	return c.await(ctx, e, state.running, host)
 }
 
-// Dial is net.Dialer.DialContext with the addresses that Prompt returns. It tries them as Race does, beginning at the
-// index first. If the name service has not confirmed them, the connection is closed as soon as a later answer lacks
-// its address.
+// Dial is like net.Dialer.DialContext, but uses the addresses that Prompt returns. It tries them as Race
+// does, starting at index first. If DNS has not confirmed the addresses, the connection is closed as soon as
+// a later lookup no longer includes its address.
 func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
 	var dialer net.Dialer
 	host, port, err := net.SplitHostPort(address)
@@ -58,8 +59,8 @@ func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (
 	return conn, err
 }
 
-// verify closes conn if the next successful lookup of host lacks ip. Otherwise a connection to a server that has taken
-// over the address could last forever. verify also ends when conn has been closed.
+// verify closes conn if the next successful lookup of host does not include ip. Otherwise, a connection to a
+// server that has taken over the address could last forever. verify also returns once conn is closed.
 func (c *Cache) verify(conn *net.TCPConn, host string, ip netip.Addr) {
 	for ; isOpen(conn); time.Sleep(verifyInterval) {
 		answer := c.Lookup(context.Background(), "ip", host)
@@ -78,9 +79,9 @@ func isOpen(conn syscall.Conn) bool {
 	return err == nil && raw.Control(func(uintptr) {}) == nil
 }
 
-// Race connects to one of several addresses. It begins at the index first, modulo their number, and starts the next
-// attempt when one fails or after nextAddressAfter. It returns the first connection that is made and its address, or
-// else the first error. All attempts have ended when it returns.
+// Race connects to one of several addresses. It starts at index first, modulo len(addrs), and starts the next
+// attempt when one fails or after nextAddressAfter. It returns the first successful connection and its
+// address, or the first error if all attempts fail. All attempts have finished when it returns.
 func Race[A any](
 	ctx context.Context, addrs []A, first uint, connect func(context.Context, A) (net.Conn, error),
 ) (net.Conn, A, error) {

@@ -13,14 +13,17 @@ import (
 )
 
 const (
-	// lookupTimeout lets the system's resolver try its second and third name server, after 5 s each.
+	// lookupTimeout is long enough for the system resolver to try its second and third name servers, at 5 s
+	// each.
 	lookupTimeout = 15 * time.Second
 	// firstWait is how long Cached waits for the first lookup of a name.
 	firstWait = time.Second
-	// Cached repeats a failed lookup after cachedFailureTTL at the latest, and Lookup after failureTTL.
+	// cachedFailureTTL is the maximum time for which Cached caches a failed lookup. failureTTL is the same for
+	// Lookup.
 	cachedFailureTTL = 5 * time.Second
 	failureTTL       = 500 * time.Millisecond
-	// maxNames bounds the cache, because names also come from requests. It is well above the largest cluster.
+	// maxNames limits the size of the cache, because names can also come from requests. It is well above the
+	// size of the largest cluster.
 	maxNames = 1 << 14
 )
 
@@ -30,19 +33,19 @@ type LookupFunc func(ctx context.Context, network, host string) ([]netip.Addr, e
 // Cache is a caching resolver. The zero value is ready for use, and it is safe for concurrent use. The network in its
 // methods is "ip", "ip4" or "ip6". Callers must not modify the returned slices.
 type Cache struct {
-	// DNS replaces the system's resolver unless it is nil.
+	// DNS, if not nil, is used instead of the system resolver.
 	DNS LookupFunc
 
 	mu      sync.Mutex
 	entries map[query]*entry
 }
 
-// Shared is the cache through which the servers of this process reach their peers.
+// Shared is the cache that the servers in this process use to resolve their peers.
 var Shared Cache
 
 type query struct{ network, host string }
 
-// Answer is what is known about a name.
+// Answer is the cached result for a host name.
 type Answer struct {
 	// IPs is the result of the last successful lookup. It is empty only if Err is set.
 	IPs []netip.Addr
@@ -53,8 +56,8 @@ type Answer struct {
 type entry struct {
 	Answer
 	used              time.Time
-	started, finished time.Time     // of the latest lookup that has started, and the latest that has finished
-	took              time.Duration // by the latest finished lookup
+	started, finished time.Time     // when the latest lookup started, and when the latest completed lookup finished
+	took              time.Duration // duration of the latest completed lookup
 	running           chan struct{} // closed when the lookup in progress finishes; nil if there is none
 }
 
@@ -63,8 +66,8 @@ func (c *Cache) Refresh(network, host string, maxAge time.Duration) {
 	c.refresh(query{network, host}, maxAge, min(maxAge, cachedFailureTTL))
 }
 
-// Cached calls Refresh and returns the last known addresses, if any. It waits only for the first lookup of a name,
-// until a second after that lookup began.
+// Cached calls Refresh and returns the last known addresses, if any. It blocks only for the first lookup of a
+// name, for at most one second from the start of that lookup.
 func (c *Cache) Cached(network, host string, maxAge time.Duration) []netip.Addr {
 	e, state := c.refresh(query{network, host}, maxAge, min(maxAge, cachedFailureTTL))
 	if !state.finished.IsZero() {
@@ -75,7 +78,7 @@ func (c *Cache) Cached(network, host string, maxAge time.Duration) []netip.Addr 
 	return c.await(ctx, e, state.running, host).IPs
 }
 
-// Lookup queries the name service, unless a query has just failed, and waits for the answer until ctx ends.
+// Lookup queries DNS, unless a query has just failed, and waits for the answer or until ctx is done.
 func (c *Cache) Lookup(ctx context.Context, network, host string) Answer {
 	e, state := c.refresh(query{network, host}, 0, failureTTL)
 	return c.await(ctx, e, state.running, host)
@@ -98,7 +101,8 @@ func (c *Cache) refresh(q query, successTTL, errorTTL time.Duration) (*entry, en
 	return e, *e
 }
 
-// entryLocked finds or adds an entry. A full cache evicts the least recently used one.
+// entryLocked returns the entry for q, creating it if necessary. If the cache is full, it evicts the least
+// recently used entry.
 func (c *Cache) entryLocked(q query) *entry {
 	if e := c.entries[q]; e != nil {
 		return e
@@ -146,7 +150,8 @@ func (c *Cache) run(lookup LookupFunc, q query, e *entry) {
 	e.running = nil
 }
 
-// await waits for the lookup that running stands for, if there is one.
+// await waits until running is closed or ctx is done, and returns the entry's answer. running is nil if no
+// lookup is in progress.
 func (c *Cache) await(ctx context.Context, e *entry, running <-chan struct{}, host string) Answer {
 	if running != nil {
 		select {
