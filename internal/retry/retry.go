@@ -1,4 +1,5 @@
-// Package retry keeps retries from adding to an overload. The Go client and the servers use it.
+// Package retry provides backoff and retry budgets, so that retries do not worsen an overload. Both the Go
+// client and the servers use it.
 package retry
 
 import (
@@ -10,17 +11,18 @@ import (
 const (
 	// Burst is how many retries a full Budget allows.
 	Burst = 100
-	// SuccessesPerRetry is how many successes earn one retry, as is usual for gRPC's retry throttling.
+	// SuccessesPerRetry is the number of successful calls that earn one retry. The value is the usual one for
+	// gRPC's retry throttling.
 	SuccessesPerRetry = 10
 )
 
-// Budget limits the retries that are made in vain to a share of the calls that succeed. A call that
-// succeeds in the end returns its retries, so callers who are merely slowed down do not use it up.
+// Budget limits unsuccessful retries to a fraction of the successful calls. A call that eventually succeeds
+// gets its retries refunded, so callers that are merely delayed do not exhaust the budget.
 //
-// The zero value is a full budget. It is safe for concurrent use, and costs one atomic load per call
-// while it is full.
+// The zero value is a full budget. It is safe for concurrent use, and costs one atomic load per call while it
+// is full.
 type Budget struct {
-	debt atomic.Int64 // the successes that would fill it again
+	debt atomic.Int64 // number of successes needed to refill the budget
 }
 
 // Take reports whether a retry is within the budget, and if so charges it.
@@ -36,7 +38,7 @@ func (b *Budget) Take() bool {
 	}
 }
 
-// Succeeded records a successful call, for which Take has allowed so many retries.
+// Succeeded records a successful call, and refunds the taken retries that Take granted for it.
 func (b *Budget) Succeeded(taken int) {
 	for {
 		debt := b.debt.Load()
@@ -46,5 +48,6 @@ func (b *Budget) Succeeded(taken int) {
 	}
 }
 
-// Jitter shortens a pause by up to a quarter at random, which spreads callers who failed together.
+// Jitter shortens a delay by a random amount of up to a quarter, which spreads out callers that failed at the
+// same time.
 func Jitter(pause time.Duration) time.Duration { return pause - rand.N(pause/4+1) }
