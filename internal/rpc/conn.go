@@ -161,7 +161,8 @@ func (c *conn) nextFrame() (int, closeReason) {
 		return 0, c.broken(err)
 	}
 	if n > auth.StrangerBytes && c.srv.opts.Guard.Stranger(c.who) {
-		return 0, c.broken(fmt.Errorf("%d bytes from a caller without proof or rights", n))
+		return 0,
+			c.broken(fmt.Errorf("a request of %d bytes is too large for a caller that is unauthenticated or has no rights", n))
 	}
 	c.wanted = n
 	if n == 0 || n > len(b) {

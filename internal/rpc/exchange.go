@@ -77,7 +77,8 @@ func (p *Pool) NewExchange(r Receiver) *Exchange {
 func (e *Exchange) Start(addr, name string, class Class, arg frame.Message, timeout time.Duration) {
 	switch err := e.send(addr, name, class, arg, timeout); {
 	case errors.Is(err, mux.ErrBusy):
-		e.receiver.Receive(nil, code.Errorf(code.Busy, "%d calls to %s wait already", lanesPerClass*e.pool.opts.maxCalls, addr))
+		e.receiver.Receive(nil,
+			code.Errorf(code.Busy, "%d calls to %s are already pending", lanesPerClass*e.pool.opts.maxCalls, addr))
 	case err != nil:
 		e.receiver.Receive(nil, fmt.Errorf("%w: %s: %w", ErrUnreachable, addr, err))
 	}

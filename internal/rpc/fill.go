@@ -136,6 +136,6 @@ func (c *conn) readFailed(err error) closeReason {
 		c.setReadDeadline(c.nextLook())
 		return ""
 	}
-	c.cutOff(closeTimeout, "closing connection: its peer does not finish a request that it began")
+	c.cutOff(closeTimeout, "closing connection: timed out waiting for the rest of a request")
 	return closeTimeout
 }

@@ -46,14 +46,17 @@ type metrics struct {
 
 func newMetrics(s *Server, reg prometheus.Registerer) *metrics {
 	m := &metrics{
-		requests: obs.Counters(reg, "arion_rpc_requests_total", "Requests ended, by RPC name and frame code.", labelName, labelCode),
+		requests: obs.Counters(reg, "arion_rpc_requests_total", "Completed requests, by RPC name and frame code.",
+			labelName, labelCode),
 		latency: obs.Registered(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "arion_rpc_request_duration_seconds", Help: "Time from the parsed frame to the encoded reply.", Buckets: latencyBuckets}, []string{labelName})),
-		bytesIn:    obs.Counter(reg, "arion_rpc_received_bytes_total", "Bytes read from framed connections."),
-		bytesOut:   obs.Counter(reg, "arion_rpc_sent_bytes_total", "Bytes written to framed connections."),
-		closes:     obs.Counters(reg, "arion_rpc_connections_closed_total", "Framed connections closed, by reason.", "reason"),
-		panics:     obs.Counter(reg, "arion_rpc_handler_panics_total", "Panics of handlers and of result encoders."),
-		duplicates: obs.Counter(reg, "arion_rpc_duplicate_replies_total", "Second answers to a request, which are dropped."),
+			Name: "arion_rpc_request_duration_seconds", Help: "Time from parsing a request's frame to encoding its reply.",
+			Buckets: latencyBuckets}, []string{labelName})),
+		bytesIn:  obs.Counter(reg, "arion_rpc_received_bytes_total", "Bytes read from framed connections."),
+		bytesOut: obs.Counter(reg, "arion_rpc_sent_bytes_total", "Bytes written to framed connections."),
+		closes:   obs.Counters(reg, "arion_rpc_connections_closed_total", "Framed connections closed, by reason.", "reason"),
+		panics:   obs.Counter(reg, "arion_rpc_handler_panics_total", "Panics in request handlers and result encoders."),
+		duplicates: obs.Counter(reg, "arion_rpc_duplicate_replies_total",
+			"Duplicate replies to a request, which are dropped."),
 	}
 	obs.GaugeFunc(reg, "arion_rpc_in_flight_requests", "Requests not yet answered.",
 		func() float64 { return float64(s.inFlight()) })
