@@ -2,7 +2,8 @@ package rpc
 
 import "github.com/arionkv/arion/idl/pegasus/frame"
 
-// Decoding returns a Handler that decodes the argument for h. A request with a malformed one fails without it.
+// Decoding returns a Handler that decodes the request's argument and passes it to h. If the argument is
+// malformed, the request fails and h is not called.
 func Decoding[M frame.Message](newArg func() M, h func(*Request, M)) Handler {
 	return func(req *Request) {
 		if arg := newArg(); req.DecodeOrFail(arg) {

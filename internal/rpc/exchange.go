@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// abandonAfter is how long a call of an Exchange is left alone, and abandonEvery how often its
-	// Receiver is asked from then on whether to wait any longer.
+	// abandonAfter is how long an Exchange waits for a reply before it first calls Receiver.Abandon.
+	// abandonEvery is the interval between later calls.
 	abandonAfter = time.Second
 	abandonEvery = 25 * time.Millisecond
 )
 
-// Class chooses the connections of a call. A server stops reading a connection that holds too much of its
-// memory, so reads do not share one with writes, which may wait for seconds.
+// Class selects the set of connections that a call uses. A server stops reading from a connection that holds
+// too much of its memory, so reads are kept apart from writes, which may block for seconds.
 type Class int
 
 // The classes of calls.
@@ -32,24 +32,26 @@ const (
 	classes
 )
 
-// lanesPerClass bounds the connections of a class to one server. A call takes the first that has room. It thus
-// reaches the queues of that server, which keep tables apart and know how long it would wait.
+// lanesPerClass is the maximum number of connections per class to one server. A call uses the first
+// connection that has capacity. It therefore waits in the server's queues, which isolate tables and can
+// estimate the wait, rather than in the client.
 const lanesPerClass = 16
 
-// Receiver takes the results of an Exchange. Its methods must not block.
+// Receiver receives the results of an Exchange. Its methods must not block.
 type Receiver interface {
-	// Receive is called once for each call, on any goroutine. payload is the encoded result, valid until
-	// Receive returns. ErrUnreachable means that the call was not sent, and a *code.Error that it was
-	// rejected. After any other error it is unknown whether the server has acted.
+	// Receive is called exactly once per call, on an arbitrary goroutine. payload is the encoded result, and is
+	// valid only until Receive returns. ErrUnreachable means that the call was not sent, and a *code.Error
+	// means that the server rejected it. After any other error, it is unknown whether the server executed the
+	// call.
 	Receive(payload []byte, err error)
 	// Abandon reports whether to stop waiting for a slow call before its deadline.
 	Abandon() bool
 }
 
-// Exchange makes calls one after the other, without a goroutine or an allocation for each. The calls
-// of all exchanges to one server share connections, and those made together share a write.
+// Exchange makes a sequence of asynchronous calls, without a goroutine or an allocation per call. All
+// exchanges share the connections to a server, and concurrent calls are combined into one socket write.
 type Exchange struct {
-	// Probes makes calls try a server even while its circuit breaker is open. It may be set before the first call.
+	// Probes makes calls try a server even while its circuit breaker is open. Set it before the first call.
 	Probes bool
 
 	pool     *Pool
@@ -60,20 +62,20 @@ type Exchange struct {
 	mu       sync.Mutex
 	conn     *mux.Conn // nil unless a call is pending
 	seq      int32
-	attempt  uint32 // tells the pending call from earlier ones, whose replies may still come
+	attempt  uint32 // distinguishes the pending call from earlier calls, whose replies may still arrive
 	checkAt  wheel.Time
 	deadline wheel.Time
 }
 
-// NewExchange returns an Exchange whose results go to r.
+// NewExchange returns an Exchange that delivers its results to r.
 func (p *Pool) NewExchange(r Receiver) *Exchange {
 	e := &Exchange{pool: p, receiver: r}
 	e.timer.Wake = (*exchangeSink)(e)
 	return e
 }
 
-// Start sends a call and returns without waiting. arg is encoded by then. The previous call must have
-// been received; Receive may start the next.
+// Start encodes arg, sends the call and returns without waiting for the reply. The previous call's result
+// must already have been delivered; Receive itself may start the next call.
 func (e *Exchange) Start(addr, name string, class Class, arg frame.Message, timeout time.Duration) {
 	switch err := e.send(addr, name, class, arg, timeout); {
 	case errors.Is(err, mux.ErrBusy):
@@ -84,7 +86,8 @@ func (e *Exchange) Start(addr, name string, class Class, arg frame.Message, time
 	}
 }
 
-// send holds e.mu throughout, so a reply cannot overtake the bookkeeping.
+// send encodes and sends a call. It holds e.mu throughout, so that a reply cannot be processed before the
+// call is recorded.
 func (e *Exchange) send(addr, name string, class Class, arg frame.Message, timeout time.Duration) error {
 	node := e.pool.conns.Node(addr)
 	e.mu.Lock()
@@ -96,7 +99,7 @@ func (e *Exchange) send(addr, name string, class Class, arg frame.Message, timeo
 	}
 	request := frame.AppendRequest(e.frame[:0], &h, arg)
 	if e.frame = request; len(request) >= mux.BulkFrame {
-		e.frame = nil // the connection does not copy it
+		e.frame = nil // the connection keeps the buffer instead of copying it
 	}
 	e.attempt++
 	connect := (*mux.Node).Conn
@@ -125,7 +128,7 @@ func (e *Exchange) armLocked(at wheel.Time) {
 	e.pool.wheel.Arm(&e.timer, e.checkAt)
 }
 
-// finish ends a call, and reports false if it had ended already.
+// finish marks a call as complete. It returns false if the call had already completed.
 func (e *Exchange) finish(attempt uint32) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -137,7 +140,7 @@ func (e *Exchange) finish(attempt uint32) bool {
 	return true
 }
 
-// exchangeSink is the Exchange as its connection and its timer see it.
+// exchangeSink adapts an Exchange to the callback interfaces of its connection and its timer.
 type exchangeSink Exchange
 
 // OnReply implements mux.Sink.
@@ -148,7 +151,7 @@ func (s *exchangeSink) OnReply(attempt uint32, r mux.Reply) {
 	mux.GiveMemory(r.Own)
 }
 
-// replyError is frameError without a copy of the name in the usual case.
+// replyError is like frameError, but avoids copying the name in the common case of success.
 func replyError(name []byte) error {
 	if string(name) == code.OK.String() {
 		return nil
@@ -177,12 +180,13 @@ func (s *exchangeSink) Wake(now wheel.Time) {
 	}
 }
 
-// expire ends the pending call if it is no longer to be waited for, and returns its error.
+// expire cancels the pending call and returns its error if the deadline has passed or the Receiver abandons
+// it. Otherwise it returns nil.
 func (e *Exchange) expire(now wheel.Time) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
-	case e.conn == nil || now < e.checkAt: // the timer of an earlier call
+	case e.conn == nil || now < e.checkAt: // stale timer of an earlier call
 		return nil
 	case now < e.deadline && !e.receiver.Abandon():
 		e.armLocked(now + wheel.Time(abandonEvery))
