@@ -54,7 +54,7 @@ func TestOldCopyOfLog(t *testing.T) {
 		n.start()
 		_, err := n.tryOpen(0, false)
 		require.ErrorIs(t, err, ErrLogLost)
-		require.ErrorContains(t, err, "the log ends with entry")
+		require.ErrorContains(t, err, "the log ends at entry")
 	})
 }
 
