@@ -107,13 +107,13 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 	}
 	switch {
 	case o.Sheet != "" && found != XLSX:
-		return nil, errors.New("--sheet is for workbooks, and this file is none")
+		return nil, errors.New("--sheet applies only to workbooks, and this file is not one")
 	case o.Database != nil && found != RDB:
-		return nil, errors.New("--source_database is for RDB files, and this file is none")
+		return nil, errors.New("--source_database applies only to RDB files, and this file is not one")
 	case f != "" && f != found && found != "":
 		return nil, fmt.Errorf("--format is %s, but the file is %s", f, found)
 	case found == "" && (f == XLSX || f == Parquet || f == RDB):
-		return nil, fmt.Errorf("the file does not begin as one in the format %s does", f)
+		return nil, fmt.Errorf("the file does not start with the signature of the %s format", f)
 	case found == "":
 		return nil, nil
 	case found == RDB:

@@ -11,10 +11,12 @@ import (
 // with the way that works.
 
 var (
-	errPostgresDump = errors.New("the file is a dump of pg_dump; load it into PostgreSQL, and write each table with COPY … TO STDOUT for --format postgres")
-	errMySQLDump    = errors.New("the file is a dump of mysqldump; write each table with SELECT … INTO OUTFILE or mysqldump --tab, for --format mysql")
-	errMongoDump    = errors.New("the file is a dump of mongodump; convert its .bson files with bsondump, or use mongoexport")
-	errTar          = errors.New("the file is a tar archive; unpack it, and import the files in it")
+	errPostgresDump = errors.New("the file is a pg_dump dump; load it into PostgreSQL, and write each table with " +
+		"COPY … TO STDOUT for --format postgres")
+	errMySQLDump = errors.New(
+		"the file is a mysqldump dump; write each table with SELECT … INTO OUTFILE or mysqldump --tab, for --format mysql")
+	errMongoDump = errors.New("the file is a mongodump dump; convert its .bson files with bsondump, or use mongoexport")
+	errTar       = errors.New("the file is a tar archive; unpack it, and import the files in it")
 )
 
 // otherFormats are the first bytes of such files.
@@ -29,10 +31,12 @@ var otherFormats = map[string]error{
 	`/*M!999999\- enable the sandbox`: errMySQLDump,
 	`/*!999999\- enable the sandbox`:  errMySQLDump,
 	"\x6d\xe2\x99\x81":                errMongoDump,
-	"*2\r\n$6\r\nSELECT\r\n":          errors.New("the file is an append-only file of Redis; SAVE or redis-cli --rdb writes a snapshot that can be imported"),
-	"SQLite format 3\x00":             errors.New("the file is a database of SQLite; write each table with sqlite3 -csv -header"),
-	"ARROW1\x00\x00":                  errors.New("the file is in Arrow's format, also called Feather; convert it to Parquet"),
-	"Obj\x01":                         errors.New("the file is in Avro's format; convert it to Parquet or JSON Lines"),
+	"*2\r\n$6\r\nSELECT\r\n": errors.New(
+		"the file is a Redis append-only file; SAVE or redis-cli --rdb writes a snapshot that can be imported"),
+	"SQLite format 3\x00": errors.New(
+		"the file is an SQLite database; write each table with sqlite3 -csv -header"),
+	"ARROW1\x00\x00": errors.New("the file is in Arrow's format, also called Feather; convert it to Parquet"),
+	"Obj\x01":        errors.New("the file is in Avro's format; convert it to Parquet or JSON Lines"),
 }
 
 func refuseOtherFormats(in *bufio.Reader, name string) error {

@@ -312,7 +312,7 @@ func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetRespon
 	}
 	page, err := stream.Recv()
 	if err != nil || len(page.Gets) == 0 {
-		return nil, errors.Join(err, errors.New("a get was not answered"))
+		return nil, errors.Join(err, errors.New("the source did not reply to a get"))
 	}
 	return page.Gets[0], nil
 }
