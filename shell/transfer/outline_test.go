@@ -115,7 +115,7 @@ func TestDoubtfulDelimiters(t *testing.T) {
 		{"two fit", file, generated, "refused: line 1: both…", ""},
 		{"the ending decides", file, Options{KeyPrefix: "p", Document: true, FileName: "x.tsv"},
 			`p-000000001/={"a":"x","area, km2":"1,5"}`, ""},
-		{"an unknown one", "a:b\nx:1\n", generated, "refused: there is no other column…", ""},
+		{"an unknown one", "a:b\nx:1\n", generated, "refused: the only column is…", ""},
 	})
 }
 
