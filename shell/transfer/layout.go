@@ -7,18 +7,20 @@ import (
 	"strings"
 )
 
-// Layout says how a CSV file or a sheet is read. It is zero for other formats, and for a file without any text.
+// Layout describes how a CSV file or a sheet is being read. It is the zero value for other formats and for
+// files that contain no text.
 type Layout struct {
-	// Delimiter is followed by a space if the cells are padded with spaces.
+	// Delimiter is the cell separator, followed by a space if the cells are padded with spaces.
 	Delimiter  string   `json:"delimiter,omitempty"`
 	Sheet      string   `json:"sheet,omitempty"`
-	HeaderLine int64    `json:"header_line,omitempty"` // 0 if flags name the columns
+	HeaderLine int64    `json:"header_line,omitempty"` // 0 if --column_names supplies the names
 	Columns    []string `json:"columns,omitempty"`
-	// RepeatsKey says that several columns have the key's name, so that no flag can name it.
+	// RepeatsKey is true if several columns have the same name as the key column, so that no flag can select
+	// it.
 	RepeatsKey bool `json:"repeats_key,omitempty"`
 }
 
-// asTextReader returns nil for a format without rows.
+// asTextReader returns the textReader underlying r, or nil if r's format is not row-based.
 func asTextReader(r Reader) *textReader {
 	if l, ok := r.(*libraryReader); ok {
 		return &l.textReader
@@ -57,7 +59,7 @@ func LayoutOf(r Reader) (l Layout) {
 	return l
 }
 
-// Common returns what the layouts of two files agree on.
+// Common returns a layout with only the properties that l and other share.
 func (l Layout) Common(other Layout) Layout {
 	if l.Delimiter != other.Delimiter {
 		l.Delimiter = ""
@@ -75,7 +77,8 @@ func (l Layout) Common(other Layout) Layout {
 	return l
 }
 
-// Flags returns the words that ask for the layout, where the format and the options have left it open.
+// Flags returns the command-line flags that would select this layout explicitly. It omits anything that the
+// format or the given options already determine.
 func (l Layout) Flags(f Format, given *Options) (words []string) {
 	if l.Sheet != "" && given.Sheet == "" {
 		words = append(words, "--sheet", l.Sheet)

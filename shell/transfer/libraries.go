@@ -12,72 +12,79 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// Workbooks and Parquet files are decoded by large libraries, in the packages xlsx and parquet below this one.
-// The program registers them, so that nothing else that links the shell has to compile them.
+// Workbooks and Parquet files are decoded by large libraries, which the subpackages xlsx and parquet wrap.
+// The main program registers them with Register, so that other programs that link the shell do not have to
+// compile them.
 
-// source is a file that a library has opened.
+// source is a file opened by one of the registered libraries.
 type source interface {
 	io.Closer
-	// Part is the fraction of its rows that has been read.
+	// Part returns the fraction of the file's rows that has been read.
 	Part() float64
-	// Warnings says what has been left out, changed or not understood.
+	// Warnings reports data that was omitted, changed or not understood.
 	Warnings() []string
 }
 
-// Sheet is a sheet of a workbook. Its errors are final, and io.EOF is its regular end.
+// Sheet reads one sheet of a workbook. Next returns io.EOF at the end of the sheet, and any other error is
+// fatal.
 type Sheet interface {
 	source
-	// Name returns its name, and whether it is the sheet that is read when none is named.
+	// Name returns the sheet's name, and whether it is the default sheet, which is read if the user names none.
 	Name() (name string, isDefault bool)
 	// Next returns the next row, which the caller may keep.
 	Next() (SheetRow, error)
 }
 
-// SheetRow is a row of a sheet. Empty cells at its end may be missing.
+// SheetRow is a row of a sheet. Trailing empty cells may be omitted.
 type SheetRow struct {
 	Number int64 // counted from 1
 	Cells  []string
-	// Numeric says for each cell whether the sheet holds it as a number, and its text is a number of JSON.
+	// Numeric reports for each cell whether the sheet stores it as a number. If so, its text is a valid JSON
+	// number.
 	Numeric []bool
 }
 
-// TypedRows are the rows of a file whose columns have types.
+// TypedRows reads the rows of a file with typed columns, such as a Parquet file.
 type TypedRows interface {
 	source
-	// Next returns the fields of the next row, which are valid until the next call. After a *Malformed error
-	// it goes on with the following row. io.EOF is the regular end, and any other error is final.
+	// Next returns the fields of the next row, which are valid until the next call. After a *Malformed error,
+	// reading can continue with the following row. It returns io.EOF at the end of the file, and any other
+	// error is fatal.
 	Next() ([]Field, error)
 }
 
-// Field is a value of a row.
+// Field is a named value in a row, encoded as JSON.
 type Field struct {
 	Name string
 	JSON []byte
-	// Binary says that JSON is a string that holds bytes in base64.
+	// Binary is true if JSON is a string that contains base64-encoded bytes.
 	Binary bool
-	// RangeIndex marks the index of pandas, which the file describes but does not store.
+	// RangeIndex marks a pandas range index, which the file describes in its metadata but does not store as a
+	// column.
 	RangeIndex bool
-	// UnnamedIndex marks an index of pandas to which fastparquet has given a name.
+	// UnnamedIndex marks an unnamed pandas index for which fastparquet has generated a name.
 	UnnamedIndex bool
 }
 
-// Libraries open the files that this package cannot decode. The file stays open until the result is closed.
+// Libraries holds the functions that read and write the formats which this package does not implement itself.
+// An input file stays open until the returned reader is closed.
 type Libraries struct {
-	// Workbook opens the sheet of that name, or the first visible one if the name is empty.
+	// Workbook opens the named sheet, or the first visible sheet if the name is empty.
 	Workbook func(file *io.SectionReader, sheet string) (Sheet, error)
-	// Parquet does not read the columns for which ignored returns true.
+	// Parquet opens a Parquet file. It does not read the columns for which ignored returns true.
 	Parquet func(file *io.SectionReader, ignored func(column string) bool) (TypedRows, error)
-	// NewWorkbook and NewParquet begin a file.
+	// NewWorkbook and NewParquet return a writer for a new file.
 	NewWorkbook, NewParquet func(out io.Writer, columns []Column) (RowWriter, error)
 }
 
 var libraries Libraries
 
-// Register makes workbooks and Parquet files readable and writable. It must be called before any file is opened.
+// Register enables reading and writing of workbooks and Parquet files. It must be called before any file is
+// opened.
 func Register(l Libraries) { libraries = l }
 
-// maxSpooled bounds the temporary copy of a workbook or Parquet file that is compressed or comes from a pipe.
-// Both formats have their index at the end.
+// maxSpooled is the maximum size of the temporary copy of a workbook or Parquet file that is compressed or
+// comes from a pipe. The copy is needed because both formats store their index at the end.
 const maxSpooled = 1 << 30
 
 const (
@@ -85,8 +92,8 @@ const (
 	parquetMagic = "PAR1\x15"
 )
 
-// openByContent returns a reader if the first bytes of in are those of a format other than text, and nil if they
-// are not. in is the content of the input r.
+// openByContent detects a binary format from the first bytes of in, and returns a reader for it. It returns
+// nil if the input appears to be text. r is the raw input, and in is its decompressed content.
 func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, error) {
 	var found Format
 	switch {
@@ -97,7 +104,7 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 	case textfile.HasPrefix(in, "REDIS00"), textfile.HasPrefix(in, "VALKEY0"):
 		found = RDB
 	case textfile.HasPrefix(in, "PARE"):
-		if head, _ := in.Peek(8); len(head) == 8 && head[7] == 0 { // the length of an encrypted module
+		if head, _ := in.Peek(8); len(head) == 8 && head[7] == 0 { // high byte of an encrypted module's length
 			return nil, errors.New("the Parquet file is encrypted; write it again without encryption")
 		}
 	default:
@@ -122,17 +129,18 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 	return openWithLibrary(found, r, in, o)
 }
 
-// libraryReader makes records of the rows that a library delivers.
+// libraryReader converts the rows read by a library to records.
 type libraryReader struct {
 	textReader
 	source  source
-	spooled *os.File // nil if the input is read in place
-	// formerLimit is the memory limit of the process before the file was opened.
+	spooled *os.File // temporary copy; nil if the input is read in place
+	// formerLimit is the process's memory limit before the file was opened.
 	formerLimit int64
 }
 
-// libraryMemory is the soft memory limit of the process while a library reads a file. Its buffers can take half of
-// the 256 MB that an import may use, and the garbage collector would let the heap grow to twice their size.
+// libraryMemory is the process's soft memory limit while a library reads a file. The library's buffers can
+// use half of the 256 MB allowed for an import, and without a limit the garbage collector would let the heap
+// grow to twice their size.
 const libraryMemory = 176 << 20
 
 func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Reader, err error) {
@@ -140,7 +148,7 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 	debug.SetMemoryLimit(min(l.formerLimit, libraryMemory))
 	defer func() {
 		if err != nil {
-			_ = l.Close() // err says more
+			_ = l.Close() // the original error is more useful
 		}
 	}()
 	file, err := l.randomAccess(r, in)
@@ -165,7 +173,8 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 	return l, err
 }
 
-// randomAccess returns the input itself if it is an uncompressed file, and else a temporary copy of its content.
+// randomAccess returns a seekable view of the input: the input itself if it is an uncompressed regular file,
+// and otherwise a temporary copy of its content.
 func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.SectionReader, err error) {
 	if file, ok := r.(*os.File); ok {
 		head := make([]byte, len(zipMagic))
@@ -184,14 +193,15 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 	return io.NewSectionReader(l.spooled, 0, size), err
 }
 
-// Part is the fraction of the rows that has been read. The file is not read in order, so its offset does not tell.
+// Part returns the fraction of the rows that has been read. The file offset cannot be used for this, because
+// the file is not read sequentially.
 func (l *libraryReader) Part() float64 { return l.source.Part() }
 
 func (l *libraryReader) Warnings() []string {
 	return slices.Concat(l.source.Warnings(), l.textReader.Warnings())
 }
 
-// Close removes the temporary files and the memory limit.
+// Close removes the temporary files and restores the previous memory limit.
 func (l *libraryReader) Close() (err error) {
 	debug.SetMemoryLimit(l.formerLimit)
 	if l.source != nil {
@@ -236,7 +246,7 @@ func (r *fieldRows) next() (*row, error) {
 		r.row.cells = append(r.row.cells, cell{column: r.columns[i], text: f.JSON, binary: f.Binary})
 		r.row.text = append(append(append(append(r.row.text, f.Name...), '='), f.JSON...), ' ')
 	}
-	if r.row.line == 1 { // all rows have the same columns, so a missing one is the fault of the file
+	if r.row.line == 1 { // all rows have the same columns, so a missing column is an error for the whole file
 		for _, w := range r.m.needed {
 			if _, err := r.row.need(w); err != nil && len(w.parts) == 0 {
 				return nil, r.m.faultOf(w, err)

@@ -13,29 +13,31 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// mapper makes records of rows. This file has what the models share.
+// mapper converts rows to records. This file contains the parts that all data models share.
 type mapper struct {
 	Options
 	format   Format
 	warnings warnings
 	notices  warnings // see NoticesOf
-	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
+	// semicolons is true if the delimiter is a semicolon, as is usual in locales where 1.234 means 1234.
 	semicolons bool
-	// decimalCommas says that a cell has had one. doubtfulPoints are the columns with a number such as 1.234.
+	// decimalCommas is true once a cell with a decimal comma has been seen. doubtfulPoints lists the columns
+	// with a number such as 1.234, where the point could be a thousands separator.
 	decimalCommas  bool
 	doubtfulPoints []*column
 	maybeCodes     []*column // see noteCodes
-	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
+	// keylessAllowed permits one row whose key cells are both empty. Early releases exported the record with
+	// empty keys in that form.
 	keylessAllowed bool
 	revision       int   // see OldestEqualCount
-	generated      int64 // keys
+	generated      int64 // number of keys generated so far
 
-	// A column that does not apply to the model or the options is nil.
+	// The columns with a special role. Each is nil if it does not apply to the data model or the options.
 	key, sortKey, value, set, expires, ttl *wanted
 	ignore, textColumns                    []*wanted
 
-	needed []*wanted // a header must have them
-	given  []*wanted // the user has named them
+	needed []*wanted // columns that a header must contain
+	given  []*wanted // columns that the user named in flags
 }
 
 func newMapper(o Options, f Format) *mapper {
@@ -67,7 +69,7 @@ func newMapper(o Options, f Format) *mapper {
 		m.needed = append(m.needed, m.value)
 	}
 	set, expires, ttl := m.unlessNamed("set"), m.unlessNamed("expires"), m.unlessNamed("ttl_seconds")
-	if o.Model == setting.ModelBins && !f.isJSON() { // bins are never exported as CSV
+	if o.Model == setting.ModelBins && !f.isJSON() { // export never writes bins as CSV, so its column names do not apply
 		if expires, ttl = "", ""; o.Set != "" {
 			set = ""
 		}
@@ -82,7 +84,8 @@ func newMapper(o Options, f Format) *mapper {
 	return m
 }
 
-// want returns the column that a flag names, or else the usual one; nil if there is neither.
+// want returns the column called name, which is the value of flag, or the column called usual if name is
+// empty. It returns nil if both are empty.
 func (m *mapper) want(name, usual, flag string) *wanted {
 	if name+usual == "" {
 		return nil
@@ -94,8 +97,8 @@ func (m *mapper) want(name, usual, flag string) *wanted {
 	return w
 }
 
-// unlessNamed withholds a name of export's files once the file is somebody else's, in which a column
-// called expires is data like any other.
+// unlessNamed returns name, one of export's column names, or "" if the user has named the columns. In that
+// case the file is not an export, and a column called expires, for example, is ordinary data.
 func (m *mapper) unlessNamed(name string) string {
 	if m.named() {
 		return ""
@@ -106,7 +109,7 @@ func (m *mapper) unlessNamed(name string) string {
 // takesAll reports whether every column is stored under its own name.
 func (m *mapper) takesAll() bool { return m.Spread || m.Document || m.Model == setting.ModelBins }
 
-// records appends the records of a row, of which there is at least one.
+// records converts a row to one or more records and appends them to out.
 func (m *mapper) records(out []Record, r *row) (_ []Record, err error) {
 	m.dropIgnored(r)
 	if err := m.markBase64(r); err != nil {
@@ -143,7 +146,7 @@ func (w *wanted) matches(c *column) bool {
 	return true
 }
 
-// keyOf returns the content of a key's cell, which may be absent.
+// keyOf returns the content of the key cell c, which may be nil.
 func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 	if c != nil && c.null {
 		return nil, fmt.Errorf("%s: a key cannot be NULL", c.name)
@@ -173,10 +176,11 @@ func (m *mapper) warnOfTotal(r *row, cell []byte) {
 	}
 }
 
-// totals are what spreadsheets put in the first cell of a row of sums.
+// totals lists the words that spreadsheets put in the first cell of a totals row.
 var totals = bytes.Split([]byte("total,totals,subtotal,grand total,sum"), []byte(","))
 
-// valueOf returns the cell of the value column, or with Document the whole row.
+// valueOf returns the record's value: the content of the value column or, with Options.Document, the whole
+// row as JSON.
 func (m *mapper) valueOf(r *row) ([]byte, error) {
 	if m.Document {
 		return m.document(r)
@@ -218,7 +222,8 @@ func (m *mapper) document(r *row) ([]byte, error) {
 	return append(out, '}'), nil
 }
 
-// expiryOf reads the time, or else the TTL, of a row. A TTL counts from the time of reading.
+// expiryOf returns a row's expiry time, taken from its expiry column or else from its TTL. A TTL is measured
+// from the time when the row is read.
 func (m *mapper) expiryOf(r *row) (time.Time, error) {
 	at, atErr := r.take(m.expires)
 	left, leftErr := r.take(m.ttl)
@@ -250,11 +255,12 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 	return time.Now().Add(m.TTLOffset).Add(ttl), nil
 }
 
-// remarks are the columns that scans and files of rejects have besides the record.
+// remarks lists the extra columns that scan output and rejects files contain in addition to the record. An
+// import ignores them.
 var remarks = map[string]bool{"partition": true, "error": true, "line": true}
 
-// checkUnused reports the cells that no mapping has taken. In a JSON line with export's names they are
-// an error, because a misspelt expires would make the record permanent.
+// checkUnused warns about cells that the mapping has not used. In a JSON line with export's field names, an
+// unused field is an error instead, because a misspelt expires would make the record permanent.
 func (m *mapper) checkUnused(r *row, known string) error {
 	for _, c := range r.cells {
 		switch {

@@ -9,10 +9,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// This file converts MongoDB's Extended JSON, in its canonical, relaxed and legacy forms. A wrapper for which
-// plain JSON has no value, such as $regularExpression or $timestamp, stays as it is.
+// This file converts MongoDB's Extended JSON, in its canonical, relaxed and legacy forms, to plain JSON. Type
+// wrappers that have no plain JSON equivalent, such as $regularExpression and $timestamp, are left unchanged.
 
-// isWrapper reports whether valid JSON is a wrapper that has a plain value.
+// isWrapper reports whether value, which must be valid JSON, is an Extended JSON wrapper with a plain JSON
+// equivalent.
 func isWrapper(value []byte) bool {
 	if !startsWithDollar(value) {
 		return false
@@ -21,18 +22,20 @@ func isWrapper(value []byte) bool {
 	return plain != nil
 }
 
-// isCompoundID reports whether a member is a document's id that has several parts. Its compact JSON serves as a key.
-// The parts keep their order, because it tells ids apart in MongoDB.
+// isCompoundID reports whether c is a MongoDB _id that consists of several fields. Its compact JSON is used
+// as the key. The order of the fields is preserved, because MongoDB treats IDs with a different order as
+// different.
 func isCompoundID(c *cell) bool { return c.folded == "_id" && c.text[0] == '{' && !isWrapper(c.text) }
 
-// startsWithDollar reports whether text begins with an object whose first name begins with $.
+// startsWithDollar reports whether text starts with an object whose first member name starts with $.
 func startsWithDollar(text []byte) bool {
 	rest, isObject := bytes.CutPrefix(text, []byte("{"))
 	return isObject && bytes.HasPrefix(bytes.TrimLeft(rest, " \t\r\n"), []byte(`"$`))
 }
 
-// appendExtended appends valid JSON without its wrappers, in one pass. binary says that the value as a whole is
-// a string of bytes in base64.
+// appendExtended appends value to dst with its Extended JSON wrappers replaced by plain values, in a single
+// pass. value must be valid JSON. binary is true if the whole result is a base64 string that represents
+// bytes.
 func appendExtended(dst, value []byte) (out []byte, binary bool, err error) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(value), lenient...)
 	var appendValue func() error
@@ -60,14 +63,15 @@ var wrapperNames = map[string]bool{
 	"$numberInt": true, "$numberLong": true, "$numberDouble": true, "$numberDecimal": true,
 }
 
-// firstName returns the start of the first name in an object that has one.
+// firstName returns the first member name of a non-empty object, truncated to one byte more than the longest
+// wrapper name.
 func firstName(object []byte) string {
 	_, rest, _ := bytes.Cut(object, []byte(`"`))
 	name, _, _ := bytes.Cut(rest[:min(len(rest), len("$numberDecimal")+1)], []byte(`"`))
 	return string(name)
 }
 
-// unwrap returns the plain JSON for a wrapper, or nil if the object is none.
+// unwrap returns the plain JSON for an Extended JSON wrapper, or nil if object is not a wrapper.
 func unwrap(object []byte) (plain []byte, binary bool) {
 	name, inner := soleChild(object)
 	switch quoted := inner != nil && inner[0] == '"'; name {
@@ -94,7 +98,8 @@ func unwrap(object []byte) (plain []byte, binary bool) {
 	return nil, false
 }
 
-// plainDate returns a date as a string in RFC 3339, or as Unix milliseconds if its year cannot be written so.
+// plainDate converts a $date to an RFC 3339 string, or to Unix milliseconds if RFC 3339 cannot represent its
+// year.
 func plainDate(value []byte) []byte {
 	if value[0] == '"' {
 		return value
@@ -112,7 +117,8 @@ func plainDate(value []byte) []byte {
 	return strconv.AppendInt(nil, ms, 10)
 }
 
-// plainBinary returns a UUID in its usual form, and other bytes in base64.
+// plainBinary converts a $binary value to a JSON string. A UUID is written in its usual hyphenated form, and
+// other bytes in base64.
 func plainBinary(base64, subtype []byte) (plain []byte, binary bool) {
 	if base64 == nil || subtype == nil || base64[0] != '"' {
 		return nil, false

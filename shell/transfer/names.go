@@ -7,16 +7,19 @@ import (
 	"strings"
 )
 
-// If every column is stored under its name, each needs a name of its own. This file invents those that a header lacks.
+// When every column is stored under its name, the names must be unique and non-empty. This file generates
+// names for the columns whose header cell is empty or repeated.
 
-// unnamedPrefix is followed by the place of a column, counted from 1.
+// unnamedPrefix starts the generated name of an unnamed column. It is followed by the column's position,
+// counted from 1.
 const unnamedPrefix = "column"
 
-// inventsNames is false for --column_names, where an empty name leaves a column out.
+// inventsNames reports whether names are generated for unnamed and repeated columns. It is false with
+// --column_names, where an empty name omits the column.
 func (m *mapper) inventsNames() bool { return m.takesAll() && len(m.ColumnNames) == 0 }
 
-// nameColumns settles the names of the header's cells and of further columns up to a width. It then counts the
-// columns that the mapping needs.
+// nameColumns assigns the final names to the header's columns, and adds unnamed columns until there are width
+// of them. It then counts how many of the required columns are present.
 func (h *header) nameColumns(m *mapper, width int) {
 	h.taken = map[string]int{}
 	for _, c := range h.cells {
@@ -43,7 +46,8 @@ func (h *header) nameColumns(m *mapper, width int) {
 	}
 }
 
-// flagNames reports whether a flag gives a column a role. A repeated name is then ambiguous, or all are ignored.
+// flagNames reports whether a flag assigns a role to column c, such as key or ignored. Repeats of such a name
+// are not renamed: they are either ambiguous or all ignored.
 func (m *mapper) flagNames(c *column) bool {
 	roles := append([]*wanted{m.sortKey, m.set, m.expires, m.ttl}, m.ignore...)
 	if !m.KeyChosen && m.KeyPrefix == "" {
@@ -52,7 +56,7 @@ func (m *mapper) flagNames(c *column) bool {
 	return slices.ContainsFunc(roles, func(w *wanted) bool { return w != nil && w.folded == c.folded })
 }
 
-// widen adds unnamed columns up to a width.
+// widen appends unnamed columns until the header has width columns.
 func (h *header) widen(m *mapper, width int) {
 	for len(h.columns) < width {
 		h.columns = append(h.columns, h.unnamedColumn(m, len(h.columns)))
@@ -69,7 +73,8 @@ func (h *header) unnamedColumn(m *mapper, i int) *column {
 	return c
 }
 
-// newName returns a column with a name that no other has: the base, or else the base with _2, _3 and so on.
+// newName returns a column with a unique name: base if that is unused, and otherwise base with the suffix _2,
+// _3 and so on.
 func (h *header) newName(base string) *column {
 	c := newColumn(base)
 	for folded := c.folded; h.taken[c.folded] > 0; {
@@ -80,8 +85,8 @@ func (h *header) newName(base string) *column {
 	return c
 }
 
-// lastNamedPlace returns the highest place that a flag names as in column7. The header of a sheet does not show how
-// many columns its rows have.
+// lastNamedPlace returns the highest column position that a flag refers to by a generated name such as
+// column7. This is needed because a sheet's header does not show how many columns its rows have.
 func (m *mapper) lastNamedPlace() (last int) {
 	for _, w := range m.given {
 		digits, found := strings.CutPrefix(w.folded, unnamedPrefix)
@@ -92,8 +97,9 @@ func (m *mapper) lastNamedPlace() (last int) {
 	return last
 }
 
-// admits reports whether a cell belongs to its row, and tells once what was done with its column's name.
-// Blank cells of unnamed columns are left out, because such columns are often only margins.
+// admits reports whether a cell of column c should be included in its row. The first time, it also emits any
+// warning about the column's name. Blank cells in unnamed columns are omitted, because such columns are often
+// just margins.
 func (m *mapper) admits(c *column, blank bool) bool {
 	if c.unnamed && blank {
 		return false

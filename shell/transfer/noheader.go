@@ -13,12 +13,12 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// This file is about files without a header: how the user names their columns, and how they are recognised
-// when the user has not, so that their first row is not lost.
+// This file handles files without a header. It applies the names from --column_names, and detects a missing
+// header when that flag is absent, so that the first row is not lost.
 
 const adviceOnNoHeader = "for a file without a header, --column_names a,b,c names the columns"
 
-// headerOf makes a header of names.
+// headerOf builds a header from a list of column names.
 func headerOf(names []string, line int64, m *mapper) *header {
 	h := &header{row: row{line: line}}
 	for _, name := range names {
@@ -28,8 +28,8 @@ func headerOf(names []string, line int64, m *mapper) *header {
 	return h
 }
 
-// givenHeader returns the header of --column_names. first is the first line that has text, and settles the
-// delimiter. It is given back, unless it is a header itself.
+// givenHeader returns the header specified by --column_names. first is the file's first non-empty line, and
+// determines the delimiter. That line is unread so that it is imported as data, unless it is itself a header.
 func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
 	first.Text = bytes.Clone(first.Text)
 	h, want := headerOf(m.ColumnNames, first.Line, m), len(m.ColumnNames)
@@ -44,7 +44,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 		switch {
 		case split.width() >= want && len(split.cells) <= want:
 			splits = append(splits, split)
-		case m.Header && split.width() > 1 && split.width() == want-1: // it may lack a cell for row names
+		case m.Header && split.width() > 1 && split.width() == want-1: // the header may omit the cell above the row names
 			short = append(short, split)
 		case m.ShortRows && split.width() < want && (split.width() > 1 || len(candidates) == 1):
 			short = append(short, split)
@@ -74,7 +74,8 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	return h, h.checkColumns(m)
 }
 
-// isReplacedHeader reports whether the first row is a header, although the user has given the names.
+// isReplacedHeader reports whether the first row is a header that --column_names replaces, and should be
+// skipped.
 func (m *mapper) isReplacedHeader(first, given *header) bool {
 	same := slices.EqualFunc(first.cells, given.cells, func(a, b cell) bool { return a.folded == b.folded })
 	if same && !m.Header {
@@ -86,8 +87,9 @@ func (m *mapper) isReplacedHeader(first, given *header) bool {
 	return same || m.Header
 }
 
-// mayBeTitle reports whether the first row has only a key, which does not look like one. The dumps of databases,
-// which tell NULL from empty, have no titles.
+// mayBeTitle reports whether the first row may be a title: it has only a key cell, and that cell does not
+// look like a key. It is false for database dumps (formats that distinguish NULL from empty), which never
+// have titles.
 func (m *mapper) mayBeTitle(first, given *header) bool {
 	if len(first.cells) != 1 || len(given.cells) <= 2 || given.cells[0].folded != m.key.folded || m.hasNulls() {
 		return false
@@ -96,7 +98,8 @@ func (m *mapper) mayBeTitle(first, given *header) bool {
 	return shapeOf(text) == "" || strings.Contains(text, " ")
 }
 
-// checkFirstRow compares the header with the line below it, and leaves that line to be read.
+// checkFirstRow compares the header with the next line, to detect a file that has no header. It does not
+// consume that line.
 func (r *csvRows) checkFirstRow() error {
 	if !r.m.doubtsHeader(r.header) {
 		return nil
@@ -106,7 +109,7 @@ func (r *csvRows) checkFirstRow() error {
 		return nil //nolint:nilerr // the next read repeats it
 	}
 	r.in.Unread(line)
-	_ = r.split(line.Text) // the cells before a fault will do
+	_ = r.split(line.Text) // on error, the cells split so far are sufficient
 	var below []string
 	for _, s := range r.spans {
 		below = append(below, string(line.Text[s.from:min(s.to, s.from+longestShaped+1)]))
@@ -114,8 +117,8 @@ func (r *csvRows) checkFirstRow() error {
 	return r.m.checkHeaderAgainst(r.header, below)
 }
 
-// doubtsHeader reports whether a header has a name that could be a value. Columns that are numbered, as
-// pandas numbers those without names, do not count.
+// doubtsHeader reports whether any name in the header looks like a data value. Consecutively numbered
+// columns, which pandas writes for unnamed columns, do not count.
 func (m *mapper) doubtsHeader(h *header) bool {
 	if m.Header || len(m.ColumnNames) > 0 || !m.named() || len(h.cells) == 0 {
 		return false
@@ -128,8 +131,8 @@ func (m *mapper) doubtsHeader(h *header) bool {
 	return shaped && !numbered
 }
 
-// checkHeaderAgainst refuses a header whose key column has a name like the key below it, and warns if another
-// name is a value like the one below it.
+// checkHeaderAgainst compares the header with below, the cells of the next row. It returns an error if the
+// key column's name has the same shape as the key below it, and warns if the same is true of another column.
 func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
 	for i, c := range h.cells[:min(len(h.cells), len(below))] {
 		shape := shapeOf(c.name)
@@ -152,8 +155,9 @@ func (m *mapper) warnOfDataAsHeader(line int64) {
 		"and --header confirms it", line, adviceOnNoHeader))
 }
 
-// looksLikeData reports whether row i has numbers, dates or a text that recurs in its column, and no name above a
-// column of numbers or dates. Beside a name, years and dates count only if their column has more of them.
+// looksLikeData reports whether row i looks like data rather than a header. That is the case if it contains a
+// number, a date or a string that recurs in its column, and has no name above a column of numbers or dates.
+// If the row also contains a name, years and dates count only if the rest of their column contains them too.
 func (o outline) looksLikeData(i int) bool {
 	r := o[i]
 	if r.cell(0) == "" || o.headsValues(i) { // R and pandas leave the first name empty
@@ -169,7 +173,8 @@ func (o outline) looksLikeData(i int) bool {
 	return false
 }
 
-// recursBelow reports whether a cell of row i recurs in its column, other than in a repetition of the whole row.
+// recursBelow reports whether the cell in row i and column at occurs again further down that column. Repeats
+// of the whole row are ignored.
 func (o outline) recursBelow(i, at int) bool {
 	text := o[i].cell(at)
 	return text != "" && slices.ContainsFunc(o[i+1:], func(r outlineRow) bool {
@@ -177,18 +182,18 @@ func (o outline) recursBelow(i, at int) bool {
 	})
 }
 
-// longestShaped bounds the cells whose shapes are compared.
+// longestShaped is the maximum length of a cell whose shape is compared.
 const longestShaped = 100
 
 var (
 	digitRuns  = regexp.MustCompile(`\d+`)
 	identifier = regexp.MustCompile(`^[[:xdigit:]-]{16,}$`)
-	// labels are the numbers and dates that head the columns of sheets: years, months and days.
+	// labels matches the numbers and dates that are commonly used as column headings: years, months and days.
 	labels = regexp.MustCompile(`^(\d|1[0-2]|(19|20)\d\d([-/].*)?)$`)
 )
 
-// shapeOf returns what the values of one column have in common: "u0" for u17, and "@" for an email address.
-// It is empty for text without digits, which can be a name as well as a value.
+// shapeOf reduces text to a pattern that the values of one column typically share, such as "u0" for u17 and
+// "@" for an email address. It returns "" for text without digits, which could be either a name or a value.
 func shapeOf(text string) string {
 	switch {
 	case len(text) > longestShaped:
@@ -205,5 +210,5 @@ func shapeOf(text string) string {
 
 func isLabel(name string) bool { return labels.MatchString(name) }
 
-// isPeriod reports whether a text is a year, or a date that begins with one.
+// isPeriod reports whether text is a year, or a date that starts with a year.
 func isPeriod(text string) bool { return len(text) >= len("2031") && isLabel(text) }

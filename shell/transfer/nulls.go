@@ -10,25 +10,25 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// This file has the ways in which databases write NULL into text files, and the rest of the text format of
-// PostgreSQL's COPY. In that format tabs separate the cells, quotes have no meaning, and a backslash begins an
-// escape. ClickHouse's TabSeparated is the same. MySQL's SELECT INTO OUTFILE has other escapes, leaves carriage
-// returns as they are, and can enclose cells in quotes.
+// This file handles the ways in which databases represent NULL in text files, and implements the text format
+// of PostgreSQL's COPY. In that format, tabs separate the cells, quotes are not special, and a backslash
+// starts an escape. ClickHouse's TabSeparated format is the same. MySQL's SELECT INTO OUTFILE uses different
+// escapes, does not escape carriage returns, and can enclose cells in quotes.
 
 const (
 	postgresNull = `\N`
-	postgresEnd  = `\.` // a line that ends the data in a dump
+	postgresEnd  = `\.` // the end-of-data line in a dump
 )
 
-// errAllSkipped is the result of mapping a row of which the user has asked to leave out every value.
+// errAllSkipped is returned when mapping a row whose values are all omitted at the user's request.
 var errAllSkipped = errors.New("all values are left out")
 
-// hasNulls reports whether the cells of CSV can tell NULL from an empty string.
+// hasNulls reports whether the CSV input can distinguish NULL from an empty string.
 func (m *mapper) hasNulls() bool {
 	return m.Null != nil || len(m.AlsoNull) > 0 || m.format.hasBackslashes()
 }
 
-// isNullText reports whether a cell without quotes stands for NULL.
+// isNullText reports whether an unquoted cell represents NULL.
 func (m *mapper) isNullText(text []byte) bool {
 	switch {
 	case slices.ContainsFunc(m.AlsoNull, func(null string) bool { return null == string(text) }):
@@ -39,7 +39,7 @@ func (m *mapper) isNullText(text []byte) bool {
 	return m.format.hasBackslashes() && string(text) == postgresNull
 }
 
-// skipsEmpty reports whether --skip_empty leaves a cell out.
+// skipsEmpty reports whether c is omitted because of --skip_empty.
 func (m *mapper) skipsEmpty(r *row, c *cell) bool {
 	return m.SkipEmpty && (len(c.text) == 0 || r.isNull(c) || r.json && string(c.text) == `""`)
 }
@@ -50,14 +50,16 @@ func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
 	switch {
 	case !r.spans[i].quoted && r.m.isNullText(text):
 		return cell{column: c, null: true}
-	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell: // a longer one is refused anyway
+	// skip decoding an oversized cell, which will be rejected anyway
+	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell:
 		text = unescapeDump(text, r.m.format)
 	}
 	return cell{column: c, text: text, quoted: r.spans[i].quoted}
 }
 
-// escapedCell finds the end of a cell in which a backslash can escape the delimiter or the end of the line.
-// If the cell goes on in the next line, it returns errOpenQuote. Then open is one more than the start of the cell.
+// escapedCell finds the end of a cell in a format where a backslash can escape the delimiter or the line
+// ending. If the cell continues on the next line, it returns errOpenQuote and sets s.open to the cell's start
+// offset plus one.
 func (s *splitter) escapedCell(text []byte) error {
 	from := s.at
 	if s.open > 0 {
@@ -83,7 +85,8 @@ func (s *splitter) escapedCell(text []byte) error {
 		return errOpenQuote
 	case s.inQuotes:
 		return errNotEnclosed
-	case s.closed > from && (s.closed == s.at-1 || string(text[s.closed+1:]) == "\r"): // as with LINES TERMINATED BY '\r\n'
+	// a trailing \r comes from LINES TERMINATED BY '\r\n'
+	case s.closed > from && (s.closed == s.at-1 || string(text[s.closed+1:]) == "\r"):
 		cell = span{from: from + 1, to: s.closed, quoted: true}
 	}
 	s.spans, s.at = append(s.spans, cell), s.at+1
@@ -92,7 +95,8 @@ func (s *splitter) escapedCell(text []byte) error {
 
 var errNotEnclosed = errors.New("a cell begins with a quote that is not closed")
 
-// adviceOnCommas continues the error about a first line that has too few tabs for a dump, if it has commas.
+// adviceOnCommas returns advice to append to an error if the first line of a supposedly tab-separated dump
+// appears to be comma-separated. Otherwise it returns "".
 func (m *mapper) adviceOnCommas(line []byte) string {
 	switch commas := bytes.Count(line, []byte(",")); {
 	case !m.format.hasBackslashes() || m.Delimiter != 0 || commas < max(1, bytes.Count(line, []byte("\t"))):
@@ -103,7 +107,7 @@ func (m *mapper) adviceOnCommas(line []byte) string {
 	return "; if it is PostgreSQL's CSV, give --null '' and no --format"
 }
 
-// plainEscapeFault rewords the faults of splitRow for a format without quotes.
+// plainEscapeFault rewords an error from splitRow for formats that use backslash escapes instead of quotes.
 func plainEscapeFault(fault error) error {
 	switch {
 	case errors.Is(fault, errOpenQuote):
@@ -118,8 +122,8 @@ var postgresEscapes = map[byte]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 
 
 var mysqlEscapes = map[byte]byte{'0': 0, 'b': '\b', 'n': '\n', 'r': '\r', 't': '\t', 'Z': 0x1a}
 
-// unescapeDump decodes a cell. Any character without a meaning of its own stands for itself after a
-// backslash, so this cannot fail.
+// unescapeDump decodes the backslash escapes in a cell. It cannot fail, because a backslash followed by any
+// other character stands for that character.
 func unescapeDump(text []byte, f Format) []byte {
 	out := make([]byte, 0, min(len(text), maxCell))
 	for {
@@ -143,7 +147,8 @@ func unescapeDump(text []byte, f Format) []byte {
 	}
 }
 
-// leadingNumber reads up to most digits at the start of text, and returns the low byte of their value.
+// leadingNumber parses the digits at the start of text in the given base, reading no more than most of them.
+// It returns the low byte of their value and the number of digits.
 func leadingNumber(text []byte, base, most int) (value byte, digits int) {
 	for ; digits < min(most, len(text)); digits++ {
 		digit, err := strconv.ParseUint(string(text[digits:digits+1]), base, 8)
@@ -155,8 +160,8 @@ func leadingNumber(text []byte, base, most int) (value byte, digits int) {
 	return value, digits
 }
 
-// warnOfPostgresText finds cells that a database has probably written for NULL or with escapes, in a file
-// that is not read so. It takes the row that has just been split.
+// warnOfPostgresText warns if the row that has just been split appears to contain a database's NULL marker or
+// escapes, but the file is not being read in that format.
 func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
 	if r.m.format == Postgres || r.m.Literal || r.escapes >= probablyEscaped {
 		return
@@ -178,7 +183,8 @@ func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
 	}
 }
 
-// hasOnlyPostgresEscapes reports whether text has backslashes, all of which COPY could have written.
+// hasOnlyPostgresEscapes reports whether text contains backslashes and all of them form escapes that COPY
+// writes.
 func hasOnlyPostgresEscapes(text []byte) (found bool) {
 	for {
 		_, rest, escape := bytes.Cut(text, []byte(`\`))

@@ -15,19 +15,19 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A cell of CSV becomes a number only if nothing is lost by that. So 007, +49301234, a number of 20
-// digits and the identifier 12e3 stay strings.
+// A CSV cell is converted to a number only if that loses no information. 007, +49301234, a 20-digit number
+// and the identifier 12e3 therefore remain strings.
 var (
 	fraction         = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+([eE][+-]?\d+)?|[eE][+-]\d+)$`)
 	pointedThousands = regexp.MustCompile(`^-?[1-9]\d{0,2}\.\d{3}$`)
-	// localNumber matches what is a number somewhere, such as 12,5 or 1 234.50.
+	// localNumber matches text that is a number in some locale, such as 12,5 or 1 234.50.
 	localNumber = regexp.MustCompile(`^-?\d+([,. '\x{a0}\x{202f}]\d{3})*([,.]\d+)?$`)
 )
 
-// longestNumber bounds the cells that are examined.
+// longestNumber is the maximum length of a cell that can be parsed as a number.
 const longestNumber = 32
 
-// typedCell returns a cell of CSV as the value of a bin.
+// typedCell converts a CSV cell to a bin value, inferring whether it is an integer, a float or a string.
 func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err error) {
 	if data, err = r.bytes(c); err != nil || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) }) {
 		return bins.ParticleString, data, err
@@ -52,13 +52,15 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 	return particle, data, nil
 }
 
-// isLocalNumber reports whether a cell that is no number here would be one with other separators.
+// isLocalNumber reports whether a cell that was not parsed as a number would be a number with different
+// decimal or thousands separators.
 func (m *mapper) isLocalNumber(cell []byte) bool {
 	separated := bytes.ContainsAny(cell, ", '\u00a0\u202f") || m.DecimalComma && bytes.IndexByte(cell, '.') >= 0
 	return len(cell) <= longestNumber && separated && localNumber.Match(cell)
 }
 
-// parseNumber returns the type and the bits of a number, or ParticleString for anything else.
+// parseNumber parses cell as an integer or a float, and returns its particle type and its 64-bit
+// representation. It returns ParticleString if cell is not a number.
 func parseNumber(cell []byte, decimalComma bool) (particle byte, bits uint64) {
 	if len(cell) == 0 || len(cell) > longestNumber || cell[0] != '-' && (cell[0] < '0' || cell[0] > '9') {
 		return bins.ParticleString, 0
@@ -78,7 +80,7 @@ func parseNumber(cell []byte, decimalComma bool) (particle byte, bits uint64) {
 
 var commaToPoint = strings.NewReplacer(",", ".", ".", ",")
 
-// keepsDigits reports whether f, which was parsed from text, has all its significant digits.
+// keepsDigits reports whether f, which was parsed from text, preserves all the significant digits of text.
 func keepsDigits(text string, f float64) bool {
 	digits := func(number string) string {
 		mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
@@ -88,7 +90,8 @@ func keepsDigits(text string, f float64) bool {
 	return want == digits(strconv.FormatFloat(f, 'e', -1, 64)) || want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64))
 }
 
-// warnOfRounding reports a number, anywhere in the valid JSON of a bin, that loses digits as a float.
+// warnOfRounding warns if a bin's JSON value contains, at any depth, a number that loses digits when stored
+// as a float.
 func (m *mapper) warnOfRounding(r *row, bin string, value []byte) {
 	if value[0] != '"' && bytes.ContainsAny(value, ".eE") && losesDigits(value) {
 		m.warnings.add(r.line, fmt.Sprintf("a number in the bin %.60q has more digits than a float holds, and is rounded; write it as a string to keep them", bin))

@@ -12,22 +12,22 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// OrderedParts is what a record of an ordered table has besides its key and value.
+// OrderedParts holds the parts of an ordered table's record other than its key and value.
 type OrderedParts struct {
 	Indexes []IndexEntry
-	// PartitionKey places the record in another partition than its key would; see
-	// client.PlacedRecord. It is valid for tables of so many Partitions, or of any number if that is 0.
+	// PartitionKey, if set, determines the record's partition instead of its key; see client.PlacedRecord. It
+	// is valid only for tables whose partition count equals Partitions, or for any table if Partitions is 0.
 	PartitionKey string
 	Partitions   int
 }
 
-// IndexEntry is a key by which an index finds a record.
+// IndexEntry is a record's key in a secondary index.
 type IndexEntry struct {
 	Index string `json:"index"`
 	Key   string `json:"key"`
 }
 
-// OrderedRecord converts a record of a scan.
+// OrderedRecord converts a record from a scan of an ordered table to a Record.
 func OrderedRecord(r client.PlacedRecord) Record {
 	parts := &OrderedParts{}
 	if r.PartitionKey != "" {
@@ -41,7 +41,7 @@ func OrderedRecord(r client.PlacedRecord) Record {
 
 var orderedHeader = []string{"key", "value", "indexes", "partition_key", "partitions"}
 
-// orderedRecord maps a row for the model ordered.
+// orderedRecord converts a row to a record for a table with the ordered model.
 func (m *mapper) orderedRecord(r *row) (record Record, err error) {
 	var blank bool
 	if record.HashKey, blank, err = m.readKey(r, m.key); err != nil {
@@ -65,7 +65,8 @@ func (m *mapper) orderedRecord(r *row) (record Record, err error) {
 	return record, m.checkUnused(r, strings.Join(orderedHeader, ", "))
 }
 
-// orderedParts reads the further columns of an export, and passes over those that a scan prints.
+// orderedParts reads the index and partition columns of an export into parts. It ignores the metadata columns
+// that a scan prints.
 func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
 	for i := range r.cells {
 		c := &r.cells[i]
@@ -83,7 +84,7 @@ func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
 			}
 			parts.PartitionKey = string(b)
 		case "partitions":
-			text, _ := r.word(c) // what cannot be read is no number either
+			text, _ := r.word(c) // an unreadable cell is treated as empty
 			if parts.Partitions, err = strconv.Atoi(cmp.Or(text, "0")); err != nil {
 				err = fmt.Errorf("partitions: %q is not a whole number", text)
 			}

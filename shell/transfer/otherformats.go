@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// Databases have further ways to dump their data, which would pass for text with strange columns. Each is refused
-// with the way that works.
+// Databases have other dump formats that would be misread as text with strange columns. Each of them is
+// rejected with instructions for producing a supported format.
 
 var (
 	errPostgresDump = errors.New("the file is a pg_dump dump; load it into PostgreSQL, and write each table with " +
@@ -19,7 +19,7 @@ var (
 	errTar       = errors.New("the file is a tar archive; unpack it, and import the files in it")
 )
 
-// otherFormats are the first bytes of such files.
+// otherFormats maps the first bytes of each unsupported format to its error.
 var otherFormats = map[string]error{
 	"$ion_1_0":                        errIon,
 	"--\n-- PostgreSQL database ":     errPostgresDump,
@@ -45,7 +45,8 @@ func refuseOtherFormats(in *bufio.Reader, name string) error {
 			return err
 		}
 	}
-	if textfile.Ending(name) == ".bson" && !textfile.HasPrefix(in, jsonStart) { // BSON begins with a length
+	// BSON has no signature; it starts with a length
+	if textfile.Ending(name) == ".bson" && !textfile.HasPrefix(in, jsonStart) {
 		return errMongoDump
 	}
 	if isTar(in, name) {
@@ -54,7 +55,8 @@ func refuseOtherFormats(in *bufio.Reader, name string) error {
 	return nil
 }
 
-// isTar needs the name too, because an export may have any bytes at the place of tar's magic word.
+// isTar reports whether the input is a tar archive. It also checks the file name, because an export could
+// contain tar's magic bytes at that offset by chance.
 func isTar(in *bufio.Reader, name string) bool {
 	const offset, magic = 257, "ustar"
 	if ending := textfile.Ending(name); ending != ".tar" && ending != ".tgz" {

@@ -9,22 +9,25 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A flag that names the key's column also identifies the header. Without one, this file finds the header from the shape
-// of the first rows. The result does not depend on the key that the import chooses afterwards.
+// A flag that names the key column also identifies the header. If there is no such flag, the code in this
+// file guesses the header from the shape of the first rows. The result does not depend on the key that the
+// import chooses afterwards.
 
-// IDColumns are the columns that an import tries as the key of documents, after the model's usual one.
+// IDColumns lists the columns that an import tries as a document's key if the data model's usual key column
+// is absent.
 var IDColumns = []string{"id", "_id"}
 
-// outlineRows leaves as many rows to compare with below the last possible header as there are above it.
+// outlineRows is the number of rows in an outline. Even the last possible header then has as many rows below
+// it for comparison as above it.
 const outlineRows = 2 * maxTitleLines
 
-// outline has the first rows of a CSV file or sheet that are not empty.
+// outline holds the first non-empty rows of a CSV file or sheet. It is used to guess the header.
 type outline []outlineRow
 
 type outlineRow struct {
 	line     int64
-	cells    []string // trimmed and shortened, without the blank ones at the end
-	width    int      // includes those blank cells
+	cells    []string // trimmed and truncated; trailing blank cells are omitted
+	width    int      // number of cells, including trailing blank ones
 	afterGap bool     // the line above is empty
 	spaced   bool     // a space follows the first delimiter
 }
@@ -34,7 +37,7 @@ func (m *mapper) guessesHeader() bool {
 	return len(m.ColumnNames) == 0 && m.takesAll() && (m.HashKey == "" || m.KeyChosen)
 }
 
-// UsualKey is the column in which export writes the key.
+// UsualKey returns the name of the column in which export writes the key for the data model.
 func (o *Options) UsualKey() string {
 	if o.Model == setting.ModelRecords {
 		return "hash_key"
@@ -46,7 +49,7 @@ func shortCell[T string | []byte](text T) string {
 	return strings.Clone(trimName(string(text[:min(len(text), longestShaped+1)])))
 }
 
-// withoutMargin drops the columns at the left that are empty in all rows.
+// withoutMargin removes the leading columns that are empty in all rows.
 func (o outline) withoutMargin() outline {
 	margin := maxColumns
 	for _, r := range o {
@@ -58,11 +61,12 @@ func (o outline) withoutMargin() outline {
 	return o
 }
 
-// header returns the index of the header. That is the first row, unless there is evidence of a title or preamble.
+// header returns the index of the header row. It is the first row, unless there is evidence of a title or
+// preamble.
 func (o outline) header(m *mapper) int { return o.findHeader(m, true) }
 
 func (o outline) findHeader(m *mapper, withRivals bool) int {
-	if m.HeaderLine > 0 { // the outline begins there
+	if m.HeaderLine > 0 { // the outline starts at that line
 		return 0
 	}
 	first := 0
@@ -81,7 +85,7 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 			first = i
 		}
 	}
-	if len(o) > 0 && len(o[first].cells) == 1 { // a list of keys may have a title too
+	if len(o) > 0 && len(o[first].cells) == 1 { // a single-column list of keys can also have a title
 		for i, r := range o[:min(len(o), maxTitleLines)] {
 			if len(r.cells) == 1 && r.keyPlace(m) == 0 && (i == 0 || o.namesKey(i, m)) {
 				return i
@@ -91,12 +95,13 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 	return first
 }
 
-// namesKey reports whether row i, which has a cell such as ID, is the header. ID is also the code of Idaho.
+// namesKey reports whether row i, which contains a key column name such as ID, is the header. It could
+// instead be data: ID is also the code for Idaho.
 func (o outline) namesKey(i int, m *mapper) bool {
 	at := o[i].keyPlace(m)
 	needsKey := !m.Document && m.KeyPrefix == ""
 	switch {
-	case fold(o[i].cells[at]) == recordHeader[0] && (i == 1 || needsKey): // it is no ordinary word
+	case fold(o[i].cells[at]) == recordHeader[0] && (i == 1 || needsKey): // hash_key is unlikely to occur as data
 		return true
 	case o[:i].allSingle() && len(o[i].cells) > 1:
 		return i == 1 || needsKey || o.isWiderThanAbove(i) || o.followsTitles(i)
@@ -114,8 +119,9 @@ func (o outline) namesKey(i int, m *mapper) bool {
 	return !o.isInsideTable(i) && (o.isSetOff(i) || o.headsValues(i))
 }
 
-// isInsideTable reports whether the rows above row i look like a header and data of its own width. A preamble often
-// has two columns as well, so those need values above and below the row.
+// isInsideTable reports whether the rows above row i look like a header and data rows with the same width as
+// row i. Preambles often have two columns too, so for that width the second column must contain values both
+// above and below row i.
 func (o outline) isInsideTable(i int) bool {
 	width := len(o[i].cells)
 	if i < 2 || o[0].hasValues() || o[0].filled() < width || o[1].filled() < width {
@@ -124,7 +130,8 @@ func (o outline) isInsideTable(i int) bool {
 	return width > 2 || slices.Concat(o[1:i], o[i+1:]).columnHasOnly(1, isValue)
 }
 
-// skipWarning is the warning for the lines above the header. It names --header if that would keep them.
+// skipWarning returns the warning for the skipped lines above the header. It suggests --header if that flag
+// would make the first line the header.
 func (o outline) skipWarning(m *mapper) string {
 	insisting := *m
 	insisting.Header = true
@@ -134,8 +141,8 @@ func (o outline) skipWarning(m *mapper) string {
 	return aboveHeader + "; --header_line names another line"
 }
 
-// isAmongCodes reports whether a cell has the letter case of the others in its column, and their length unless
-// they are all in capitals.
+// isAmongCodes reports whether the cell in row i and column at looks like one of a column of codes. It must
+// have the same letter case as the other cells, and also the same length unless they are all upper case.
 func (o outline) isAmongCodes(i, at int) bool {
 	isLower := func(text string) bool { return text == strings.ToLower(text) }
 	name := o[i].cells[at]
@@ -145,8 +152,8 @@ func (o outline) isAmongCodes(i, at int) bool {
 	})
 }
 
-// followsTitles reports whether row i, the first with several cells, is the header. Otherwise the file has one named
-// column, and this row merely contains a delimiter or a remark.
+// followsTitles reports whether row i, the first row with several cells, is a header below title lines. If it
+// is not, the file has a single named column, and row i just happens to contain a delimiter or a remark.
 func (o outline) followsTitles(i int) bool {
 	r, below := o[i], o[i+1:]
 	switch {
@@ -154,13 +161,13 @@ func (o outline) followsTitles(i int) bool {
 		return false
 	case o.isSetOff(i), o.headsValues(i) && o.isWiderThanAbove(i):
 		return true
-	case o[0].width >= len(r.cells): // a spreadsheet has padded the title
+	case o[0].width >= len(r.cells): // a spreadsheet has padded the title with empty cells
 		return i == 1 || len(r.cells) > 2 || o.isWiderThanAbove(i)
 	}
 	return len(below) > 0 && 5*below.count(r.fits) >= 4*len(below)
 }
 
-// followsPreamble reports whether row i is a header below lines such as "Source,World Bank".
+// followsPreamble reports whether row i is a header below preamble lines such as "Source,World Bank".
 func (o outline) followsPreamble(i int) bool {
 	if o[i].hasValues() || o[:i].allSingle() {
 		return false
@@ -168,7 +175,8 @@ func (o outline) followsPreamble(i int) bool {
 	if o.isWiderThanAbove(i) {
 		return 2*o[:i].mostFilled() <= o[i].filled() || o.headsValues(i) || o.isSetOff(i)
 	}
-	// Two rows of this width may be a table already, and row i the start of its summary.
+	// Two multi-cell rows above could already be a table, in which case row i would be the start of its
+	// summary.
 	mayBeTable := func(r outlineRow) bool { return len(r.cells) > 1 && !r.isComment() }
 	return o.isSetOff(i) && o.headsValues(i) && o[:i].count(mayBeTable) < 2
 }
@@ -180,7 +188,7 @@ func (o outline) isWiderThanAbove(i int) bool {
 	return o[i].filled() > above && 2*o[i+1:].count(isWider) > len(o[i+1:])
 }
 
-// isSetOff reports whether row i begins a block of rows below an empty line or below comments.
+// isSetOff reports whether row i starts a block of rows after an empty line or after comment lines.
 func (o outline) isSetOff(i int) bool {
 	return i+1 < len(o) && ((o[i].afterGap && !o[i+1].afterGap) || o[:i].count(outlineRow.isComment) == i)
 }
@@ -195,7 +203,8 @@ func (o outline) headsValues(i int) bool {
 	return false
 }
 
-// columnHasOnly reports whether a column has cells, and all that are not empty pass a test.
+// columnHasOnly reports whether column at has at least one non-empty cell and all its non-empty cells satisfy
+// test.
 func (o outline) columnHasOnly(at int, test func(string) bool) (found bool) {
 	for _, r := range o {
 		if r.cell(at) != "" && !test(r.cell(at)) {
@@ -233,7 +242,8 @@ func (o outline) widest() (most int) {
 	return most
 }
 
-// settle returns the line of the header, and warns if it looks like data, or if a later row could be the header too.
+// settle chooses the header and returns its line number. It warns if the header looks like data, or if a
+// later row could also be the header.
 func (o outline) settle(m *mapper) int64 {
 	chosen := o.header(m)
 	if o[chosen].keyPlace(m) < 0 {
@@ -249,7 +259,7 @@ func (o outline) settle(m *mapper) int64 {
 	}
 	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
 		at := o[i].keyPlace(m)
-		beginsData := i == chosen+1 && at == 0 // where a code is no likelier than a header
+		beginsData := i == chosen+1 && at == 0 // in this position, a header is at least as likely as a code
 		if at >= 0 && o[chosen].keyPlace(m) < 0 && !o[i].hasValues() && (beginsData || !o.isAmongCodes(i, at)) {
 			m.warnings.add(o[i].line, fmt.Sprintf("the row is stored as data; if it is the header, give %s %s",
 				m.key.flag, o[i].cells[at]))
@@ -267,7 +277,8 @@ func (r outlineRow) cell(at int) string {
 
 func (r outlineRow) isComment() bool { return len(r.cell(0)) > 1 && r.cell(0)[0] == '#' }
 
-// filled counts the cells that have text. The first always counts, since R and pandas leave it empty in a header.
+// filled returns the number of non-empty cells. The first cell always counts, because R and pandas leave it
+// empty in a header.
 func (r outlineRow) filled() (n int) {
 	for i, text := range r.cells {
 		if i == 0 || text != "" {
@@ -277,26 +288,27 @@ func (r outlineRow) filled() (n int) {
 	return n
 }
 
-// fits reports whether another row lines up with r as its header.
+// fits reports whether the width of row other is consistent with r being its header.
 func (r outlineRow) fits(other outlineRow) bool {
 	return other.width >= len(r.cells) && len(other.cells) <= r.width
 }
 
-// keyPlace returns the index of a cell that has a usual name of a key, or -1.
+// keyPlace returns the index of the first cell that is a usual key column name, or -1 if there is none.
 func (r outlineRow) keyPlace(m *mapper) int {
 	return slices.IndexFunc(r.cells, func(text string) bool {
 		return fold(text) == m.UsualKey() || (m.Document && slices.Contains(IDColumns, fold(text)))
 	})
 }
 
-// hasValues reports whether a cell is unlikely as a name. Years often are names.
+// hasValues reports whether the row contains a number or date that is unlikely to be a column name. Years do
+// not count, because they are often used as names.
 func (r outlineRow) hasValues() bool {
 	return slices.ContainsFunc(r.cells, func(text string) bool {
 		return isValue(text) && !isPeriod(text)
 	})
 }
 
-// valueText matches numbers, amounts, dates, and the usual marks for a missing one.
+// valueText matches numbers, amounts, dates, and common markers for a missing value.
 var valueText = regexp.MustCompile(`^([-+(.\p{Sc} ]*\d[-+\d.,:/%)eETZ\p{Sc} ]*|(?i:n/?a|nan|null)|[-?])$`)
 
 func isValue(text string) bool { return valueText.MatchString(text) }

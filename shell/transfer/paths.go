@@ -9,10 +9,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A flag can name a value inside a JSON object by its path, as in user.id or items.0.sku.
+// A flag can refer to a value inside a JSON object by its path, as in user.id or items.0.sku.
 
-// atPath returns the value at a path as a cell that is not part of the row, or nil. Names of members may
-// contain dots themselves.
+// atPath returns the value at path as a new cell that is not part of the row, or nil if there is none. Member
+// names may themselves contain dots.
 func (r *row) atPath(path string) *cell {
 	if !r.json || !strings.Contains(path, ".") {
 		return nil
@@ -29,7 +29,7 @@ func (r *row) atPath(path string) *cell {
 	return nil
 }
 
-// cutStep removes a name, in any letter case, from the start of a path.
+// cutStep removes name and the following dot from the start of path, ignoring case.
 func cutStep(path, name string) (rest string, ok bool) {
 	if len(path) < len(name) || !strings.EqualFold(path[:len(name)], name) {
 		return "", false
@@ -40,7 +40,8 @@ func cutStep(path, name string) (rest string, ok bool) {
 	return strings.CutPrefix(path[len(name):], ".")
 }
 
-// valueAt returns the part of valid JSON that a path names, or nil. A name in the same letter case is preferred.
+// valueAt returns the value at path within valid JSON, or nil if there is none. Names are matched
+// case-insensitively, but an exact match is preferred.
 func valueAt(value []byte, path string) (found []byte) {
 	if path == "" {
 		return value
@@ -83,7 +84,8 @@ func eachChild(value []byte, f func(name string, child []byte) bool) {
 	}
 }
 
-// soleChild returns the only member or element of a JSON value. child is nil if it has none or several.
+// soleChild returns the only member or element of a JSON value. child is nil if the value has no children or
+// more than one.
 func soleChild(value []byte) (name string, child []byte) {
 	eachChild(value, func(n string, c []byte) bool {
 		first := child == nil
@@ -95,13 +97,15 @@ func soleChild(value []byte) (name string, child []byte) {
 	return name, child
 }
 
-// hasOneValue reports whether a JSON object only wraps a single value, so that a path into it leaves nothing out.
+// hasOneValue reports whether a JSON object or array contains just one scalar value, so that selecting it by
+// a path loses no data.
 func hasOneValue(value []byte) bool {
 	_, child := soleChild(value)
 	return child != nil && child[0] != '{' && child[0] != '['
 }
 
-// adviceOnPath names a path into a cell that is an object, for the message that it cannot be a key.
+// adviceOnPath returns advice, with an example path, for the error that an object cannot be used as a key. It
+// returns "" if c is not an object.
 func adviceOnPath(c *cell) (advice string) {
 	if c.text[0] == '{' {
 		eachChild(c.text, func(name string, _ []byte) bool {

@@ -5,19 +5,22 @@ import (
 	"slices"
 )
 
-// If all cells are text, "Exported by,Ann" above "id,name" has the same shape as "field,meaning" above "id,the key".
-// Only the words can tell such a preamble from a header.
+// If all cells are text, the preamble "Exported by,Ann" above the header "id,name" has the same shape as the
+// header "field,meaning" above the data "id,the key". This file distinguishes the two cases by looking at the
+// words.
 
 var (
-	// caption matches the first cell of a line that describes a file.
+	// caption matches the first cell of a line that describes the file, such as "Exported by".
 	caption = regexp.MustCompile(`(?i)(:| by| on| at| of)$|^((export|print)(ed)?|generated|created|report|author|date)\b`)
-	// commonName matches frequent names of columns, except those that also describe an id, such as "text" or "code".
+	// commonName matches common column names. It excludes words that could also describe an ID, such as "text"
+	// or "code".
 	commonName = regexp.MustCompile(
 		`(?i)^(\w*[ -]?name|title|label|description|e-?mail|address|city|country|category|status|value|comment)$`)
 )
 
-// signsOfPreamble counts the signs that row i, which has a key's name in a cell, is a header below a preamble.
-// One is a caption in the first row, and the other is a common name of a column beside the key.
+// signsOfPreamble counts the indications that row i, which has a key column name in column at, is a header
+// below a preamble. One indication is a caption in the first row, and the other is a common column name
+// elsewhere in row i.
 func (o outline) signsOfPreamble(i, at int) (signs int) {
 	listsFields := o[i+1:].count(func(r outlineRow) bool { return commonName.MatchString(r.cell(at)) }) > 0
 	if listsFields || i+1 == len(o) || o[i].hasValues() || o.isInsideTable(i) {
@@ -28,7 +31,8 @@ func (o outline) signsOfPreamble(i, at int) (signs int) {
 	switch {
 	case hasName && hasCaption:
 		return 2
-	case at == 0 && (hasName || hasCaption): // "Created by,Document" may be the header of "Ann,ID"
+	// in other columns one sign is not enough: "Created by,Document" could be the header for "Ann,ID"
+	case at == 0 && (hasName || hasCaption):
 		return 1
 	}
 	return 0

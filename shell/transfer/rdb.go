@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// HashExpiry has the two expiry times of a field of a Redis hash; zero = never.
+// HashExpiry holds the expiry times of a Redis hash and of one of its fields. A zero time means no expiry.
 type HashExpiry struct{ Key, Field time.Time }
 
 var (
@@ -24,16 +24,16 @@ var (
 	errEmptyHash  = errors.New("it is a hash with an empty name, which Arion cannot store")
 )
 
-// longestKey is the limit of a hash key, in bytes.
+// longestKey is the maximum length of a hash key, in bytes.
 const longestKey = 1<<16 - 2
 
-// redisRecord returns the record for a string, whose field is nil, or for a field of a hash.
+// redisRecord returns the record for a Redis string (if field is nil) or for one field of a Redis hash.
 func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 	r := Record{HashKey: key, SortKey: field, Value: value, Expires: cmp.Or(e.Key, e.Field)}
 	if !e.Field.IsZero() && e.Field.Before(r.Expires) {
 		r.Expires = e.Field
 	}
-	if !r.Expires.IsZero() { // records expire in whole seconds, and must not do so early
+	if !r.Expires.IsZero() { // round up, because records expire at whole seconds and must not expire early
 		r.Expires = r.Expires.Add(time.Second - 1).Truncate(time.Second)
 	}
 	if field != nil && !e.Key.IsZero() {
@@ -52,13 +52,14 @@ func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 	return r, nil
 }
 
-// KeyTally counts keys by their kind, such as their type, and keeps the first names of each kind.
+// KeyTally counts keys by kind, such as their Redis type, and keeps the first few keys of each kind as
+// examples.
 type KeyTally struct {
 	Counts map[string]int64
 	names  map[string][]string
 }
 
-// The limits of a KeyTally. Further kinds are counted together.
+// The maximum number of kinds in a KeyTally, and of examples per kind. Further kinds are counted as "other".
 const (
 	talliedKinds = 20
 	talliedNames = 3
@@ -77,7 +78,7 @@ func (t *KeyTally) Add(kind string, key []byte) {
 	}
 }
 
-// Total is the number of all keys.
+// Total returns the number of keys of all kinds.
 func (t *KeyTally) Total() (n int64) {
 	for _, count := range t.Counts {
 		n += count
@@ -98,16 +99,17 @@ func (t *KeyTally) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// rdbReader makes records of the strings and hashes of one database in a snapshot of Redis. Any other key is
-// rejected, so that the rejects file names it.
+// rdbReader converts the strings and hashes in one database of a Redis snapshot to records. Keys of other
+// types are rejected, so that they are listed in the rejects file.
 type rdbReader struct {
 	in *rdb.Reader
-	// database is the one that is read. Unless the user has chosen it, each other one is rejected once.
+	// database is the number of the database to import. If the user did not choose it, the first key of each
+	// other database is reported as a reject.
 	database int
 	chosen   bool
 	key      rdb.Key
-	inKey    bool // key has further fields
-	begun    bool // some of its records have been returned
+	inKey    bool // the current key has more fields to read
+	begun    bool // some of the current key's records have been returned
 	ahead    []Record
 	number   int64
 
@@ -115,7 +117,7 @@ type rdbReader struct {
 	trailing                   bool
 }
 
-// IsRDB reports whether r reads a snapshot of Redis.
+// IsRDB reports whether r reads a Redis snapshot.
 func IsRDB(r Reader) bool {
 	_, ok := r.(*rdbReader)
 	return ok
@@ -152,11 +154,12 @@ func (r *rdbReader) Next() (record Record, err error) {
 	return record, nil
 }
 
-// maxAhead is how much of a hash is checked before any of it is imported, counting rdb.FieldCost for each field.
+// maxAhead is the number of bytes of a hash that are validated before any of it is imported. Each field
+// counts as its size plus rdb.FieldCost.
 const maxAhead = 8 << 20
 
-// readAhead reads the next fields of the key. A field that Arion cannot store rejects the key, or only itself if
-// earlier fields have been returned.
+// readAhead reads the next fields of the current key. If Arion cannot store a field, the whole key is
+// rejected, unless earlier fields have already been returned. In that case only that field is rejected.
 func (r *rdbReader) readAhead() error {
 	for size := 0; size < maxAhead; {
 		f, err := r.in.Field()
@@ -193,7 +196,7 @@ func fromUnixMS(ms int64) time.Time {
 	return time.UnixMilli(ms)
 }
 
-// nextKey reads a key, and sets inKey if it is to be imported.
+// nextKey reads the next key, and sets inKey if the key should be imported.
 func (r *rdbReader) nextKey() (err error) {
 	r.key, err = r.in.Next()
 	if errors.Is(err, io.EOF) {
