@@ -98,7 +98,8 @@ func (m *merger) missingServers() {
 	}
 	slices.SortFunc(nodes, func(a, b *catalog.Node) int { return strings.Compare(a.RPCAddress, b.RPCAddress) })
 	for _, n := range nodes {
-		m.note(MissingServer, "server %s was not reached, it holds %d replicas: start it now, or later: what it knows is taken in then", n.RPCAddress, held[n.ID])
+		m.note(MissingServer, "server %s could not be reached and holds %d replicas: start it now, or start it later "+
+			"and its replicas will be merged into the catalog then", n.RPCAddress, held[n.ID])
 	}
 }
 
@@ -125,11 +126,13 @@ func (m *merger) minorities(t *catalog.Table, sound map[arion.ReplicaRef]bool) {
 		}
 	}
 	if len(without) > 0 {
-		m.note(NoMajority, "table %s: too few replicas of %d shards were reached to elect a leader: %s. Bring the missing servers back; "+
-			"if that is impossible, `shard recover %s` forms them anew once the metas run", t.Name, len(without), some(without), t.Name)
+		m.note(NoMajority, "table %s: %d shards have too few reachable replicas to elect a leader: %s. Bring the "+
+			"missing servers back; if that is impossible, rebuild the shards with `shard recover %s` once the meta servers "+
+			"are running", t.Name, len(without), some(without), t.Name)
 	}
 	if len(unheld) > 0 {
-		m.note(Unheld, "table %s: nobody reached knows who holds %d shards: %s. Bring the missing servers back", t.Name, len(unheld), some(unheld))
+		m.note(Unheld, "table %s: no reachable server knows where %d shards are stored: %s. Bring the missing servers back",
+			t.Name, len(unheld), some(unheld))
 	}
 }
 
@@ -154,7 +157,8 @@ func (m *merger) unnamed() {
 			}
 		}
 		for _, t := range slices.Sorted(maps.Keys(count)) {
-			m.note(Unnamed, "server %s holds %d replicas of a table %d that nobody reached can describe: they stay there, closed", h.Node.RPCAddress, count[t], t)
+			m.note(Unnamed, "server %s holds %d replicas of table %d, whose definition no reachable server has: the "+
+				"replicas are kept and stay closed", h.Node.RPCAddress, count[t], t)
 		}
 	}
 }

@@ -180,7 +180,8 @@ func (m *merger) names() {
 			for taken[t.Name] != nil {
 				t.Name += "x"
 			}
-			m.note(SameName, "tables %d and %d are both called %q: table %d is %q from now on; rename it, or drop it if it was dropped",
+			m.note(SameName, "tables %d and %d are both named %q: table %d has been renamed to %q; rename it, or drop it "+
+				"if it had been dropped before",
 				owner.ID, t.ID, old, t.ID, t.Name)
 		}
 		taken[t.Name] = t
