@@ -125,14 +125,14 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) (st
 	limit := ""
 	switch {
 	case q.allDamaged():
-		return "repair waits for a replica without damage to copy from", ops.TroubleOther
+		return "repair is waiting for an undamaged replica to copy from", ops.TroubleOther
 	case q.held():
 		return waitsForSplit, ops.TroubleOther
 	case q.canRetire(r), cluster.hasSpareNode(q):
 	case cluster.addsFirst(q) || !slices.ContainsFunc(q.Replicas, q.canRemoveBesideDamaged):
-		return "too few other replicas work to remove it, and " + ops.NoSpareNode, ops.TroubleNoNode
+		return "too few other replicas are healthy to remove it, and " + ops.NoSpareNode, ops.TroubleNoNode
 	case !slices.ContainsFunc(q.Replicas, fitsInPlace):
-		return ops.NoSpareNode + ", nor can its own node take a second copy", ops.TroubleNoNode
+		return ops.NoSpareNode + ", and its own node cannot hold a second copy", ops.TroubleNoNode
 	default:
 		limit = "; if the leader cannot read the shard within an hour, add a replica server"
 	}
@@ -142,12 +142,12 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) (st
 	if r.State != arion.ReplicaState_FAILED {
 		return "it is about to be replaced" + limit, ops.TroubleOther
 	}
-	return fmt.Sprintf("it is replaced once it has been failing for %s and the leader has read all its own data",
+	return fmt.Sprintf("it will be replaced once it has been failing for %s and the leader has verified its own data",
 		k.RepairDelay) + limit, ops.TroubleOther
 }
 
 // What a repair may wait for without any need for an operator.
 const (
-	waitsForSplit  = "repair waits for the shard's split to finish"
-	waitsForCopies = "repair waits for the copies of other shards to finish"
+	waitsForSplit  = "repair is waiting for the shard's split to finish"
+	waitsForCopies = "repair is waiting for the copying of other shards to finish"
 )

@@ -299,9 +299,9 @@ func (l *Loop) propose(ctx context.Context, c catalog.Command) error {
 	r, err := l.o.Group.Propose(ctx, c)
 	switch {
 	case err != nil:
-		l.o.Log.WithError(err).Debug("catalog command not committed, will be planned again")
+		l.o.Log.WithError(err).Debug("catalog command was not committed; it will be planned again")
 	case r.Code != fault.OK:
-		l.o.Log.WithFields(logrus.Fields{"code": r.Code.String(), "hint": r.Hint}).Debug("catalog command refused")
+		l.o.Log.WithFields(logrus.Fields{"code": r.Code.String(), "hint": r.Hint}).Debug("catalog command rejected")
 	default:
 		if _, child := c.(*catalog.SpawnChild); child { // only act proposes it, on the goroutine of Run
 			l.spawned = true
@@ -317,7 +317,8 @@ func (l *Loop) tell(c catalog.Command, r catalog.Result) {
 	case *catalog.TableReady:
 		l.o.Log.WithField("table", c.TableID).Info("table is available")
 	case *catalog.AbandonTable:
-		l.o.Log.WithField("table", c.TableID).Warn("table could not be created in time, and was removed; run doctor, then create it again")
+		l.o.Log.WithField("table",
+			c.TableID).Warn("timed out creating a table, so it was removed; run doctor, then create the table again")
 	case *catalog.PurgeTables:
 		if r.Value > 0 {
 			l.o.Log.WithField("tables", r.Value).Info("dropped tables purged")
@@ -329,7 +330,8 @@ func (l *Loop) tell(c catalog.Command, r catalog.Result) {
 		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "replica": c.ReplicaID, "on": nodeText(c.NodeID)}).
 			Warn("a running replica was missing from the catalog, and has been added")
 	case *catalog.PromoteReplica:
-		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "replica": c.ReplicaID}).Info("new replica votes")
+		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard,
+			"replica": c.ReplicaID}).Info("new replica promoted to voter")
 	case *catalog.RemoveReplica:
 		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "replica": c.ReplicaID}).Info("replica removed")
 	case *catalog.NoteAway:
@@ -346,7 +348,8 @@ func (l *Loop) tellDiffering(found []replicaID) {
 		told[r] = true
 		if !l.told[r] {
 			l.o.Log.WithFields(logrus.Fields{"table": r.table, "shard": r.shard, "replica": r.replica}).
-				Error("replica does not hold the same records as the others; it is replaced if a majority agrees against it")
+				Error("replica does not hold the same records as the others; it will be replaced if a majority of the " +
+					"replicas agree with each other")
 		}
 	}
 	l.told = told
@@ -390,7 +393,8 @@ func (l *Loop) changeMember(ctx context.Context, n *catalog.Node, timeout time.D
 // succeeded logs the error of a call to n, if there is one.
 func (l *Loop) succeeded(n *catalog.Node, call string, err error) bool {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		l.o.Log.WithError(err).WithFields(logrus.Fields{"node": n.RPCAddress, "call": call}).Debug("call failed, the next round plans again")
+		l.o.Log.WithError(err).WithFields(logrus.Fields{"node": n.RPCAddress,
+			"call": call}).Debug("call failed; it will be planned again in the next round")
 	}
 	return err == nil
 }

@@ -43,19 +43,19 @@ const maxDelay = 100 * 24 * time.Hour
 
 var options = map[string]Option{
 	"replica_repair_delay": {
-		Help:  "how long a node may be away before its replicas are rebuilt elsewhere, such as 5m",
+		Help:  "how long a node may be down before its replicas are rebuilt on other nodes, such as 5m",
 		parse: parseDelay, text: func(v int64) string { return time.Duration(v).String() },
 		use:   func(k *Knobs, v int64) { k.RepairDelay = time.Duration(v) },
 		value: func(k Knobs) int64 { return int64(k.RepairDelay) },
 	},
-	"copies_per_node": number("replicas copied to or from one node at once", 1, 1000, 1,
+	"copies_per_node": number("maximum number of replicas copied to or from one node concurrently", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.CopiesPerNode }),
-	"copies": number("replicas copied at once in the whole cluster", 1, 1000, 1,
+	"copies": number("maximum number of replicas copied concurrently in the whole cluster", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.Copies }),
-	"balance_moves": number("replicas moved for balance at once", 1, 1000, 1,
+	"balance_moves": number("maximum number of replicas moved concurrently for balancing", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.BalanceMoves }),
 	"hide_contents": {
-		Help:  "on: the web console neither shows nor changes records, whoever is logged in",
+		Help:  "if on, the web console does not show or change records, for any user",
 		parse: parseSwitch, text: func(v int64) string { return switchWords[min(v, 1)] },
 		use: func(k *Knobs, v int64) { k.HideContents = v != 0 },
 		value: func(k Knobs) int64 {
@@ -65,12 +65,13 @@ var options = map[string]Option{
 			return 0
 		},
 	},
-	"shard_size": number("gigabytes beyond which a shard splits by itself, 0 = never", 0, 1e9, 1<<30,
+	"shard_size": number("size in gigabytes above which a shard is split automatically; 0 = never", 0, 1e9, 1<<30,
 		func(k *Knobs) *int64 { return &k.ShardSize }),
-	"shard_writes": number("writes a second for which a shard splits by itself, while there are processors without a busy shard; 0 = no load ever splits a shard", 0, 1e9, 1,
+	"shard_writes": number("writes per second at which a shard is split automatically, as long as there are "+
+		"processors without a busy shard; 0 = never split because of load", 0, 1e9, 1,
 		func(k *Knobs) *int64 { return &k.ShardWrites }),
-	"shards_per_node": number("shards on one node beyond which new tables and replicas are refused; "+
-		"0 = what its memory and descriptors allow", 0, 1e9, 1,
+	"shards_per_node": number("maximum number of shards per node, above which new tables and replicas are rejected; "+
+		"0 = derived from the node's memory and file descriptors", 0, 1e9, 1,
 		func(k *Knobs) *int { return &k.ShardsPerNode }),
 }
 
@@ -104,7 +105,7 @@ func parseSwitch(text string) (int64, error) {
 func parseDelay(text string) (int64, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < time.Second || d > maxDelay {
-		return 0, fmt.Errorf("%q is not a time from 1s to %s", text, maxDelay)
+		return 0, fmt.Errorf("%q is not a duration from 1s to %s", text, maxDelay)
 	}
 	return int64(d), nil
 }

@@ -155,7 +155,8 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 		readable, life := leader.extent.judge(answer)
 		if !readable {
 			l.o.Log.WithField("shard", name).WithField("leader", leader.address).WithField("answer", answer).
-				Warn("a failed or former replica is not removed, because the leader has not shown that it can read all its data")
+				Warn("not removing a failed or former replica, because the shard's leader could not verify that all its own " +
+					"data is readable")
 		}
 		l.sources.mu.Lock()
 		defer l.sources.mu.Unlock()

@@ -68,13 +68,15 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 	case *catalog.SplitShard:
 		at(c.TableID, c.Shard).WithFields(logrus.Fields{"at_slot": r.Value, "why": c.Why}).Info("shard is too large or too busy, and will be split")
 	case *catalog.CutShard:
-		at(c.TableID, c.Shard).Info("shard is to split")
+		at(c.TableID, c.Shard).Info("starting to split a shard")
 	case *catalog.RetryCut:
-		at(c.TableID, c.Shard).WithField("attempt", c.Attempt).Warn("too few replicas could keep the data of a split, they try again")
+		at(c.TableID, c.Shard).WithField("attempt",
+			c.Attempt).Warn("too few replicas could create the checkpoint for a split; retrying")
 	case *catalog.SpawnChild:
-		at(c.TableID, c.Shard).WithFields(logrus.Fields{"child": r.Value, "replicas": len(c.Replicas)}).Info("shard has split, its child begins")
+		at(c.TableID, c.Shard).WithFields(logrus.Fields{"child": r.Value,
+			"replicas": len(c.Replicas)}).Info("shard has split; starting its child shard")
 	case *catalog.ChildReady:
-		at(c.TableID, c.Shard).Info("child of a split serves")
+		at(c.TableID, c.Shard).Info("child shard of a split is now serving")
 	}
 }
 
@@ -238,7 +240,7 @@ func SplitTrouble(t *catalog.Table, shard int32, v View) string {
 	}
 	for _, r := range w.Replicas {
 		if !r.CaughtUp {
-			return "a replica is not at work"
+			return "a replica is down or has not caught up"
 		}
 	}
 	return ""
@@ -267,6 +269,7 @@ func Unserved(parent *catalog.Shard, w track.View) string {
 	if parent.Attempt <= 1 && (2*failed < voters || !leaderHasSplit(parent, w)) {
 		return ""
 	}
-	return fmt.Sprintf("nobody serves slots %v: %d of %d replicas have made the checkpoint for the new shard, in attempt %d",
+	return fmt.Sprintf(
+		"no shard serves slots %v: %d of %d replicas have created the checkpoint for the new shard, in attempt %d",
 		key.Slots{From: parent.SplitAt, To: parent.Slots.To}, bases, voters, parent.Attempt)
 }

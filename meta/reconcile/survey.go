@@ -109,7 +109,7 @@ func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 		}
 		if text, code := cluster.trouble(q, k, nowUnixSec); text != "" {
 			if !q.table.Live() {
-				text = fmt.Sprintf("of the dropped table %q: %s", q.table.Name, text)
+				text = fmt.Sprintf("in the dropped table %q: %s", q.table.Name, text)
 			}
 			out = append(out, Trouble{
 				TableID: q.table.ID, Shard: q.index, NoLeader: !q.LeaderUp, Text: text, Code: code,
@@ -133,8 +133,9 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) (string, 
 		}
 	}
 	if q.unclear {
-		text := fmt.Sprintf("replicas %v do not hold the same records, and there is no majority to tell who is right: "+
-			"keep their directories, compare by `replica.checksum`, and drain the node of the wrong one", q.differing)
+		text := fmt.Sprintf("replicas %v do not hold the same records, and no majority shows which is correct: keep "+
+			"their directories, compare them with `replica.checksum`, and drain the node that has the incorrect replica",
+			q.differing)
 		return text, ops.TroubleOther
 	}
 	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
@@ -159,7 +160,7 @@ func (cluster *clusterState) pending(q *shardView) string {
 		return cluster.stalled(q)
 	}
 	if why := Unserved(q.p, q.View); why != "" {
-		return "its split is stuck, " + why
+		return "its split is stuck: " + why
 	}
 	for _, r := range q.Replicas {
 		switch {
@@ -180,7 +181,8 @@ func (cluster *clusterState) pending(q *shardView) string {
 
 // stalled describes a shard whose leader commits nothing, with the replicas that fail to help it.
 func (cluster *clusterState) stalled(q *shardView) string {
-	text := fmt.Sprintf("does not commit: no write has been completed for %s; its leader is on %s", q.Stalled, cluster.state.AddressOf(q.Leader.NodeID))
+	text := fmt.Sprintf("cannot commit: no write has completed for %s; its leader is on %s", q.Stalled,
+		cluster.state.AddressOf(q.Leader.NodeID))
 	for _, r := range q.Replicas {
 		if r.Voting && !r.CaughtUp {
 			text += "; " + cluster.describe(r)
@@ -202,7 +204,7 @@ func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now
 		return text + ", and " + ops.NoSpareNode, ops.TroubleNoNode
 	case away(n.Node, now) < k.RepairDelay:
 		left := (k.RepairDelay - away(n.Node, now)).Round(time.Second)
-		text += fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, left)
+		text += fmt.Sprintf(", and will be replaced after %s (%s left)", k.RepairDelay, left)
 	case cluster.copies > 0:
 		text += "; " + waitsForCopies
 	}
@@ -219,17 +221,17 @@ func (cluster *clusterState) condition(r track.Replica) string {
 	n := cluster.nodes[r.NodeID]
 	switch {
 	case n == nil || n.lost:
-		return "gone with its node's disk"
+		return "lost together with its node's disk"
 	case n.State == catalog.NodeReplaced:
-		return "missing (the server there started empty: is its disk mounted?)"
+		return "missing (the server started with an empty directory: is its disk mounted?)"
 	case !r.NodeUp && cluster.network.CutOff[n.ID]:
-		return "beyond a cut link"
+		return "unreachable because the link to its zone is down"
 	case !r.NodeUp || r.Doubted:
-		return "away with its node"
+		return "unavailable because its node is down"
 	case r.Outdated:
-		return "closed: it lies in an older copy of its node's directory"
+		return "closed because its node's directory was restored from an older copy"
 	case r.Differs:
-		return "wrong: it does not hold the same records as the others"
+		return "inconsistent: it does not hold the same records as the others"
 	case !r.Heard:
 		return "not reported yet"
 	case r.State == arion.ReplicaState_SERVING && r.Lag != nil:
@@ -237,7 +239,7 @@ func (cluster *clusterState) condition(r track.Replica) string {
 	case r.State == arion.ReplicaState_SERVING:
 		return "catching up"
 	case r.StillVotes:
-		return "damaged, but still votes (" + r.Error + ")"
+		return "damaged, but still voting (" + r.Error + ")"
 	case r.RunsDamaged():
 		return "damaged, but still running (" + r.Error + ")"
 	case r.State == arion.ReplicaState_FAILED && r.Error != "":
@@ -292,10 +294,11 @@ func (cluster *clusterState) leaderless(q *shardView) (string, ops.TroubleCode) 
 		return text + "; " + ops.Reopens, ops.TroubleReopens
 	}
 	if 2*(voters-copies) <= voters { // nothing that comes back makes a majority any more
-		text += "; first bring the latest directories back, if there are any; " +
-			"then `shard recover` goes on from the best copy"
+		text += "; first restore the most recent directories, if they exist; then `shard recover` continues from the " +
+			"best copy"
 		return text, ops.TroubleOther
 	}
-	text += fmt.Sprintf("; it serves again when %d are back, or by `shard recover`, which may lose writes", voters/2+1)
+	text += fmt.Sprintf("; it will serve again once %d are running, or after `shard recover`, which may lose writes",
+		voters/2+1)
 	return text, ops.TroubleOther
 }

@@ -82,7 +82,7 @@ func (l *Loop) reclaimOn(ctx context.Context, node, wanted int64) bool {
 		}
 		answer := l.askTrash(ctx, address, "delete", r.Name)
 		l.o.Log.WithField("node", address).WithField("replica", r.Name).WithField("answer", answer).
-			Info("a node was told to delete a replica from its trash, to make room for a repair")
+			Info("asked a node to delete a replica from its trash, to free space for a repair")
 		if answer == ops.TrashDeleted {
 			toFree -= r.Bytes
 		}
@@ -107,7 +107,7 @@ func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
 		answer := l.readAll(ctx, s.address, s.shardID, toTheEnd)
 		if resultOf(answer) != readComplete {
 			l.o.Log.WithField("replica", r.Name).WithField("reader", s.address).WithField("answer", answer).
-				Warn("a replica stays in the trash, because its shard has not been proven sound")
+				Warn("keeping a replica in the trash, because the current replicas of its shard could not be verified")
 			return false
 		}
 	}

@@ -31,7 +31,7 @@ func (l *Loop) tellAway(c *catalog.NoteAway) {
 		log.Info("replica server is back")
 		return
 	}
-	log.Warn("replica server is silent; its replicas are rebuilt elsewhere if it stays away")
+	log.Warn("replica server has stopped responding; its replicas will be rebuilt on other nodes unless it returns")
 }
 
 // change sends one step of a membership change to a node, in the background, and on success
@@ -59,7 +59,8 @@ func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 		defer l.mu.Unlock()
 		if answers {
 			delete(l.dead, n.ID)
-			l.o.Log.WithField("address", n.RPCAddress).Warn("replica server answers but does not report to the metas: nothing is rebuilt")
+			l.o.Log.WithField("address", n.RPCAddress).Warn(
+				"replica server responds but is not reporting to the meta servers; its replicas will not be rebuilt")
 			return
 		}
 		l.dead[n.ID] = l.o.Now()

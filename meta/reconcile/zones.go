@@ -56,7 +56,8 @@ func (cluster *clusterState) describeHuddle(q *shardView) string {
 	if !found {
 		return ""
 	}
-	return fmt.Sprintf("%d of its replicas are in zone %s; one is to move to another zone", cluster.neighbours(q, r)+1, cluster.nodes[r.NodeID].Zone)
+	return fmt.Sprintf("%d of its replicas are in zone %s; one will be moved to another zone",
+		cluster.neighbours(q, r)+1, cluster.nodes[r.NodeID].Zone)
 }
 
 // worthHandover is the size from which a copy between zones costs more than a change of leaders.
