@@ -10,18 +10,21 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A damaged follower still logs entries and votes, but stops when a write needs its damaged data. So a removal does not
-// usually count on it, and a shard with too few sound replicas first gets another one on a spare node.
+// A damaged follower still appends log entries and votes, but stops as soon as a write needs its damaged
+// data. It is therefore not usually counted towards the quorum when a replica is removed, and a shard with
+// too few healthy replicas first gets another replica on a spare node.
 //
-// Without a spare node, the followers are replaced in place, one at a time. For a sound leader L, damaged followers
-// A and B, and their replacements a and b, the voters are:
+// Without a spare node, the followers are replaced in place, one at a time. For a healthy leader L, damaged
+// followers A and B, and their replacements a and b, the voters are:
 //
 //	L A B  →  L B  →  L a B  →  L a  →  L a b
 //
-// Every write thus reaches two logs, and the data of a removed replica stays beside its replacement; see StillNeeded.
-// Only if no node can be expected to take a, B is replaced first: L would otherwise remain the only sound copy.
+// Every write thus reaches two logs, and the data of a removed replica is kept next to its replacement; see
+// StillNeeded. B is replaced before a is added only if no node can be expected to take a, because L would
+// otherwise remain the only healthy copy.
 
-// repairDamaged plans the next step for a shard that cannot simply retire victim.
+// repairDamaged plans the next repair step for a shard that has too few healthy replicas to simply retire
+// victim.
 func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.Replica, in Input) {
 	if q.allDamaged() || !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.Error != "" }) {
 		return
@@ -38,7 +41,8 @@ func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.R
 		case !cluster.lost(r) || !q.canRemoveBesideDamaged(r) || n == nil || !n.leads():
 		case n.room < q.SizeBytes:
 			p.needRoom(n, q.SizeBytes)
-		case n.takes(in.Knobs) && cluster.canSend(q, in.Knobs): // else the shard would lack a voter while it waits
+		// otherwise the shard would be one voter short while it waits
+		case n.takes(in.Knobs) && cluster.canSend(q, in.Knobs):
 			if p.sourceVerified(cluster, q, r.ID, in, toTheEnd) {
 				p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 				cluster.copying(q, n, catalog.ForRepair)
@@ -49,13 +53,15 @@ func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.R
 	}
 }
 
-// addsFirst reports whether a shard with too few sound replicas has to get another one before any is removed.
+// addsFirst reports whether a shard with too few healthy replicas must get an additional replica before any
+// is removed.
 func (cluster *clusterState) addsFirst(q *shardView) bool {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	return (voters <= want && cluster.hasSpareNode(q)) || (voters < want && cluster.expectsSpareNode(q))
 }
 
-// expectsSpareNode reports whether a node without a replica of the shard seems to be merely restarting.
+// expectsSpareNode reports whether a node that has no replica of the shard is likely to be able to take one
+// soon, for example because it is only restarting.
 func (cluster *clusterState) expectsSpareNode(q *shardView) bool {
 	for id, n := range cluster.nodes {
 		_, holds := q.p.On(id)
@@ -69,7 +75,8 @@ func (cluster *clusterState) expectsSpareNode(q *shardView) bool {
 	return false
 }
 
-// hasSpareNode reports whether a node without a replica of the shard could take one, ignoring running copies.
+// hasSpareNode reports whether a node without a replica of the shard could take one, ignoring the limits on
+// concurrent copies.
 func (cluster *clusterState) hasSpareNode(q *shardView) bool {
 	for id, n := range cluster.nodes {
 		if _, holds := q.p.On(id); !holds && n.usable() {
@@ -79,8 +86,8 @@ func (cluster *clusterState) hasSpareNode(q *shardView) bool {
 	return false
 }
 
-// canRetire reports whether the sound replicas can do without r. Even a damaged follower holds a second copy of the
-// log, so the last one is left to repairDamaged.
+// canRetire reports whether the healthy replicas keep a quorum without r. Even a damaged follower holds a
+// second copy of the log, so the removal of the last follower is left to repairDamaged.
 func (q *shardView) canRetire(r track.Replica) bool {
 	needed := r.Error != "" && q.isLastFollower(r) && q.table.ReplicaCount > 2
 	return !needed && q.Group().CanRemove(r.ID)
@@ -90,8 +97,8 @@ func (q *shardView) isLastFollower(r track.Replica) bool {
 	return q.Member(r.ID) != nil && len(q.Group().Voters) == 2
 }
 
-// canRemoveBesideDamaged reports whether r has failed or is lost, and a leader without errors would go on committing
-// without it, counting the votes of damaged followers.
+// canRemoveBesideDamaged reports whether r has failed or is lost, the leader is healthy, and the shard could
+// keep committing without r if the votes of damaged followers are counted.
 func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
 	leader := q.replica(q.Leader.ID)
 	broken := r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
@@ -99,7 +106,7 @@ func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
 		return false
 	}
 	if q.isLastFollower(r) && q.voters() > 2 {
-		return false // the replica that raft has already removed goes first
+		return false // first finish removing the replica that raft has already removed
 	}
 	g := q.Group()
 	for i, v := range g.Voters {
@@ -108,7 +115,7 @@ func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
 	return g.CanRemove(r.ID)
 }
 
-// replica returns the replica with an id, or the zero Replica.
+// replica returns the replica with the given id, or the zero Replica.
 func (q *shardView) replica(id int64) track.Replica {
 	if at := slices.IndexFunc(q.Replicas, func(r track.Replica) bool { return r.ID == id }); at >= 0 {
 		return q.Replicas[at]
@@ -116,7 +123,7 @@ func (q *shardView) replica(id int64) track.Replica {
 	return track.Replica{}
 }
 
-// awaited says what the replacement of the failed or lost replica r waits for.
+// awaited explains what the replacement of the failed or lost replica r is waiting for.
 func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) (string, ops.TroubleCode) {
 	fitsInPlace := func(o track.Replica) bool {
 		n := cluster.nodes[o.NodeID]
@@ -146,7 +153,7 @@ func (cluster *clusterState) awaited(q *shardView, r track.Replica, k Knobs) (st
 		k.RepairDelay) + limit, ops.TroubleOther
 }
 
-// What a repair may wait for without any need for an operator.
+// Reasons for a repair to wait that need no action from an operator.
 const (
 	waitsForSplit  = "repair is waiting for the shard's split to finish"
 	waitsForCopies = "repair is waiting for the copying of other shards to finish"

@@ -8,14 +8,16 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// StillNeeded reports whether a node is to keep the data of a removed replica, which it has closed. The data may be the
-// last readable copy of some records until the shard has all its replicas again, and none of them reports an error.
+// StillNeeded reports whether a node must keep the data of a removed replica that it has closed. That data
+// may be the last readable copy of some records, until the shard has all its replicas again and none of them
+// reports an error.
 //
-// A node without room for a second copy may be the only place for the replacement. It keeps the data only while the
-// shard has no leader or a damaged one.
+// A node without room for a second copy may be the only possible host for the replacement. Such a node keeps
+// the data only while the shard has no leader or a damaged leader.
 //
-// A recovery may have formed a new raft group from a damaged survivor. The other replicas of a former group are
-// therefore kept until the survivor has been copied, and while any replica reports an error. See also AwaitsCheck.
+// A recovery may have created a new raft group from a damaged survivor. The other replicas of the former
+// group are therefore kept until the survivor has been copied, and as long as any replica reports an error.
+// See also AwaitsCheck.
 func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if r.State != arion.ReplicaState_KEPT || p == nil {
@@ -23,7 +25,7 @@ func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport)
 	}
 	t, formerGroup := s.Table(r.TableID), p.Group != r.Group
 	if formerGroup && !leftByRecovery(s, r) {
-		return false // it belongs to a purged table, or its database has passed to the new group
+		return false // its table was purged, or the new group has taken over its database
 	}
 	shard, sound := v.Shard(t, r.Shard), int32(0)
 	for _, other := range shard.Replicas {
@@ -51,9 +53,10 @@ func leftByRecovery(s *catalog.State, r *arion.ReplicaReport) bool {
 	return s.Table(r.TableID).Number == r.TableNumber && r.ReplicaID != p.FormedFrom
 }
 
-// AwaitsCheck reports whether a kept copy from before a recovery must stay because the shard's leader has not read all
-// its data in this term, and requests that read. The absence of errors proves nothing: a restart clears a replica's
-// report of damage, and its copies inherit the damage. AwaitsCheck may be called from any goroutine.
+// AwaitsCheck reports whether a kept copy from before a recovery must stay because the shard's leader has not
+// yet verified all its data in the current term. If so, it requests that verification. The absence of errors
+// proves nothing: a restart clears a replica's damage report, and replicas copied from it inherit the damage.
+// AwaitsCheck may be called from any goroutine.
 func (l *Loop) AwaitsCheck(s *catalog.State, r *arion.ReplicaReport) bool {
 	if !leftByRecovery(s, r) {
 		return false
@@ -72,8 +75,8 @@ func (l *Loop) AwaitsCheck(s *catalog.State, r *arion.ReplicaReport) bool {
 	return !result.readable
 }
 
-// checkRecovered starts the reads that AwaitsCheck has requested. If a server is busy with another read, the next
-// report of the kept copy repeats the request.
+// checkRecovered starts the verifications that AwaitsCheck has requested. If a server is busy with another
+// verification, the request is repeated at the next report of the kept copy.
 func (l *Loop) checkRecovered(ctx context.Context, s *catalog.State, now time.Time) {
 	l.sources.mu.Lock()
 	defer l.sources.mu.Unlock()

@@ -10,24 +10,29 @@ import (
 )
 
 const (
-	// followerShare is the part of a write's work that every replica does. The rest is for talking to the client.
+	// followerShare is the fraction of a write's CPU cost that every replica incurs. The rest is spent on the
+	// leader, communicating with the client.
 	followerShare = 0.5
-	// remeasureSec is how long the rates of a shard take to be right again after a split or a change of leaders.
+	// remeasureSec is how many seconds a shard's measured rates need to become accurate again after a split or
+	// a leader change.
 	remeasureSec = 12
-	// copyAfter is how long a node must have been strained before replicas are copied to relieve it.
+	// copyAfter is how long a node must have been short of CPU before replicas are moved off it.
 	copyAfter = 15 * time.Second
 
-	// dominant is the share of its node's load from which no move of other shards can do much for a shard.
+	// dominant is the fraction of a node's load above which one shard counts as its bottleneck, so that moving
+	// other shards would help little.
 	dominant = 0.6
-	// explained is the share of a node's processor time that the estimate of a shard must reach. Below it,
-	// background work has made the node busy.
+	// explained is the minimum fraction of a node's CPU usage that a shard's estimated load must account for.
+	// Below this, the node is assumed to be busy with background work.
 	explained = 0.1
-	// idleBelow is the utilisation, as a share of the strained node's, at which a node has room for half a shard.
+	// idleBelow is the utilisation, relative to the overloaded node, below which another node has capacity for
+	// half a shard.
 	idleBelow = 0.4
 )
 
-// weigh sets the load of q. While its rates mislead, it keeps the load that it had in the views before, of which
-// each part of a split gets half.
+// weigh sets the load of q from its measured rates. The rates are unreliable just after a split or a leader
+// change, so q then keeps its load from the previous views in before. Each half of a split shard gets half of
+// the previous load.
 func (q *shardView) weigh(before []shardView, nowUnixSec int64) {
 	reads, writes := q.Work.Reads.Seconds(), q.Work.Writes.Seconds()
 	shared := q.Work.FollowerReads.Seconds() / float64(max(1, len(q.Replicas)-1))
@@ -49,7 +54,8 @@ func (q *shardView) weigh(before []shardView, nowUnixSec int64) {
 	}
 }
 
-// bottleneck returns the shard whose requests keep a node short of processors, or nil if there is no single one.
+// bottleneck returns the shard whose requests keep a node short of CPU, or nil if no single shard is
+// responsible.
 func (cluster *clusterState) bottleneck(n *nodeView) (heaviest *shardView) {
 	if n.usage.Strained == 0 {
 		return nil
@@ -76,16 +82,17 @@ func (cluster *clusterState) bottleneck(n *nodeView) (heaviest *shardView) {
 	return heaviest
 }
 
-// strain is what one meta leader remembers in order to split shards that are too much for one node.
+// strain is the state that a meta leader keeps in order to split shards whose load is too high for one node.
 type strain struct {
-	// lasted is for how long shards have been bottlenecks. A lull takes off twice its length, so a short one does
-	// not begin the count anew, and bursts that fill less than two thirds of the time never add up.
+	// lasted is how long each shard has been a bottleneck. A quiet period subtracts twice its length, so a
+	// short pause does not reset the count, and bursts that fill less than two thirds of the time never add up.
 	lasted   map[shardID]time.Duration
-	promised map[int64]time.Time // when a shard was split for the sake of an idle node
+	promised map[int64]time.Time // when each idle node was reserved for half of a split shard
 }
 
-// overworked is called at each review, and returns the shards to split now. Each has been a bottleneck for busyFor, and has an idle node of its
-// own to which a half can go. A split costs writes and cannot be undone, so there is none without that.
+// overworked is called at each review and returns the shards to split now. Each has been a bottleneck for
+// busyFor, and has an idle node reserved to which one half can move. A split costs writes and cannot be
+// undone, so no shard is split without such a node.
 func (s *strain) overworked(cluster *clusterState, now time.Time) map[shardID]bool {
 	before, split := s.lasted, map[shardID]bool{}
 	s.lasted = map[shardID]time.Duration{}
@@ -93,7 +100,8 @@ func (s *strain) overworked(cluster *clusterState, now time.Time) map[shardID]bo
 		switch tv := cluster.table(id.table); {
 		case tv == nil || int(id.shard) >= len(tv.shards) || tv.shards[id.shard].p.SplitAt != 0:
 		case tv.shards[id.shard].weighAt != 0:
-			// An overloaded leader may lose an election, and the strain of its successor takes time to show.
+			// An overloaded leader may lose an election, and it takes time for the overload to show on its
+			// successor, so keep counting.
 			s.lasted[id] = min(lasted+reviewEvery, busyFor)
 		case lasted > 2*reviewEvery:
 			s.lasted[id] = lasted - 2*reviewEvery
@@ -126,12 +134,12 @@ func (s *strain) overworked(cluster *clusterState, now time.Time) map[shardID]bo
 	return split
 }
 
-// promise sets an idle node aside for a half of q, and reports whether there was one.
+// promise reserves an idle node for one half of q, and reports whether it found one.
 func (s *strain) promise(cluster *clusterState, q *shardView, now time.Time) bool {
 	from := cluster.nodes[q.Leader.NodeID]
 	for id, n := range cluster.nodes {
 		if !from.usage.Confined && machineOf(n.Node) == machineOf(from.Node) {
-			continue // it has only the processors that are busy already
+			continue // it shares the processors that are already busy
 		}
 		idle := n.usage.Measured && n.usage.Utilisation < idleBelow*from.usage.Utilisation && 2*n.usage.Processors > from.usage.Processors
 		if idle && n.usable() && n.copies == 0 && n.rank(q) <= from.rank(q) && s.promised[id].IsZero() {
@@ -142,8 +150,9 @@ func (s *strain) promise(cluster *clusterState, q *shardView, now time.Time) boo
 	return false
 }
 
-// partlyMeasured reports whether only some nodes in service measure their load, as during an upgrade. The reads of a
-// shard then vanish when it moves to one of the others, so loads cannot be compared.
+// partlyMeasured reports whether only some of the nodes in service measure their load, as happens during an
+// upgrade. A shard's read load would then seem to vanish when it moves to a node that does not, so loads
+// cannot be compared.
 func (cluster *clusterState) partlyMeasured() bool {
 	measured := map[bool]bool{}
 	for _, n := range cluster.nodes {

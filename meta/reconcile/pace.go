@@ -7,43 +7,45 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Balancing is never urgent, and every move costs clients a refresh of their routes. These pauses
-// keep it from making moves that would soon be undone, and from undoing those of an operator.
+// Balancing is never urgent, and every move forces clients to refresh their routes. These pauses prevent
+// moves that would soon be undone, and moves that would undo an operator's changes.
 const (
-	// nodePause follows the start or stop of a node, and a change of its state. A rolling restart,
-	// or several nodes that are added together, are then balanced once, and a node that keeps
-	// crashing gets no leaders.
+	// nodePause is the pause after a node starts, stops or changes its state. As a result, a rolling restart or
+	// the addition of several nodes leads to only one rebalancing, and a node that keeps crashing gets no
+	// leaders.
 	nodePause = 30 * time.Second
-	// manualPause follows a move that an operator has asked for.
+	// manualPause is the pause after a move that an operator requested.
 	manualPause = 10 * time.Minute
-	// noticePause follows the first sight of an imbalance. If the crash of a node is its cause, that
-	// is known by then, and the surviving nodes keep their leaders.
+	// noticePause is the pause after an imbalance is first detected. If a node crash caused the imbalance, the
+	// crash is detected within this time, and the surviving nodes keep their leaders.
 	noticePause = 10 * time.Second
-	// busyPause follows the move of a busy leader, so that the next plan knows where it is.
+	// busyPause is the pause after moving a busy leader, so that the next plan sees the load at its new
+	// location.
 	busyPause = 3 * time.Second
-	// reviewEvery is the time between two looks at the load of all shards.
+	// reviewEvery is the interval between two reviews of the load of all shards.
 	reviewEvery = 5 * time.Second
 )
 
-// pace decides when balancing has to wait. It is what one meta leader has seen; the next one begins
-// with nodePause.
+// pace decides when balancing has to pause. Its state is local to one meta leader; a new leader starts with
+// nodePause.
 type pace struct {
 	nodes    map[int64]nodeMark
 	level    catalog.Level
-	manual   time.Time // the last manual move that was taken into account
+	manual   time.Time // time of the last manual move that was taken into account
 	until    time.Time
 	reviewed time.Time
-	wary     bool // the cluster was even, and there has been no pause since
+	wary     bool // the cluster was balanced, and no pause has started since
 }
 
-// nodeMark is what has to stay the same about a node for nodePause.
+// nodeMark holds the properties of a node whose change triggers nodePause.
 type nodeMark struct {
 	alive bool
 	state catalog.NodeState
 	boot  int64
 }
 
-// observe takes note of a round. manual is the time of the last move by an operator.
+// observe updates the pauses for the cluster state of one round. manual is the time of the last move by an
+// operator.
 func (p *pace) observe(cluster *clusterState, manual, now time.Time) {
 	nodes := make(map[int64]nodeMark, len(cluster.nodes))
 	for id, n := range cluster.nodes {
@@ -57,12 +59,12 @@ func (p *pace) observe(cluster *clusterState, manual, now time.Time) {
 	}
 	level := cluster.state.Settings.Level
 	if p.nodes != nil && p.level < catalog.LevelLively && level >= catalog.LevelLively {
-		p.until, p.wary = now, false // the operator has asked for it just now
+		p.until, p.wary = now, false // the operator has just enabled balancing
 	}
 	p.nodes, p.level, p.manual = nodes, level, manual
 }
 
-// planned takes note of what balancing has found in a round.
+// planned updates the pauses for the outcome of a balancing round.
 func (p *pace) planned(found finding, now time.Time) {
 	switch found {
 	case foundEven:
@@ -74,13 +76,14 @@ func (p *pace) planned(found finding, now time.Time) {
 	}
 }
 
-// finding is what a round of balancing tells its pace; zero is nothing.
+// finding is the outcome of a balancing round, as reported to pace. The zero value means that there is
+// nothing to report.
 type finding uint8
 
 const (
 	foundEven   finding = iota + 1 // there is nothing to move
-	foundUneven                    // there is, but Input.Wary has kept it from moving
-	foundBusy                      // it moves a busy leader
+	foundUneven                    // there is something to move, but Input.Wary has postponed it
+	foundBusy                      // a busy leader is being moved
 )
 
 func (p *pace) pauseUntil(t time.Time) {
@@ -92,7 +95,7 @@ func (p *pace) pauseUntil(t time.Time) {
 
 func (p *pace) paused(now time.Time) bool { return now.Before(p.until) }
 
-// review reports whether a review is due, and takes it as done.
+// review reports whether a review is due, and if so records it as done.
 func (p *pace) review(now time.Time) bool {
 	if now.Sub(p.reviewed) < reviewEvery {
 		return false

@@ -16,39 +16,46 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A replica that reports no error may have damage that nobody has read, or that it forgot in a restart. The failed
-// replica beside it may then be the better one. So before that is removed, the leader, from which the replacement will
-// be copied, reads all its data. If it meets damage, it reports that like any other.
+// A replica that reports no error may still have damage that has not been read yet, or whose report was lost
+// in a restart. The shard's failed replica may then be the better copy. Before a failed replica is removed,
+// the leader, from which the replacement will be copied, therefore verifies its data by reading all of it.
+// Any damage that it finds is reported in the usual way.
 
 const (
-	// answerTime is how long a call outlasts the time after which a replica server stops reading.
+	// answerTime is the extra time that a call waits for the reply, beyond the replica server's time limit for
+	// reading.
 	answerTime = time.Minute
-	// verdictLife is how long the result counts. A leader that has failed is asked again after it.
+	// verdictLife is how long the result of a verification stays valid. A leader whose verification failed is
+	// checked again after this time.
 	verdictLife = 15 * time.Second
-	// completeVerdictLife is how long a complete read counts. The replacement may have to wait for other copies first.
+	// completeVerdictLife is how long the result of a complete, successful verification stays valid. It is long
+	// because the replacement may have to wait for other copies first.
 	completeVerdictLife = 24 * time.Hour
 )
 
-// source is the leader of a shard in one term, which is verified so that another replica's data can be removed.
+// source identifies a shard's leader in one term, whose data is verified before another replica's data is
+// removed.
 type source struct {
 	shardID
 	term    int64
 	address string
 	extent  extent
-	failed  int64 // id of that replica, or 0 for the replicas of a former raft group
+	failed  int64 // id of the replica to remove, or 0 for the replicas of a former raft group
 }
 
-// extent is how much of its data a leader must have read.
+// extent specifies how much of its data a leader must read to pass verification.
 type extent int
 
 const (
-	// untilTimeout lets a shard pass that is too large to be read in time, or it could never be repaired.
+	// untilTimeout accepts a read that times out without an error. Otherwise a shard that is too large to read
+	// in time could never be repaired.
 	untilTimeout extent = iota
-	// toTheEnd is for a removal after which the shard depends on the leader's data.
+	// toTheEnd requires a complete read. It is used when the shard will depend on the leader's data alone after
+	// the removal.
 	toTheEnd
 )
 
-// limit is how long a server may read. Servers before release 1.1 always stop after five minutes.
+// limit returns the time limit for the read. Servers before release 1.1 always stop after five minutes.
 func (e extent) limit() time.Duration {
 	if e == toTheEnd {
 		return time.Hour
@@ -56,7 +63,8 @@ func (e extent) limit() time.Duration {
 	return 5 * time.Minute
 }
 
-// sourceVerified reports whether the shard's leader has read all its data, and otherwise plans that it does.
+// sourceVerified reports whether the shard's leader has passed verification. If there is no result yet, it
+// adds the verification to the plan.
 func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, failed int64, in Input, e extent) bool {
 	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID), e, failed}
 	readable, asked := in.Verified[leader]
@@ -70,7 +78,7 @@ func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, failed int64,
 	return readable
 }
 
-// sourceChecks has the running and the recent verifications. It is safe for concurrent use.
+// sourceChecks tracks the running verifications and the recent results. It is safe for concurrent use.
 type sourceChecks struct {
 	calls   *calls[string] // by address, so that a server reads one shard at a time
 	cancels *calls[source]
@@ -93,7 +101,7 @@ func newSourceChecks() *sourceChecks {
 	}
 }
 
-// verdicts returns the results that still count, and forgets the others.
+// verdicts returns the results that are still valid, and removes the expired ones.
 func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,7 +116,8 @@ func (c *sourceChecks) verdicts(now time.Time) map[source]bool {
 	return readable
 }
 
-// needsCheck reports whether the leader still leads in that term, and any failed replica still awaits its removal.
+// needsCheck reports whether a verification is still needed: the shard is still in the same term, and the
+// failed replica, if any, has not been removed or recovered.
 func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
 	if s.Shard(leader.table, leader.shard) == nil {
 		return false
@@ -122,9 +131,9 @@ func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
 	})
 }
 
-// dropNeedlessChecks forgets the results that no repair needs any more, and cancels such reads. It also cancels all
-// reads while the meta level forbids repair. Servers before release 1.2 cannot cancel, so verify keeps waiting for
-// the answer, and starts no second read beside the first.
+// dropNeedlessChecks discards the results and cancels the verifications that no repair needs any more. It
+// also cancels all verifications while the meta level forbids repair. Servers before release 1.2 do not
+// support cancellation, so verify keeps waiting for their reply and does not start a second, concurrent read.
 func (l *Loop) dropNeedlessChecks(ctx context.Context, s *catalog.State, now time.Time) {
 	l.sources.mu.Lock()
 	defer l.sources.mu.Unlock()
@@ -144,7 +153,7 @@ func (l *Loop) dropNeedlessChecks(ctx context.Context, s *catalog.State, now tim
 	}
 }
 
-// verify has a leader read all its data, in the background.
+// verify starts a background call that makes a shard's leader read all its data, and records the result.
 func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	l.sources.calls.start(ctx, leader.address, now, func(ctx context.Context) {
 		name := fmt.Sprintf("%d.%d", leader.table, leader.shard)
@@ -165,7 +174,7 @@ func (l *Loop) verify(ctx context.Context, leader source, now time.Time) {
 	})
 }
 
-// readAll has a server read all the data of its replica of a shard, and returns the answer.
+// readAll makes a server read all the data of its replica of a shard, and returns the server's reply.
 func (l *Loop) readAll(ctx context.Context, address string, id shardID, e extent) string {
 	ctx, cancel := context.WithTimeout(ctx, e.limit()+answerTime)
 	defer cancel()
@@ -173,7 +182,8 @@ func (l *Loop) readAll(ctx context.Context, address string, id shardID, e extent
 	return peer.Command(ctx, l.o.Caller, address, "replica.checksum", shard, e.limit().String())
 }
 
-// judge reports whether an answer of replica.checksum passes, and for how long that counts.
+// judge reports whether a reply of replica.checksum passes verification, and how long that result stays
+// valid.
 func (e extent) judge(answer string) (readable bool, life time.Duration) {
 	switch result := resultOf(answer); {
 	case e == untilTimeout:
@@ -190,7 +200,7 @@ func (e extent) judge(answer string) (readable bool, life time.Duration) {
 type readResult int
 
 const (
-	readFailed readResult = iota // or the server has not answered
+	readFailed readResult = iota // also used if the server did not reply
 	readTimedOut
 	readComplete
 )

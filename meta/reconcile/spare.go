@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Needs lists, for every shard that clients use, the running nodes that it cannot do without now.
+// Needs lists, for every shard of a live table, the running nodes without which the shard would currently
+// lose its quorum.
 func Needs(s *catalog.State, v View) (needs []ops.Need) {
 	cluster := newPicture(s, v, Input{})
 	for q := range cluster.all {
@@ -18,7 +19,7 @@ func Needs(s *catalog.State, v View) (needs []ops.Need) {
 	return needs
 }
 
-// needs is Needs for one shard.
+// needs returns the entries of Needs for one shard.
 func (cluster *clusterState) needs(q *shardView) []ops.Need {
 	if !q.table.Live() || !q.table.Made() {
 		return nil

@@ -12,20 +12,24 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Replaced replicas stay in the trash for a day, where they may take the room that the next repair needs. Their node
-// cannot know whether they hold the last readable copy of some records. So the meta leader has a majority of the
-// present replicas read all their data, and only then tells the node to delete the old one.
+// Replaced replicas stay in the trash for a day, where they may occupy space that the next repair needs.
+// Their node cannot tell whether they hold the last readable copy of some records. The meta leader therefore
+// first makes a majority of the current replicas read all their data, and only then instructs the node to
+// delete the old replica.
 
 const (
-	// reclaimAgain leaves a node time to report the space that it has gained.
+	// reclaimAgain is the delay before reclaiming space again, which gives a node time to report the space that
+	// it has freed.
 	reclaimAgain = 3 * time.Second
-	// proofAgain keeps a shard that cannot be read in time from being read all day.
+	// proofAgain is the delay before a shard is verified again. It prevents a shard that cannot be read within
+	// the time limit from being read continuously.
 	proofAgain = 30 * time.Minute
-	// trashTimeout bounds the listing of a trash, and the deletion of one replica.
+	// trashTimeout is the timeout for listing a node's trash, and for deleting one replica from it.
 	trashTimeout = time.Minute
 )
 
-// needRoom notes that a repair could go on if a node had so many bytes free beyond its reserve.
+// needRoom records that a repair could proceed if node n had the given number of bytes free beyond its
+// reserve.
 func (p *Plan) needRoom(n *nodeView, bytes int64) {
 	if p.Reclaim == nil {
 		p.Reclaim = map[int64]int64{}
@@ -35,7 +39,7 @@ func (p *Plan) needRoom(n *nodeView, bytes int64) {
 	}
 }
 
-// needSpareNode notes the nodes that could take a replica of the shard if they were not full.
+// needSpareNode records the nodes that could take a replica of the shard if they were not full.
 func (p *Plan) needSpareNode(cluster *clusterState, q *shardView) {
 	for id, n := range cluster.nodes {
 		if _, holds := q.p.On(id); !holds && n.leads() && n.full && !n.waits {
@@ -44,7 +48,8 @@ func (p *Plan) needSpareNode(cluster *clusterState, q *shardView) {
 	}
 }
 
-// reclaim makes room on one of the nodes of Plan.Reclaim, in the background. That may be enough for all repairs.
+// reclaim frees space in the background on one of the nodes in Plan.Reclaim. It stops after one node, since
+// that may be enough for all repairs.
 func (l *Loop) reclaim(ctx context.Context, wanted map[int64]int64, now time.Time) {
 	if len(wanted) == 0 {
 		return
@@ -58,14 +63,14 @@ func (l *Loop) reclaim(ctx context.Context, wanted map[int64]int64, now time.Tim
 	})
 }
 
-// reclaimOn deletes replicas from a node's trash, the oldest first, and reports whether that has given it the wanted
-// room. It stops when those that may go would not be enough.
+// reclaimOn deletes replicas from a node's trash, oldest first, and reports whether the node now has the
+// wanted free space. It gives up if deleting all eligible replicas would not free enough.
 func (l *Loop) reclaimOn(ctx context.Context, node, wanted int64) bool {
 	address := l.o.Group.State().AddressOf(node)
 	lacking := func() int64 { return wanted - roomOn(l.o.Tracker.Disk(node)) }
 	var trash []ops.TrashedReplica
 	if json.Unmarshal([]byte(l.askTrash(ctx, address, "list")), &trash) != nil {
-		return false // it is away, or its release lacks the command
+		return false // the node is down, or its release lacks the command
 	}
 	trash = slices.DeleteFunc(trash, func(r ops.TrashedReplica) bool { return l.successors(r) == nil })
 	toFree, deletable := lacking(), int64(0)
@@ -96,7 +101,8 @@ func (l *Loop) askTrash(ctx context.Context, address string, args ...string) str
 	return peer.Command(ctx, l.o.Caller, address, ops.TrashCommand, args...)
 }
 
-// provenElsewhere has the successors of a trashed replica read all their data, and reports whether they could.
+// provenElsewhere makes the successors of a trashed replica read all their data, and reports whether they all
+// succeeded.
 func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
 	before := l.successors(r)
 	if before == nil || !l.proofs.begin(r.Name, l.o.Now()) {
@@ -118,15 +124,16 @@ func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
 	return true
 }
 
-// successor is a replica that holds records of a trashed one.
+// A successor is a current replica that holds records of a trashed replica.
 type successor struct {
 	replicaID
 	address string
 }
 
-// successors returns a majority of working replicas for the shard of a trashed replica, and for each shard that was
-// split from it. It returns nil if there is none, or if the replica must stay for another reason: the trash has the
-// last copy of a purged table, and a former raft group may have writes that its recovery has lost.
+// successors returns a majority of healthy replicas for the shard of a trashed replica, and for each shard
+// that was split from it. It returns nil if there is no such majority, or if the trashed replica must be kept
+// for another reason: it may be the last copy of a purged table, or belong to a former raft group and contain
+// writes that the recovery lost.
 func (l *Loop) successors(r ops.TrashedReplica) (all []successor) {
 	s := l.o.Group.State()
 	own := s.Shard(r.TableID, r.Shard)

@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// inZone counts the replicas of q in a zone, and those of them whose nodes could take replicas.
+// inZone returns the number of replicas of q in a zone, and how many of them are on nodes that can take new
+// replicas.
 func (cluster *clusterState) inZone(q *shardView, zone string) (all, usable int) {
 	for _, r := range q.p.Replicas {
 		if n := cluster.nodes[r.NodeID]; n != nil && n.Zone == zone {
@@ -21,7 +22,8 @@ func (cluster *clusterState) inZone(q *shardView, zone string) (all, usable int)
 	return all, usable
 }
 
-// neighbours counts the other replicas of q in the zone of r. A node without a zone has none.
+// neighbours returns the number of other replicas of q in the same zone as r. It returns 0 if r's node has no
+// zone.
 func (cluster *clusterState) neighbours(q *shardView, r track.Replica) int {
 	n := cluster.nodes[r.NodeID]
 	if n == nil || n.Zone == "" {
@@ -31,7 +33,8 @@ func (cluster *clusterState) neighbours(q *shardView, r track.Replica) int {
 	return all - 1
 }
 
-// huddled returns a replica that would have fewer neighbours on some free node. It prefers a follower.
+// huddled returns a replica that shares its zone with other replicas of the shard, and could move to a free
+// node in a zone with fewer of them. It prefers a follower.
 func (cluster *clusterState) huddled(q *shardView) (worst track.Replica, found bool) {
 	most := 0
 	for _, r := range q.Replicas {
@@ -50,7 +53,8 @@ func (cluster *clusterState) huddled(q *shardView) (worst track.Replica, found b
 	return worst, false
 }
 
-// describeHuddle returns "" unless repair has yet to spread the shard.
+// describeHuddle describes a shard whose replicas repair still has to spread over more zones. It returns ""
+// for any other shard.
 func (cluster *clusterState) describeHuddle(q *shardView) string {
 	r, found := cluster.huddled(q)
 	if !found {
@@ -60,11 +64,12 @@ func (cluster *clusterState) describeHuddle(q *shardView) string {
 		cluster.neighbours(q, r)+1, cluster.nodes[r.NodeID].Zone)
 }
 
-// worthHandover is the size from which a copy between zones costs more than a change of leaders.
+// worthHandover is the shard size above which copying between zones costs more than a leader transfer.
 const worthHandover = 32 << 20
 
-// copyNearby asks a replica in the zone of a new one to lead, since the leader sends the copy. The addition
-// does not wait for it. A leader stays if its successor would be of a higher rank, or short of processors.
+// copyNearby plans a leader transfer into the zone of a new replica, because the leader sends the snapshot.
+// Adding the replica does not wait for the transfer. Leadership stays where it is if the new leader's node
+// would have a worse rank or is short of CPU.
 func (p *Plan) copyNearby(cluster *clusterState, q *shardView, added track.Replica) {
 	from, zone := cluster.nodes[q.Leader.NodeID], cluster.nodes[added.NodeID].Zone
 	if zone == "" || zone == from.Zone || q.SizeBytes < worthHandover || q.SendsSnapshot() {
@@ -79,8 +84,9 @@ func (p *Plan) copyNearby(cluster *clusterState, q *shardView, added track.Repli
 	}
 }
 
-// Indispensable counts, for each zone, the shards that would have no majority without it. It leaves out what was
-// never meant to survive that: clusters in one zone, and tables with fewer than three replicas.
+// Indispensable returns, for each zone, the number of shards that would lose their quorum if that zone
+// failed. It ignores configurations that are not meant to survive a zone failure: clusters with one zone, and
+// tables with fewer than three replicas.
 func Indispensable(s *catalog.State) map[string]int {
 	shards := map[string]int{}
 	for _, n := range s.Nodes() {
@@ -109,7 +115,8 @@ func Indispensable(s *catalog.State) map[string]int {
 	return shards
 }
 
-// destinations returns the nodes of those replicas that count, and that neither leave nor are replaced by one that counts.
+// destinations returns the nodes of the replicas for which counts is true, excluding replicas that are
+// leaving or are being replaced by another such replica.
 func destinations(p *catalog.Shard, counts func(catalog.Replica) bool) []int64 {
 	nodes := make([]int64, 0, len(p.Replicas))
 	for _, r := range p.Replicas {
