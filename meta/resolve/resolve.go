@@ -1,5 +1,5 @@
-// Package resolve finds the IPv4 addresses of servers that advertise names. Pegasus's protocol carries
-// only those addresses, so tools also print them, and operators type them.
+// Package resolve looks up the IPv4 addresses of servers that advertise host names. Pegasus's protocol
+// carries only IPv4 addresses, so tools print these addresses and operators type them.
 package resolve
 
 import (
@@ -15,28 +15,29 @@ import (
 )
 
 const (
-	// CachedFor is the age at which an answer is refreshed.
+	// CachedFor is the age at which a cached lookup result is refreshed.
 	CachedFor = 30 * time.Second
-	// A server that has just started may have a new address, and the name service may keep returning the old one for
-	// a while. For movingTime, its name is therefore refreshed every RefreshInterval.
+	// A server that has just started may have a new address, and DNS may keep returning the old address for a
+	// while. Its name is therefore refreshed every RefreshInterval for the duration of movingTime.
 	movingTime = time.Minute
 	// RefreshInterval is how often RefreshNodes should be called.
 	RefreshInterval = 500 * time.Millisecond
-	// aliasTimeout bounds the lookup of a name that an operator has typed.
+	// aliasTimeout is the timeout for resolving a name that an operator has typed.
 	aliasTimeout = time.Second
 )
 
-// Resolver decides when the names of nodes are looked up. The zero value is ready, and is safe for concurrent use.
+// Resolver caches the addresses of the nodes' host names and decides when to refresh them. The zero value is
+// ready to use, and it is safe for concurrent use.
 type Resolver struct {
 	resolver.Cache
 
 	mu    sync.Mutex
-	index uint64               // of the catalog that boots and hosts describe
+	index uint64               // catalog index from which boots and hosts were built
 	boots map[int64]int64      // by node id
 	hosts map[string]time.Time // the nodes' host names, each with the end of its movingTime
 }
 
-// NoteStarts begins to refresh the names of the nodes that have started since the last call.
+// NoteStarts starts refreshing the host names of the nodes that have started since the last call.
 func (r *Resolver) NoteStarts(state *catalog.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,7 +63,8 @@ func (r *Resolver) NoteStarts(state *catalog.State) {
 	r.boots, r.hosts = boots, hosts
 }
 
-// RefreshNodes starts the lookups that are due, so that the first request after a quiet time gets current addresses.
+// RefreshNodes starts the lookups that are due, so that the first request after an idle period gets current
+// addresses.
 func (r *Resolver) RefreshNodes(state *catalog.State) {
 	r.NoteStarts(state)
 	r.mu.Lock()
@@ -74,7 +76,7 @@ func (r *Resolver) RefreshNodes(state *catalog.State) {
 
 func (r *Resolver) maxAgeLocked(host string) time.Duration {
 	if time.Now().Before(r.hosts[host]) {
-		return RefreshInterval * 4 / 5 // an answer is a little younger than the interval at the next call
+		return RefreshInterval * 4 / 5 // at the next call, a result is slightly less than one interval old
 	}
 	return CachedFor
 }
@@ -90,8 +92,8 @@ func (r *Resolver) IPv4(address string) netip.AddrPort {
 	})
 }
 
-// Alias is IPv4 for an address that an operator has typed. It always queries the name service, because nothing
-// refreshes such a name, and an old answer could select the wrong node.
+// Alias is like IPv4, but for an address that an operator has typed. It always queries DNS, because such
+// names are not refreshed in the background, and a stale result could select the wrong node.
 func (r *Resolver) Alias(address string) netip.AddrPort {
 	return numeric(address, func(host string) []netip.Addr {
 		ctx, cancel := context.WithTimeout(context.Background(), aliasTimeout)
@@ -104,7 +106,7 @@ func (r *Resolver) Alias(address string) netip.AddrPort {
 }
 
 func numeric(address string, lookup func(host string) []netip.Addr) netip.AddrPort {
-	host, portText, _ := net.SplitHostPort(address) // both are empty for what is no address
+	host, portText, _ := net.SplitHostPort(address) // both are empty if address is malformed
 	port, err := strconv.ParseUint(portText, 10, 16)
 	if err != nil || host == "" {
 		return netip.AddrPort{}
