@@ -39,7 +39,7 @@ type Change struct {
 func (c *Change) Check() error {
 	if c.Before != nil && c.Before.Name != c.After.Name {
 		if err := c.Guard.MayRename(c.Who, c.Before.Name, c.After.Name); err != nil {
-			return fmt.Errorf("the name %q would give new rights on the records: %w", c.After.Name, err)
+			return fmt.Errorf("the name %q would grant new rights on the records: %w", c.After.Name, err)
 		}
 	}
 	for i := range setting.All {
@@ -64,7 +64,7 @@ func (c *Change) checkSetting(s *setting.Setting) error {
 		if s.In(c.FormerSettings()) == s.In(c.After.Envs) {
 			return nil
 		}
-		return c.demand(acl.Control, cluster, "only operators change "+s.Name)
+		return c.demand(acl.Control, cluster, "only operators may change "+s.Name)
 	}
 }
 
@@ -171,7 +171,7 @@ func (c *Change) checkSecondName(s *setting.Setting) error {
 	}
 	why := fmt.Sprintf("%s %s belongs to a dropped table that can still be recalled", s.Name, value)
 	if c.Guard.May(c.Who, acl.List, holder.Name) != nil {
-		return fmt.Errorf("%s: taking it is %w without the right drop on that table", why, acl.ErrRefused)
+		return fmt.Errorf("%s: taking it over is %w without the drop right on that table", why, acl.ErrRefused)
 	}
 	return c.demand(acl.Drop, holder.Name, why)
 }
