@@ -1,6 +1,7 @@
-// Package rights decides whether a caller may make a change to a table. It judges the difference between the table
-// before and after a command, so it does not matter which call or protocol has caused it. The rights of the call itself
-// (package needs) have been checked before. docs/reference/security.md lists the rules.
+// Package rights decides whether a caller may make a change to a table. It checks the difference between the
+// table before and after a command, so the result does not depend on which call or protocol caused the
+// change. The rights for the call itself (package needs) are checked earlier. docs/reference/security.md
+// lists the rules.
 package rights
 
 import (
@@ -18,24 +19,25 @@ import (
 // cluster is the table name that stands for the whole cluster in a grant.
 const cluster = ""
 
-// Policy holds the choices of the operator.
+// Policy holds the operator's settings that affect these checks.
 type Policy struct {
 	TrustOwners     bool // meta.trust_owners
 	ProtectControls bool // meta.protect_controls
 }
 
-// Change is one table's part of a command.
+// Change is the effect of a command on one table, together with what is needed to authorise it.
 type Change struct {
 	catalog.Difference
 	Policy
 	State *catalog.State // before the command
 	Guard *auth.Guard
 	Who   *auth.Caller
-	// OwnsDenial says that the caller's unfinished switch has set the table's denial.
+	// OwnsDenial is set if writes to the table were denied by the caller's own unfinished switchover.
 	OwnsDenial bool
 }
 
-// Check returns nil, or an acl.ErrRefused that names the missing right and what needs it.
+// Check returns nil if the change is allowed. Otherwise it returns an acl.ErrRefused that names the missing
+// right and the change that requires it.
 func (c *Change) Check() error {
 	if c.Before != nil && c.Before.Name != c.After.Name {
 		if err := c.Guard.MayRename(c.Who, c.Before.Name, c.After.Name); err != nil {
@@ -75,7 +77,8 @@ func (c *Change) demand(want acl.Rights, table, why string) error {
 	return nil
 }
 
-// checkControl follows the records. A swap weakens a control if it takes them to a name that lacks it.
+// checkControl checks a change of a protective setting. It compares the settings that apply to the same
+// records before and after, so a swap weakens the protection if it moves the records to a name without it.
 func (c *Change) checkControl(s *setting.Setting) error {
 	if !c.ProtectControls || !s.Weakened(c.FormerSettings(), c.After.Envs) {
 		return nil
@@ -87,7 +90,9 @@ func (c *Change) checkControl(s *setting.Setting) error {
 	return c.demand(acl.Control, cluster, why)
 }
 
-// checkExport follows the name. An archive stays with it in a swap, and so neither begins nor ends.
+// checkExport checks a change of an archive or duplication setting. It compares the settings under the same
+// table name, because an archive stays with the name in a swap, and is therefore neither started nor stopped
+// by it.
 func (c *Change) checkExport(s *setting.Setting) error {
 	before := c.FormerSettings()
 	if namesake := c.State.TableNamed(c.After.Name); namesake != nil && s.OnSwap() == setting.WithName {
@@ -107,15 +112,16 @@ func (c *Change) checkExport(s *setting.Setting) error {
 	return nil
 }
 
-// The rights to have records sent away, and to end or endanger that.
+// The rights required to start sending records out of the cluster, and to stop or endanger such an export.
 const (
 	toExport    = acl.Read | acl.Control
 	toEndExport = acl.Control
 )
 
-// rightsForExport returns what a change of the named setting needs, or 0 if it affects no export.
+// rightsForExport returns the rights that a change of the named setting requires, or 0 if it affects no
+// archive or duplication.
 func rightsForExport(name string, before, after map[string]string) acl.Rights {
-	// A value that does not parse keeps its default, here as on the replica servers.
+	// An invalid value falls back to its default, as it does on the replica servers.
 	was, _ := setting.Parse(before)
 	now, _ := setting.Parse(after)
 	archived := now.Changes.Archive != ""
@@ -132,7 +138,7 @@ func rightsForExport(name string, before, after map[string]string) acl.Rights {
 		if hasOther(was.Duplicates, now.Duplicates) {
 			return toEndExport
 		}
-	case setting.KeepChanges: // duplications do not depend on it
+	case setting.KeepChanges: // duplications do not depend on this setting
 		if archived && was.Changes.Keep == 0 && now.Changes.Keep > 0 {
 			return toExport
 		}
@@ -147,14 +153,15 @@ func rightsForExport(name string, before, after map[string]string) acl.Rights {
 	return 0
 }
 
-// hasOther reports whether one of these duplications differs from all the known ones.
+// hasOther reports whether these contains a duplication that is not in known.
 func hasOther(these, known []setting.Duplication) bool {
 	return slices.ContainsFunc(these, func(d setting.Duplication) bool {
 		return !slices.ContainsFunc(known, func(k setting.Duplication) bool { return reflect.DeepEqual(d, k) })
 	})
 }
 
-// checkSecondName keeps the second name of a dropped table for its recall, since its clients may still write there.
+// checkSecondName protects an alias of a dropped table, such as its Redis database number, from being taken
+// by another user's table. The dropped table may be recalled, and its clients may still write to that alias.
 func (c *Change) checkSecondName(s *setting.Setting) error {
 	value := c.After.Envs[s.Name]
 	if value == "" || !c.After.Live() {
@@ -176,7 +183,8 @@ func (c *Change) checkSecondName(s *setting.Setting) error {
 	return c.demand(acl.Drop, holder.Name, why)
 }
 
-// droppedHolder returns the table that was dropped last with this value of a setting, or nil if a live table has it.
+// droppedHolder returns the most recently dropped table that has this value for the named setting. It returns
+// nil if there is none, or if a live table has the value.
 func droppedHolder(state *catalog.State, name, value string) (last *catalog.Table) {
 	for _, t := range state.Tables() {
 		switch {
