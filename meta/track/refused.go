@@ -79,7 +79,7 @@ func (t *Tracker) ForgetRefusal(addr string) (refused bool, err error) {
 		return false, nil
 	}
 	if n := t.nodes[r.Node.NodeID]; n != nil && t.now().Sub(n.heard) < syncWindow {
-		return true, fmt.Errorf("%s runs: stop it first", addr)
+		return true, fmt.Errorf("%s is running: stop it first", addr)
 	}
 	delete(t.refused, addr)
 	t.changed.Fire()
