@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// wrongCertShown is how long a server is listed after it has last shown a wrong certificate. One that
-// still runs tries again well within that.
+// wrongCertShown is how long a server stays listed after it last presented a wrong certificate. A server that
+// is still running retries well within this time.
 const wrongCertShown = 15 * time.Second
 
 type wrongCert struct {
@@ -14,8 +14,8 @@ type wrongCert struct {
 	at  time.Time
 }
 
-// WrongCertificate notes that the server at an address was turned away for its certificate. The server
-// has not proven who it is, so this is only shown to operators, and changes nothing about any node.
+// WrongCertificate records that the server at addr was rejected because of its certificate. The server has
+// not proved its identity, so the record is only shown to operators and does not affect any node's state.
 func (t *Tracker) WrongCertificate(addr, why string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -25,7 +25,8 @@ func (t *Tracker) WrongCertificate(addr, why string) {
 	}
 }
 
-// WrongCertificates returns why servers are being turned away for their certificates, by address.
+// WrongCertificates returns the reasons why servers were recently rejected because of their certificates,
+// keyed by address.
 func (t *Tracker) WrongCertificates() map[string]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -2,7 +2,7 @@ package track
 
 import "time"
 
-// NoteManualMove records that an operator moves a leader or a replica now.
+// NoteManualMove records that an operator is moving a leader or a replica now.
 func (t *Tracker) NoteManualMove() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

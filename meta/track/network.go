@@ -10,37 +10,40 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// Each replica server probes a few others. A silent peer alone proves nothing, since it may be dead. A link is
-// cut if nothing has crossed it for a while, during which a third zone has had answers from both ends.
+// Each replica server probes a few others. An unresponsive peer alone proves nothing, since it may be dead. A
+// link between two zones counts as cut if no probe has crossed it for some time, during which a third zone
+// has received replies from both ends.
 
 const (
-	// cutAfter is that while. It covers two probes.
+	// cutAfter is how long no probe must have crossed a link before it counts as cut. It spans two probes.
 	cutAfter = 2500 * time.Millisecond
-	// slowBy is how much further from its nearest peer than the median node a node must be to count as slow.
-	// Distant zones do not make their nodes slow, since those have each other.
+	// slowBy is the threshold for a slow node: its round-trip time to its nearest peer exceeds that of the
+	// median node by this much. Nodes in a distant zone do not count as slow, because they are near each other.
 	slowBy = 150 * time.Millisecond
-	// probation is how long a node stays impaired after its fault, so that one that comes and goes moves leaders once.
+	// probation is how long a node still counts as impaired after its fault has cleared, so that an
+	// intermittent fault moves leaders only once.
 	probation = time.Minute
-	// networkLife is how long a verdict is used before it is made anew.
+	// networkLife is how long a computed Network is cached.
 	networkLife = 200 * time.Millisecond
 )
 
-// Link names two zones, in alphabetical order.
+// Link identifies the connection between two zones by their names, in alphabetical order.
 type Link [2]string
 
-// Network is what the probes of all nodes show. It must not be modified.
+// Network is the state of the network, as derived from the probes of all nodes. It must not be modified.
 type Network struct {
-	Trips map[Link]time.Duration // the shortest round trip
+	Trips map[Link]time.Duration // the shortest round-trip time per link
 	Cut   map[Link]bool
-	// Slow has the round trip from each slow node to its nearest peer.
+	// Slow maps each slow node to the round-trip time to its nearest peer.
 	Slow map[int64]time.Duration
-	// CutOff are the nodes at the ends of cut links that are known to run.
+	// CutOff contains the nodes that are at either end of a cut link and are known to be running.
 	CutOff map[int64]bool
-	// Impaired are the nodes that are slow or at the end of a cut link, or on probation, with its end.
+	// Impaired contains the nodes that are slow or at the end of a cut link, or were so recently. The value is
+	// the time at which the node stops counting as impaired.
 	Impaired map[int64]time.Time
 }
 
-// Severed reports whether a link of the zone is cut.
+// Severed reports whether the link between zone and any other zone is cut.
 func (w *Network) Severed(zone string) bool {
 	for link := range w.Cut {
 		if slices.Contains(link[:], zone) {
@@ -50,7 +53,7 @@ func (w *Network) Severed(zone string) bool {
 	return false
 }
 
-// Network judges the links between the nodes of a catalog.
+// Network evaluates the links between the nodes in s. The result is cached for networkLife.
 func (t *Tracker) Network(s *catalog.State) *Network {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -60,8 +63,8 @@ func (t *Tracker) Network(s *catalog.State) *Network {
 	}
 	probes := t.probesLocked(s, now)
 	w := &Network{Trips: map[Link]time.Duration{}, Cut: map[Link]bool{}, CutOff: map[int64]bool{}, Slow: slowNodes(probes), Impaired: map[int64]time.Time{}}
-	// A busy node answers late too. All its leaders would only make the next one busy. Whether it is busy
-	// is not known until it has reported to this leader.
+	// A busy node also responds slowly, but moving all its leaders would only overload the next node. Exclude
+	// busy nodes, and nodes that have not reported to this leader yet, whose load is unknown.
 	maps.DeleteFunc(w.Slow, func(id int64, _ time.Duration) bool {
 		n := t.nodes[id]
 		return n == nil || n.synced.Before(t.since) || !n.strained.IsZero()
@@ -78,7 +81,7 @@ func (t *Tracker) Network(s *catalog.State) *Network {
 	return w
 }
 
-// probe is what one node has reported of another.
+// A probe is one node's report on its connection to another node.
 type probe struct {
 	*arion.PeerLink
 	from, to *catalog.Node
@@ -90,7 +93,7 @@ func (p probe) silence() time.Duration { return time.Duration(p.SilentMs) * time
 func (p probe) answered() time.Time    { return p.reported.Add(-p.silence()) }
 func (p probe) link() Link             { return Link{min(p.from.Zone, p.to.Zone), max(p.from.Zone, p.to.Zone)} }
 
-// probesLocked returns the probes of the nodes that have reported lately.
+// probesLocked returns the probes of the nodes that have reported recently.
 func (t *Tracker) probesLocked(s *catalog.State, now time.Time) (probes []probe) {
 	for _, from := range s.Nodes() {
 		n := t.nodes[from.ID]
@@ -106,7 +109,7 @@ func (t *Tracker) probesLocked(s *catalog.State, now time.Time) (probes []probe)
 	return probes
 }
 
-// judgeLinks fills in Trips, Cut and CutOff. It reuses the memory of probes.
+// judgeLinks fills in Trips, Cut and CutOff. It overwrites the contents of probes.
 func (w *Network) judgeLinks(probes []probe) {
 	probes = slices.DeleteFunc(probes, func(p probe) bool { return p.from.Zone == p.to.Zone || p.link()[0] == "" })
 	crossed, witnessed := map[Link]time.Time{}, map[int64]time.Time{}
@@ -132,7 +135,7 @@ func (w *Network) judgeLinks(probes []probe) {
 	}
 }
 
-// slowNodes returns Network.Slow.
+// slowNodes computes the value of Network.Slow.
 func slowNodes(probes []probe) map[int64]time.Duration {
 	nearest := map[int64]time.Duration{}
 	for _, p := range probes {

@@ -9,25 +9,27 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A follower is caught up if it has applied what its leader had applied ops.MaxLag ago, and what the leader
-// had applied when the follower was opened.
+// A follower is caught up if it has applied everything that its leader had applied ops.MaxLag ago, and
+// everything that the leader had applied when the follower was opened.
 //
-// Reports come at different moments, so under load two indexes are never equal, and no number of entries
-// is right for all loads. The first condition therefore measures the lag in time. The second keeps a
-// replica that has just been started from living on that allowance. An idle shard needs no special rule:
-// its leader's index stands still, and the follower must have reached it.
+// Reports arrive at different times, so under load two indexes are never equal, and no fixed number of
+// entries suits all loads. The first condition therefore measures the lag in time. The second keeps a newly
+// started replica from counting as caught up merely because of that allowance. An idle shard needs no special
+// rule: its leader's index does not change, and the follower must have reached it.
 //
-// All of that works with the reports of any release. A leader that also lists the followers which it
-// cannot count on overrules it: it knows at once that one needs a snapshot, or that its replies get lost.
+// This works with the reports of any release. If a leader also reports which followers are lagging, that
+// report takes precedence, because the leader detects immediately that a follower needs a snapshot or that
+// its replies are being lost.
 
 const (
-	// maxMarks bounds the history of a replica that reports far more often than once a second.
+	// maxMarks limits the length of the history of a replica that reports far more often than once a second.
 	maxMarks = 32
-	// recheckEvery is how often time alone counts as news of a table in which a replica has moved on.
+	// recheckEvery is how often a table with recent writes is evaluated again even though no report has
+	// changed.
 	recheckEvery = time.Second
 )
 
-// mark says that a replica got to an index at some time between two reports.
+// A mark records that a replica reached an index at some time between two reports.
 type mark struct {
 	index     int64
 	after, at time.Time
@@ -35,15 +37,15 @@ type mark struct {
 
 // progress is the recent history of one replica.
 type progress struct {
-	marks []mark // ascending; only the first is older than ops.MaxLag
-	// opened is when it began to serve, and created when it appeared on its node. Each is zero if that
-	// was before this server began to lead.
+	marks []mark // in ascending order; only the first can be older than ops.MaxLag
+	// opened is when the replica started serving, and created is when it appeared on its node. Each is zero if
+	// that happened before this server became the leader.
 	opened, created time.Time
 	stall           stall
 }
 
-// noteProgressLocked adds r to the history of its replica. old is the report before it, or nil. The
-// caller must not have updated n.synced yet.
+// noteProgressLocked adds r to the history of its replica. old is the previous report, or nil. The caller
+// must not have updated n.synced yet.
 func (t *Tracker) noteProgressLocked(n *node, old, r *arion.ReplicaReport) {
 	now, p := t.now(), n.progress[keyOf(r)]
 	watched := !n.synced.Before(t.since)
@@ -82,8 +84,9 @@ func (p *progress) add(m mark) {
 	p.marks = append(p.marks, m)
 }
 
-// due returns the index of this leader that a follower must have reached by now, if it was opened at
-// the given time. Of a leader whose history is shorter than ops.MaxLag, that is the first index known.
+// due returns the index that a follower must have reached by now to count as caught up, given its leader's
+// history p and the time at which the follower was opened. If the history is shorter than ops.MaxLag, the
+// result is the first known index.
 func (p *progress) due(now, opened time.Time) (index int64) {
 	for i, m := range p.marks {
 		if i == 0 || now.Sub(m.at) >= ops.MaxLag || m.after.Before(opened) {
@@ -93,19 +96,20 @@ func (p *progress) due(now, opened time.Time) (index int64) {
 	return index
 }
 
-// rate returns the entries that the replica has lately applied in a second.
+// rate returns the number of entries per second that the replica has recently applied.
 func (p *progress) rate(now time.Time) float64 {
 	if len(p.marks) < 2 || now.Sub(p.marks[len(p.marks)-1].at) >= ops.MaxLag {
 		return 0
 	}
 	first, last := p.marks[0], p.marks[len(p.marks)-1]
-	if now.Sub(first.at) >= ops.MaxLag { // it may have stood still for long
+	if now.Sub(first.at) >= ops.MaxLag { // it may have been idle for a long time
 		first.at = p.marks[1].after
 	}
 	return float64(last.index-first.index) / max(last.at.Sub(first.at), time.Second).Seconds()
 }
 
-// recheckLocked marks the tables in which a follower may have fallen behind without any report changing.
+// recheckLocked marks as stale the tables in which a follower may have fallen behind even though no report
+// has changed.
 func (t *Tracker) recheckLocked() {
 	now := t.now()
 	if now.Sub(t.rechecked) < recheckEvery {
@@ -133,9 +137,9 @@ func (t *Tracker) lagLocked(table, index int32, shard *catalog.Shard, leader, fo
 	founding := shard.Initially(leader.ID) && shard.Initially(follower.ID) && !ahead.created.IsZero() && !behind.created.IsZero()
 	switch {
 	case told.ReplicaID != 0:
-	case founding && now.Sub(ahead.created) < ops.MaxLag: // the shard is too new for anything to be due
+	case founding && now.Sub(ahead.created) < ops.MaxLag: // the shard is too new for a follower to be lagging
 		return nil
-	case leaderNode.synced.Before(behind.opened): // it is not known yet what the follower has missed
+	case leaderNode.synced.Before(behind.opened): // the leader has not reported since the follower was opened
 	case applied >= ahead.due(now, behind.opened):
 		return nil
 	}
@@ -149,7 +153,8 @@ func (t *Tracker) lagLocked(table, index int32, shard *catalog.Shard, leader, fo
 	return lag
 }
 
-// progressOf returns the history of a replica, which is empty if it has not been reported since Lead.
+// progressOf returns the history of a replica. It is empty if the replica has not been reported since the
+// last call of Lead.
 func (n *node) progressOf(key replicaKey) progress {
 	if p := n.progress[key]; p != nil {
 		return *p
@@ -157,8 +162,8 @@ func (n *node) progressOf(key replicaKey) progress {
 	return progress{}
 }
 
-// Group returns the voters of the shard, to ask whether one can be spared. They are raft's if those are
-// known, since the catalog learns of a change later.
+// Group returns the voters of the shard, for checking whether the shard can spare one of them. It uses raft's
+// membership if known, since the catalog records a change only afterwards.
 func (v *View) Group() ops.Group {
 	var g ops.Group
 	for _, m := range v.Members {

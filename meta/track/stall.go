@@ -7,21 +7,21 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A leader that cannot commit steps down within seconds. If its successors fare no better, no single
-// leader ever reports a long stall, although the shard completes no write. So the stalls of all leaders
-// add up, for as long as the shard's applied index stands still.
+// A leader that cannot commit steps down within seconds. If its successors cannot commit either, no single
+// leader ever reports a long stall, although the shard completes no write. The stalls of successive leaders
+// are therefore combined, for as long as the shard's applied index does not advance.
 
-// stallMemory is how long a replica's stall counts towards that of its shard. Each voter may have its
-// turn at leading in between.
+// stallMemory is how long a replica's stall still counts towards its shard's stall. It is long enough for
+// each voter to become the leader in between.
 const stallMemory = 4 * ops.MaxLag
 
-// stall is the time through which a replica has reported stalls at one applied index.
+// stall is the period during which a replica has reported being unable to commit at one applied index.
 type stall struct {
 	index       int64
 	since, last time.Time
 }
 
-// note takes a report of a leader that has been stalled for a time.
+// note records a leader's report that it has been unable to commit for the duration stalled.
 func (s *stall) note(now time.Time, index int64, stalled time.Duration) {
 	if s.index != index || now.Sub(s.last) >= stallMemory {
 		*s = stall{index: index, since: now.Add(-stalled)}
@@ -29,8 +29,8 @@ func (s *stall) note(now time.Time, index int64, stalled time.Duration) {
 	s.last = now
 }
 
-// stalledLocked returns for how long a shard at the given applied index has been failing to commit, or
-// 0 if that is over or has lasted less than ops.MaxLag.
+// stalledLocked returns how long a shard has been unable to commit at the given applied index. It returns 0
+// if the stall has ended or has lasted less than ops.MaxLag.
 func (t *Tracker) stalledLocked(table, index int32, shard *catalog.Shard, applied int64) time.Duration {
 	var since, last time.Time
 	now := t.now()

@@ -7,21 +7,22 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// A node is strained once it uses strainBegins of its processors, and until it uses less than strainEnds.
+// A node counts as strained (short of CPU) once its CPU utilisation reaches strainBegins, and until it drops
+// to strainEnds.
 const (
 	strainBegins = 0.65
 	strainEnds   = 0.5
 )
 
-// Usage is how busy a node is.
+// Usage describes a node's CPU load and capacity.
 type Usage struct {
-	Processors  float64       // that it may use
-	Utilisation float64       // the share of them that it has lately used
-	Measured    bool          // false if the node does not tell its utilisation
-	Confined    bool          // a quota keeps it from using all processors of its machine
-	Strained    time.Duration // for how long it has been short of processors
-	Unfit       bool          // it hands its leaders over by itself
-	MaxShards   int           // that its memory and descriptors allow; 0 if it does not tell
+	Processors  float64       // number of processors that the node may use
+	Utilisation float64       // fraction of those processors used recently
+	Measured    bool          // false if the node does not report its utilisation
+	Confined    bool          // a CPU quota limits it to part of its machine
+	Strained    time.Duration // how long it has been short of CPU
+	Unfit       bool          // it transfers its leaders away on its own
+	MaxShards   int           // shard limit from its memory and file descriptors; 0 if not reported
 }
 
 func (n *node) noteUsage(u *arion.NodeUsage, now time.Time) {
@@ -34,7 +35,7 @@ func (n *node) noteUsage(u *arion.NodeUsage, now time.Time) {
 	}
 }
 
-// Usage returns what the node has reported last; zero if never.
+// Usage returns the usage that the node last reported, or the zero value if it has never reported.
 func (t *Tracker) Usage(id int64) Usage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,7 +46,8 @@ func (t *Tracker) Usage(id int64) Usage {
 	u := Usage{Processors: float64(n.disk.Processors), Unfit: n.usage.Unfit, MaxShards: int(n.usage.MaxShards)}
 	if n.usage.Capacity > 0 {
 		u.Processors, u.Utilisation, u.Measured = n.usage.Capacity, n.usage.Used/n.usage.Capacity, true
-		// Older servers do not say so, and their quota shows only if it has been rounded up.
+		// Older servers do not report Confined. Their quota can only be detected if the processor count was
+		// rounded up from it.
 		u.Confined = n.usage.Confined || n.usage.Capacity < float64(n.disk.Processors)
 	}
 	if !n.strained.IsZero() {
@@ -54,13 +56,13 @@ func (t *Tracker) Usage(id int64) Usage {
 	return u
 }
 
-// Work is the estimated processor time that the requests of one second take.
+// Work is the estimated CPU time per second that a shard's requests take.
 type Work struct {
 	Reads, Writes time.Duration // on the leader
 	FollowerReads time.Duration // on all other replicas together
 }
 
-// plainWrite is the time of a write on a node whose release only counts them.
+// plainWrite is the assumed CPU time of one write, for nodes whose release reports only the number of writes.
 const plainWrite = 12 * time.Microsecond
 
 func (w *Work) add(r *arion.ReplicaReport, leads bool) {
