@@ -4,12 +4,14 @@ package ops
 func (d *doctor) archives() {
 	for _, t := range d.now.Tables {
 		if t.IdleArchive != "" {
-			d.find(Warning, "table "+t.Name, "its changes are not archived: it has no changes.keep", "changes.archive is "+t.IdleArchive,
+			d.find(Warning, "table "+t.Name, "its changes are not archived, because changes.keep is not set",
+				"changes.archive is "+t.IdleArchive,
 				"envs set changes.keep 86400 --table "+t.Name+", then backup create "+t.IdleArchive+" "+t.Name)
 		}
 	}
 	for _, u := range d.now.Unprotected {
-		what, try := "its archive has no backup to start from: its changes cannot be restored", "backup create "+u.Archive+" "+u.Table
+		what, try := "its archive has no base backup, so its changes cannot be restored", "backup create "+u.Archive+" "+
+			u.Table
 		severity := Warning
 		switch {
 		case u.Unscanned:
@@ -17,10 +19,11 @@ func (d *doctor) archives() {
 		case u.Unread:
 			what, try = "it is not known whether its archive can be restored", "backup list "+u.Archive
 		case u.Foreign:
-			try = "set its changes.archive to a place of this cluster, and make a backup there"
+			try = "set its changes.archive to a backup location of this cluster, and make a backup there"
 		case u.Unmounted:
-			what = "the directory with its backups and its archive seems not to be mounted"
-			try = "mount backup.dir on every server; the archive then catches up, if changes.keep has covered the time"
+			what = "the directory with its backups and its archive does not appear to be mounted"
+			try = "mount backup.dir on every server; the archive then catches up, provided that the outage was shorter " +
+				"than changes.keep"
 		}
 		d.find(severity, "table "+u.Table, what, u.Archive+": "+u.Why, try)
 	}

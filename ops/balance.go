@@ -54,11 +54,13 @@ func (d *doctor) balance() {
 		return
 	}
 	replicas, leaders := d.now.spreads()
-	evidence := fmt.Sprintf("a node has %v replicas and %v leaders; moves to make: %d of replicas, %d of leaders", replicas, leaders, b.Replicas, b.Leaders)
+	evidence := fmt.Sprintf("each node has %v replicas and %v leaders; planned moves: %d for replicas, %d for leaders",
+		replicas, leaders, b.Replicas, b.Leaders)
 	if b.Level == "lively" {
 		d.find(Note, "cluster", "the nodes are not balanced yet", evidence,
-			"cluster plan; balancing goes on by itself, 30 s after nodes have changed and 10 minutes after a move by hand")
+			"cluster plan; balancing resumes automatically, 30 s after a node changes and 10 minutes after a manual move")
 		return
 	}
-	d.find(Note, "cluster", "the nodes are not balanced, and level "+b.Level+" leaves them so", evidence, "cluster plan; cluster level lively")
+	d.find(Note, "cluster", "the nodes are not balanced, and the meta level "+b.Level+" disables automatic balancing",
+		evidence, "cluster plan; cluster level lively")
 }

@@ -106,7 +106,8 @@ func (l *TableLoad) noteTrouble(want Staged, m LoadMember) {
 	switch {
 	case l.Fatal:
 	case m.Staged.Plan == want.Plan && m.Staged != want:
-		l.Trouble, l.Fatal = "node "+m.Node+" has read other records than the leader of its shard: were the files changed?", true
+		l.Trouble, l.Fatal = "node "+m.Node+" read different records than the leader of its shard: were the files changed?",
+			true
 	case m.Error != "":
 		l.Trouble, l.Fatal = m.Error+" (node "+m.Node+")", m.Fatal
 	case m.ID == 0 && l.Trouble == "":

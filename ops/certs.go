@@ -23,12 +23,13 @@ func (d *doctor) certs() {
 		if left >= renewWithin {
 			continue
 		}
-		severity, what := Warning, "its certificate expires soon, after which all connections to it fail"
+		severity, what := Warning, "its certificate expires soon, after which all connections to it will fail"
 		if left <= 0 {
 			severity, what = Critical, "its certificate has expired"
 		}
 		d.find(severity, subject, what,
-			"it ends at "+end.UTC().Format(time.RFC3339), "arion cert node NAME, and copy the directory over the old one")
+			"the expiry time is "+end.UTC().Format(time.RFC3339),
+			"arion cert node NAME, and copy the directory over the old one")
 	}
 }
 
@@ -43,9 +44,10 @@ func (d *doctor) uncertified() {
 		}
 	}
 	for _, machine := range slices.Sorted(maps.Keys(machines)) {
-		d.find(Warning, "machine "+machine, "its replica server is refused, because it shows no server's certificate",
+		d.find(Warning, "machine "+machine, "its replica server is refused, because it does not present a server certificate",
 			"it has tried to report to the meta servers in the last minute",
-			"make a certificate with arion cert node NAME; on that machine set tls.certs to it, with a tls.mode other than accept, and restart the server")
+			"create a certificate with arion cert node NAME; on that machine, point tls.certs to it, set tls.mode to a "+
+				"value other than accept, and restart the server")
 	}
 }
 
@@ -59,6 +61,7 @@ func (d *doctor) unproven() {
 	}
 	if len(clients) > 0 {
 		d.find(Note, "cluster", "some clients are served without authentication",
-			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "), "give them certificates or tokens, then revoke; user list")
+			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "),
+			"give these clients certificates or tokens, then revoke the rights for unauthenticated access; user list")
 	}
 }
