@@ -1,6 +1,6 @@
 package ops
 
-// archives reports tables that look protected by changes.archive, but could not be restored from it.
+// archives reports the tables that have changes.archive set, but could not be restored from their archive.
 func (d *doctor) archives() {
 	for _, t := range d.now.Tables {
 		if t.IdleArchive != "" {

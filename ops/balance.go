@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Imbalance is what the balancer of the meta servers would move.
+// Imbalance is the number of replicas and leaders that the balancer would move.
 type Imbalance struct {
 	Replicas, Leaders int
-	Level             string // of the cluster; it balances by itself at lively
+	Level             string // the meta level; balancing is automatic at the level lively
 }
 
-// spread has the fewest and the most of something on one node.
+// spread is the range of a per-node count, such as the number of replicas.
 type spread struct{ fewest, most int }
 
 func spreadOf(counts []int) spread { return spread{slices.Min(counts), slices.Max(counts)} }
@@ -25,7 +25,8 @@ func (s spread) String() string {
 
 func (s spread) uneven() bool { return s.most-s.fewest > 1 }
 
-// spreads counts replicas and leaders on the nodes, of which there must be one.
+// spreads returns the ranges of the nodes' replica and leader counts. The cluster must have at least one
+// node.
 func (c *Cluster) spreads() (replicas, leaders spread) {
 	var all, leading []int
 	held := HeldBy(c.Tables)
@@ -36,9 +37,9 @@ func (c *Cluster) spreads() (replicas, leaders spread) {
 	return spreadOf(all), spreadOf(leading)
 }
 
-// LooksUneven reports whether it is worth asking for a plan, which is costly in a large cluster: all
-// nodes are alive, and one has two replicas or leaders more than another, or is hampered. Zones, drains and full
-// disks may still leave nothing to move.
+// LooksUneven reports whether it is worth requesting a balancing plan, which is expensive in a large cluster.
+// That is the case if all nodes are alive, and one node is impaired or has at least two more replicas or
+// leaders than another. Because of zones, drains and full disks, there may still be nothing to move.
 func (c *Cluster) LooksUneven() bool {
 	if len(c.Nodes) == 0 || slices.ContainsFunc(c.Nodes, func(n *Node) bool { return !n.Alive }) {
 		return false
@@ -47,7 +48,7 @@ func (c *Cluster) LooksUneven() bool {
 	return replicas.uneven() || leaders.uneven() || len(c.Topology.Nodes) > 0
 }
 
-// balance notes nodes that carry more than others, if moving something would help.
+// balance reports an uneven distribution of replicas or leaders, if moving some of them would help.
 func (d *doctor) balance() {
 	b := d.now.Imbalance
 	if b.Replicas+b.Leaders == 0 || len(d.now.Nodes) == 0 || d.now.barredNodes() > 0 {
