@@ -99,7 +99,7 @@ func roomAdvice(n *Node, disk *Disk) string {
 	if disk.Tag == LogDisk {
 		return "free space on it, enlarge it, or move the raft log as docs/operating/disks.md describes"
 	}
-	return "free space on it, or add a disk, to which replicas then move; node add_disk " + n.Advertised() + " DIRECTORY"
+	return "free space on it, or add a disk so that replicas move there; node add_disk " + n.Advertised() + " DIRECTORY"
 }
 
 // eachDisk reports what the sum of a node's disks would hide.
@@ -112,12 +112,12 @@ func (d *doctor) eachDisk(n *Node) {
 			d.failedDisk(n, &disk)
 		case len(n.Disks) == 1 || disk.Capacity == 0:
 		case disk.State == DiskFull && disk.Tag != LogDisk && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
-			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused",
+			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are rejected",
 				"free space on it, or stop using it; node remove_disk "+n.Advertised()+" "+disk.Tag)
 		case disk.State == DiskFull:
 			d.find(Critical, subject, "disk "+disk.Tag+" is full",
-				evidence+". Replicas whose data or raft log lies on it take only deletes"+
-					". The node's disks are used by "+describeUses(d.usage(n)), roomAdvice(n, &disk))
+				evidence+". Replicas whose data or raft log is on this disk accept only deletes. The node's disks are used by "+
+					describeUses(d.usage(n)), roomAdvice(n, &disk))
 		case percent < diskWarning:
 			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
 		}
@@ -138,7 +138,8 @@ func (d *doctor) disks() {
 			float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, describeUses(uses))
 		switch {
 		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
-			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
+			d.find(Critical, subject, "it rejects writes because it is out of disk space", evidence+
+				"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
 				spaceAdvice(uses))
 		case percent < diskCritical:
 			d.find(Critical, subject, "the disk is filling up", evidence, spaceAdvice(uses))
@@ -146,8 +147,10 @@ func (d *doctor) disks() {
 			d.find(Warning, subject, "the disk is filling up", evidence, spaceAdvice(uses))
 		}
 		if waiting := n.Metrics.Sum("arion_replica_compactions_without_space"); waiting > 0 {
-			d.find(Warning, subject, "compactions lack disk space, so deleted records keep their space", plural.Count(int(waiting), "replica"),
-				"delete more, drop a table with -r 1, or enlarge the disk; they go on by themselves")
+			d.find(Warning, subject,
+				"compactions do not have enough disk space to run, so the space of deleted records is not freed",
+				plural.Count(int(waiting), "replica"),
+				"delete more data, drop a table with -r 1, or enlarge the disk; compactions then resume automatically")
 		}
 	}
 }
@@ -164,8 +167,8 @@ func (d *doctor) waitingBuilds() {
 	sizes := Sizes(d.now.Nodes)
 	for _, t := range d.now.Tables {
 		if sizes[t.ID].Parts().BuildsWait {
-			d.find(Warning, "table "+t.Name, "the build of an index waits for disk space",
-				"a replica has less than twice replica.disk_low_water free", "node disk; free space, or drop the index")
+			d.find(Warning, "table "+t.Name, "an index build is waiting for disk space",
+				"a replica's free space is less than twice replica.disk_low_water", "node disk; free space, or drop the index")
 		}
 	}
 }

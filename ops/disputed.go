@@ -18,6 +18,6 @@ func (d *doctor) disputedCopies(n *Node) {
 		}
 		d.find(Critical, subject, "acknowledged writes may be lost: a replica has entries that its leader lacks",
 			"the copy with those writes is in "+dir+" on node "+n.Addr,
-			"read it as docs/operating/recovery.md describes, and then delete the file DISPUTED in it")
+			"read that copy as docs/operating/recovery.md describes, and then delete the file DISPUTED in its directory")
 	}
 }

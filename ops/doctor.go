@@ -66,7 +66,8 @@ func Findings(before, now *Cluster) []Finding {
 	d.cutLinks()
 	d.metas()
 	if now.Err != nil && !now.QuorumLost() {
-		d.find(Critical, "cluster", "the meta servers do not list the nodes and tables", now.Err.Error(), "cluster metas; look at their logs")
+		d.find(Critical, "cluster", "cannot get the list of nodes and tables from the meta servers", now.Err.Error(),
+			"cluster metas; check the logs of the meta servers")
 	}
 	if now.Nodes != nil {
 		d.refusals()
@@ -150,34 +151,38 @@ func (d *doctor) metas() {
 	for _, m := range d.now.Metas {
 		switch {
 		case m.Err != nil && lost:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), "start it, with its latest directory")
+			d.find(Warning, "meta "+m.Addr, "it does not respond", d.silence(m), "start it, using its most recent directory")
 		case m.Err != nil && d.now.Topology.hasCut():
-			d.find(Warning, "meta "+m.Addr, "it does not answer, and may be beyond the cut link", causeOf(m.Err), "cluster metas")
+			d.find(Warning, "meta "+m.Addr, "it does not respond, possibly because the link to its zone is down",
+				causeOf(m.Err), "cluster metas")
 		case m.Err != nil:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
-				"cluster remove_meta %s; once cluster metas shows it removed, delete the directory, then: "+
-				"cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
+			d.find(Warning, "meta "+m.Addr, "it does not respond", d.silence(m), fmt.Sprintf("start it; if it refuses to "+
+				"start or its directory is lost: cluster remove_meta %s; when cluster metas shows it as removed, delete the "+
+				"directory, then: cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
 		case d.now.cutOffByRelease(m):
-			d.find(Warning, "meta "+m.Addr, "it is cut off from the group, whose release cannot replicate with its own", "it runs "+m.Release, convertAdvice)
+			d.find(Warning, "meta "+m.Addr, "it is cut off from the meta group, because its release cannot replicate with "+
+				"the release of the other meta servers", "it runs "+m.Release, convertAdvice)
 		case m.Idle != "":
-			d.find(Warning, "meta "+m.Addr, "it runs, but takes no part in the group", m.Idle, "follow the advice in its message; cluster metas")
+			d.find(Warning, "meta "+m.Addr, "it is running, but does not take part in the meta group", m.Idle,
+				"follow the advice in its message; cluster metas")
 		default:
 			continue
 		}
 		dead = append(dead, m.Addr)
 	}
 	all := len(d.now.Metas)
-	alive := fmt.Sprintf("%d of %d meta servers are at work, %d are needed", all-len(dead), all, all/2+1)
+	alive := fmt.Sprintf("%d of %d meta servers are running, and %d are needed", all-len(dead), all, all/2+1)
 	switch {
 	case lost:
-		d.find(Critical, "cluster", "the meta servers have no majority: nothing can be administered, and dead nodes are not replaced",
-			alive+". Whether the shards serve has not been checked: each does while a majority of its replicas runs",
-			"start "+some(dead)+" with their latest directories; do not restart replica servers meanwhile; "+
-				"if the directories are lost for good: arion meta recover")
+		d.find(Critical, "cluster",
+			"the meta servers have lost their quorum: administrative commands fail, and dead nodes are not replaced",
+			alive+". The shards were not checked: each keeps serving as long as a majority of its replicas is running",
+			"start "+some(dead)+" with their most recent directories; do not restart replica servers in the meantime; if "+
+				"the directories are permanently lost: arion meta recover")
 		return
 	case all == 2 && len(dead) == 0:
 		d.find(Warning, "cluster", "there are only two meta servers, so the loss of either stops administration", alive,
-			"cluster add_meta ADDR, and start a third there with meta.join = true")
+			"cluster add_meta ADDR, and start a third meta server at that address with meta.join = true")
 	case 2*(len(dead)+1) >= all:
 		for i := first; i < len(d.found); i++ {
 			d.found[i].Evidence += ". " + alive + ", so the loss of one more meta server stops administration"
@@ -189,7 +194,7 @@ func (d *doctor) metas() {
 		}
 	}
 	if d.now.NoRepair != "" {
-		d.find(Warning, "cluster", "the meta level forbids repair", "level "+d.now.NoRepair, "cluster level steady")
+		d.find(Warning, "cluster", "the meta level disables repair", "level "+d.now.NoRepair, "cluster level steady")
 	}
 }
 
@@ -213,14 +218,17 @@ func (d *doctor) refusals() {
 	d.refused = map[string]bool{}
 	for _, r := range d.now.Refusals {
 		if ConcernsCertificate(r.Why) {
-			d.find(Critical, "node "+r.Addr, "it is refused, because it shows another server's certificate", r.Why, "correct its tls.certs and restart it; arion cert show DIR tells whose a certificate is")
+			d.find(Critical, "node "+r.Addr, "it is refused, because it presents another server's certificate", r.Why,
+				"correct its tls.certs and restart it; arion cert show DIR shows the owner of a certificate")
 			continue
 		}
 		if r.What == "waits" {
-			d.find(Warning, "node "+r.Addr, "it has started with an empty directory, and is given no replicas yet", r.Why, "bring its disk back and restart it; if that is lost: node replace "+r.Addr)
+			d.find(Warning, "node "+r.Addr, "it started with an empty directory, so no replicas are assigned to it yet", r.Why,
+				"bring its disk back and restart it; if the disk is lost: node replace "+r.Addr)
 			continue
 		}
-		d.find(Critical, "node "+r.Addr, "it is "+r.What, r.Why, "bring the right meta servers back; if they are lost for good: arion meta rebuild --config FILE")
+		d.find(Critical, "node "+r.Addr, "it is "+r.What, r.Why,
+			"bring the original meta servers back; if they are permanently lost: arion meta rebuild --config FILE")
 		if slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return n.Advertised() == r.Addr }) {
 			d.refused[r.Addr] = true
 		}
@@ -241,7 +249,7 @@ func (d *doctor) nodes() {
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
-			d.find(Warning, "node "+n.Addr, "it does not answer status requests", causeOf(n.Err),
+			d.find(Warning, "node "+n.Addr, "it does not respond to status requests", causeOf(n.Err),
 				"remote_command -l "+n.Advertised()+" server-stat")
 		}
 	}
@@ -257,16 +265,17 @@ func (d *doctor) drains() {
 		if j.State == "stuck" {
 			s = Warning
 		}
-		d.find(s, "node "+j.Object, "it is out of service: it is given no leaders or new replicas", j.String(), "node resume "+j.Object)
+		d.find(s, "node "+j.Object, "it is out of service, so it gets no leaders or new replicas", j.String(),
+			"node resume "+j.Object)
 	}
 }
 
 // backups reports the most serious problem of each backup plan.
 func (d *doctor) backups() {
 	for _, p := range d.now.Backups {
-		evidence := "none was ever made"
+		evidence := "no backup has succeeded yet"
 		if p.Last.Whole > 0 {
-			evidence = "the last good one began at " + time.Unix(p.Last.Whole, 0).UTC().Format(time.RFC3339)
+			evidence = "the last successful backup started at " + time.Unix(p.Last.Whole, 0).UTC().Format(time.RFC3339)
 		}
 		if p.Failed() {
 			evidence += "; backup " + p.Last.ID + ": " + p.Last.Error
@@ -281,11 +290,13 @@ func (d *doctor) backups() {
 		case p.Overdue(d.now.At):
 			d.find(Critical, "backups "+p.Name, "the planned backup is overdue", evidence, "backup plans; job list")
 		case p.Failed():
-			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence, "backup plans; a recurring plan tries again by itself")
+			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence,
+				"backup plans; a recurring plan retries automatically")
 		case p.Now != nil && p.Now.Trouble != "":
-			d.find(Note, "backups "+p.Name, "the running backup has had to try again", evidence, "job list")
+			d.find(Note, "backups "+p.Name, "the running backup has had to retry after an error", evidence, "job list")
 		case len(p.Last.Missing) > 0:
-			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "create the plan again with the remaining tables and the same --name")
+			d.find(Note, "backups "+p.Name, "some tables in the plan no longer exist", strings.Join(p.Last.Missing, ", "),
+				"create the plan again with the remaining tables and the same --name")
 		}
 	}
 }
@@ -299,11 +310,13 @@ func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
 			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
-				"look at the node's log, and whether the location in changes.archive has a backup, is mounted there and accepts writes")
+				"check the node's log, and check that the location in changes.archive has a backup, is mounted on the node "+
+					"and accepts writes")
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
-				"dup ls; usually the other cluster cannot be reached, or a write was stamped by a clock that was ahead")
+			d.find(Warning, "node "+n.Addr, "a duplication is lagging, so the other cluster is missing recent writes",
+				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
+				"dup ls; usually the other cluster is unreachable, or a write has a timestamp from a clock that was ahead")
 		}
 		d.changesCutShort(n.Addr, n.Metrics)
 	}
@@ -325,7 +338,7 @@ func (d *doctor) changesCutShort(node string, m metrics.Set) {
 		tables = strings.Join(names, ", ")
 		evidence += " of " + tables
 	}
-	const problem = "changes are deleted before their time, so a consumer that is behind has to copy the table again"
+	const problem = "changes are deleted before changes.keep has passed, so a lagging consumer has to copy the table again"
 	d.find(Warning, "node "+node, problem, evidence, "raise changes.max_bytes of "+tables+", or lower changes.keep")
 }
 
@@ -333,7 +346,8 @@ func (d *doctor) changesCutShort(node string, m metrics.Set) {
 func (d *doctor) pausedDuplications() {
 	for _, t := range d.now.Tables {
 		for _, to := range t.PausedTo {
-			d.find(Warning, "table "+t.Name, "its duplication is paused: the other cluster falls behind", "to "+to, "dup resume "+t.Name+" --to "+to)
+			d.find(Warning, "table "+t.Name, "its duplication is paused, so the other cluster is falling behind", "to "+to,
+				"dup resume "+t.Name+" --to "+to)
 		}
 	}
 }
@@ -348,7 +362,7 @@ func (d *doctor) files() {
 			d.find(Warning, subject, "it is running out of file descriptors", fmt.Sprintf("%.0f of %.0f open", open, limit), next)
 		}
 		if limit > 0 && limit < fewFiles {
-			d.find(Note, subject, "the limit of open files is low", fmt.Sprintf("%.0f", limit), next)
+			d.find(Note, subject, "the limit on open files is low", fmt.Sprintf("%.0f", limit), next)
 		}
 	}
 }
@@ -369,8 +383,9 @@ func (d *doctor) metaCalls() {
 		lately := metrics.SlowerThan(limit, before, n.Metrics, calls, "name", frame.RPCArionSync)
 		ever := metrics.SlowerThan(limit, metrics.Set{}, n.Metrics, calls, "name", frame.RPCArionSync)
 		if 2*lately.Count > lately.Of && ever.Count >= fewSlow {
-			d.find(Warning, "node "+n.Addr, "it reaches the meta servers slowly",
-				fmt.Sprintf("of its calls %s while watched; %.0f since its start", lately, ever.Count), "server_stat -t meta-server")
+			d.find(Warning, "node "+n.Addr, "its calls to the meta servers are slow",
+				fmt.Sprintf("of its calls, %s during the check; %.0f since it started", lately, ever.Count),
+				"server_stat -t meta-server")
 		}
 	}
 }
@@ -400,8 +415,9 @@ func (d *doctor) logSyncs() {
 		}
 		slow := metrics.SlowerThan(slowFsync, before, s.Metrics, syncMetric)
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
-			d.find(Warning, subject, "its disk syncs slowly; every write waits for it",
-				fmt.Sprintf("of its syncs %s while watched", slow), "look at the disk; arion bench --sync-dir measures it")
+			d.find(Warning, subject, "its disk syncs are slow, which delays every write",
+				fmt.Sprintf("of its syncs, %s during the check", slow),
+				"check the disk; arion bench --sync-dir measures its latency")
 		}
 	}
 	if len(silent) > 0 {
@@ -432,31 +448,32 @@ func (d *doctor) versions() {
 // the routing table keeps naming their last leader.
 func (d *doctor) stuck() {
 	if err := d.now.StuckErr; err != nil {
-		d.find(Warning, "cluster", "the meta servers do not say which shards are stuck", err.Error(), "ddd_diagnose")
+		d.find(Warning, "cluster", "cannot get the list of stuck shards from the meta servers", err.Error(), "ddd_diagnose")
 		return
 	}
 	const shown = 5
 	for _, p := range d.now.Stuck[:min(shown, len(d.now.Stuck))] {
 		name := d.shardName(p.Table, p.Shard)
-		what := "it has no leader, so its records can be neither read nor written"
+		what := "it has no leader, so its records cannot be read or written"
 		if table, dropped := d.now.DroppedTables[p.Table]; dropped {
-			what = fmt.Sprintf("it has no leader: the dropped table %q cannot be recalled before it has one", table)
+			what = fmt.Sprintf("it has no leader, so the dropped table %q cannot be recalled yet", table)
 		}
-		next := "bring the nodes back; if they are lost for good: shard recover " + name + " --dry-run"
+		next := "bring the nodes back; if they are permanently lost: shard recover " + name + " --dry-run"
 		switch code := d.now.CodeOf(p); {
 		case code == TroubleMayServe, d.holdsLease(p):
-			what, next = "the meta servers do not hear from its leader", "check the network between them; cluster status"
+			what, next = "the meta servers receive no reports from its leader",
+				"check the network between the meta servers and the shard's nodes; cluster status"
 		case code == TroubleElecting:
-			next = "doctor; if it stays so, check the network between its nodes"
+			next = "doctor; if this persists, check the network between the shard's nodes"
 		case code == TroubleReopens:
 			next = d.adviceOnFailures(p)
 		case d.hasOldCopies(p):
-			next = "bring the latest directories back first, if there are any; then: shard recover " + name + " --dry-run"
+			next = "first restore the most recent directories, if they exist; then: shard recover " + name + " --dry-run"
 		}
 		d.find(Critical, "shard "+name, what, d.withFailures(p), next)
 	}
 	if all := len(d.now.Stuck); all > shown {
-		d.find(Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in all", all), "ddd_diagnose")
+		d.find(Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in total", all), "ddd_diagnose")
 	}
 }
 
@@ -465,8 +482,8 @@ func (d *doctor) stuck() {
 func (d *doctor) unserved() {
 	for _, s := range d.now.Shards {
 		if why := s.Unserved(); why != "" {
-			d.find(Critical, "shard "+d.nameOf(&s), "its split is stuck: a part of its records can be neither read nor written", why,
-				"look for \"no base\" in the logs of its nodes, and repair their disks; the split then continues by itself")
+			d.find(Critical, "shard "+d.nameOf(&s), "its split is stuck, so some of its records cannot be read or written", why,
+				"look for \"no base\" in the logs of its nodes, and repair their disks; the split then resumes automatically")
 		}
 	}
 }
@@ -501,9 +518,12 @@ func (d *doctor) names() {
 	for _, t := range d.now.Tables {
 		former, found := strings.CutSuffix(t.Name, fmt.Sprintf("-%d", t.ID))
 		if other, taken := ids[former]; found && taken {
-			d.find(Warning, "table "+t.Name, fmt.Sprintf("it came back under this name, since there is a newer table %q", former),
-				fmt.Sprintf("table %d had the name before the meta servers lost their catalog, table %d got it since", t.ID, other),
-				fmt.Sprintf("check which one holds the records; then: table rename %[1]s %[1]s-new; table rename %s %[1]s", former, t.Name))
+			d.find(Warning, "table "+t.Name,
+				fmt.Sprintf("it was restored under this name, because a newer table is named %q", former),
+				fmt.Sprintf("table %d had the name before the meta servers lost their catalog, and table %d took it afterwards",
+					t.ID, other),
+				fmt.Sprintf("check which table holds the records; then: table rename %[1]s %[1]s-new; table rename %s %[1]s",
+					former, t.Name))
 		}
 	}
 }
@@ -513,7 +533,7 @@ func (d *doctor) shards() {
 	for _, t := range d.now.Tables {
 		subject := "table " + t.Name
 		if t.PlacesErr != nil {
-			d.find(Critical, subject, "its shards cannot be found", t.PlacesErr.Error(), "cluster status")
+			d.find(Critical, subject, "its shards cannot be located", t.PlacesErr.Error(), "cluster status")
 		}
 		var leaderless, missing []string
 		for _, p := range t.Places {
@@ -527,7 +547,7 @@ func (d *doctor) shards() {
 			}
 		}
 		if len(leaderless) > 0 {
-			d.find(Critical, subject, "shards have no leader, so their records can be neither read nor written",
+			d.find(Critical, subject, "some shards have no leader, so their records cannot be read or written",
 				fmt.Sprintf("%d of %d: %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
 		}
 		if len(missing) > 0 {
@@ -579,18 +599,20 @@ func (d *doctor) failed() {
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
-			d.find(Critical, "node "+n.Addr, "replicas that are their shards' only ones have failed: "+some(alone[why])+"; what is damaged cannot be read", why,
-				"back up what can be read: export; then restore the table, see docs/operating/recovery.md")
+			d.find(Critical, "node "+n.Addr, "the only replicas of these shards have failed: "+some(alone[why])+
+				"; the damaged data cannot be read", why,
+				"back up the readable data: export; then restore the table, see docs/operating/recovery.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(all)) {
-			what := "replicas on it do not work: " + some(all[why]) + "; no other can take over"
-			d.find(Critical, "node "+n.Addr, what+", so what is damaged cannot be read", why,
+			what := "some of its replicas have failed: " + some(all[why]) + "; no other replica can take over"
+			d.find(Critical, "node "+n.Addr, what+", so the damaged data cannot be read", why,
 				"cluster status; if all replicas stay damaged and no copy is kept, "+
 					"restore the table, see docs/operating/restore.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {
-			d.find(Warning, "node "+n.Addr, "replicas on it do not work: "+some(failed[why])+"; the others serve", why,
-				"cluster status; look at the log of the node")
+			d.find(Warning, "node "+n.Addr, "some of its replicas have failed: "+some(failed[why])+
+				"; the other replicas are still serving", why,
+				"cluster status; check the node's log")
 		}
 	}
 }
@@ -648,9 +670,9 @@ func (d *doctor) lags() {
 func (d *doctor) hot() {
 	for _, h := range HotShards(d.before, d.now) {
 		d.find(Warning, "shard "+d.shardName(h.Table.ID, int32(h.Shard)),
-			fmt.Sprintf("it is hot: it takes far more %ss than the others of table %s", h.Kind, h.Table.Name),
-			fmt.Sprintf("%.0f %ss/s, the others %.0f on average", h.Rate, h.Kind, h.Others),
-			fmt.Sprintf("hot_keys %s.%d; if there are many, shard split %[1]s.%[2]d", h.Table.Name, h.Shard))
+			fmt.Sprintf("it is hot: it receives far more %ss than the other shards of table %s", h.Kind, h.Table.Name),
+			fmt.Sprintf("%.0f %ss/s, against an average of %.0f for the others", h.Rate, h.Kind, h.Others),
+			fmt.Sprintf("hot_keys %s.%d; if the load is spread over many keys, shard split %[1]s.%[2]d", h.Table.Name, h.Shard))
 	}
 }
 

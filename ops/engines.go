@@ -17,8 +17,10 @@ func (d *doctor) engines() {
 			nodes[s.Labels["rocksdb"]] = append(nodes[s.Labels["rocksdb"]], n.Addr)
 		}
 		if slowed := n.Metrics.Sum("arion_shard_write_slowed"); slowed > 0 {
-			d.find(Warning, "node "+n.Addr, "its compactions are behind, so writes are slowed", plural.Count(int(slowed), "replica"),
-				"table rates; if it lasts, and no backup or snapshot pins old files, raise replica.background_jobs or add a node")
+			d.find(Warning, "node "+n.Addr, "its compactions are falling behind, so writes are throttled",
+				plural.Count(int(slowed), "replica"),
+				"table rates; if this persists, and no backup or snapshot is pinning old files, raise replica.background_jobs "+
+					"or add a node")
 		}
 	}
 	if len(nodes) < 2 {
@@ -29,5 +31,5 @@ func (d *doctor) engines() {
 		parts = append(parts, version+" on "+some(nodes[version]))
 	}
 	d.find(Note, "cluster", "the nodes use different versions of RocksDB", strings.Join(parts, "; "),
-		"they read each other's files; give all the same one when you can")
+		"these versions can read each other's files; move all nodes to the same version when convenient")
 }

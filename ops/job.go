@@ -60,7 +60,7 @@ func WaitingCompaction(answer string, shards []Shard) string {
 	for line := range strings.Lines(answer) {
 		name, why, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		if slices.ContainsFunc(shards, func(s Shard) bool { return s.Name == name }) {
-			return "shard " + name + " waits for disk space and tries again by itself: " + why
+			return "shard " + name + " is waiting for disk space and will retry automatically: " + why
 		}
 	}
 	return ""
@@ -77,7 +77,7 @@ func Backups(plans []plan.Status) (jobs []Job) {
 			j.Percent = p.Now.Percent()
 			j.Left = fmt.Sprintf("%d of %d shards", p.Now.Shards-p.Now.Finished, p.Now.Shards)
 			if p.Now.Moved > 0 {
-				j.Left += fmt.Sprintf("; %d copied in full, from another replica than last time", p.Now.Moved)
+				j.Left += fmt.Sprintf("; %d copied in full, because a different replica was used than last time", p.Now.Moved)
 			}
 			if p.Now.Trouble != "" {
 				j.Left += "; " + p.Now.Trouble
@@ -128,7 +128,7 @@ func (d Drain) left() string {
 	add(d.Copies, "copies")
 	add(d.Stuck, "stuck")
 	if d.Needed > 0 {
-		parts = append(parts, plural.Count(d.Needed, "shard")+" that cannot spare it yet")
+		parts = append(parts, plural.Count(d.Needed, "shard")+" still needing this node for a quorum")
 	}
 	return strings.Join(parts, ", ")
 }

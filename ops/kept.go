@@ -32,7 +32,8 @@ func (d *doctor) keptCopies() {
 			if isCorruptCopy(n, dir) {
 				evidence, next = evidence+", and is damaged too", readKeptCopy
 			}
-			d.find(Critical, "shard "+name, "no replica can serve as a source for repair, but a removed one is kept",
+			d.find(Critical, "shard "+name,
+				"no replica can serve as a source for repair, but a copy of a removed replica was kept",
 				evidence, next)
 		}
 	}
@@ -69,8 +70,8 @@ func (d *doctor) adviceOnCopy(dir string, group int64) string {
 	if strings.ContainsAny(dir, ` "';#\`) {
 		dir = strconv.Quote(dir)
 	}
-	return fmt.Sprintf("copy that directory to the same path on the machine of %s, unless it is there; "+
-		"then: remote_command --timeout 1h -l %[1]s %s %s", node, UseCopyCommand, dir)
+	return fmt.Sprintf("copy that directory to the same path on the machine of %s, unless it is already there; then: "+
+		"remote_command --timeout 1h -l %[1]s %s %s", node, UseCopyCommand, dir)
 }
 
 // bestDamaged returns the node with a damaged replica of a raft group, by preference the leader, or "".

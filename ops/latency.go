@@ -94,7 +94,8 @@ func (d *doctor) slowNodes(kind string) {
 	usual := all[(len(all)-1)/2]
 	for _, n := range d.now.Nodes {
 		if m := medians[n.Addr]; m > usual && m >= max(slowFloor, slowFactor*usual) {
-			d.find(Warning, "node "+n.Addr, "its "+kind+"s are slow", fmt.Sprintf("the median takes %s, on other nodes %s", upTo(m), upTo(usual)), "slow_log")
+			d.find(Warning, "node "+n.Addr, "its "+kind+"s are slow",
+				fmt.Sprintf("the median latency is %s, compared with %s on other nodes", upTo(m), upTo(usual)), "slow_log")
 		}
 	}
 }
@@ -112,9 +113,10 @@ func (d *doctor) lateNodes() {
 	now, usual := late(d.now.Nodes)
 	for _, n := range d.now.Nodes {
 		if before[n.Addr] > 0 && now[n.Addr] > 0 {
-			d.find(Warning, "node "+n.Addr, "it answers slowly",
-				fmt.Sprintf("two status calls took %d and %d ms, to other nodes %s", before[n.Addr].Milliseconds(), n.Latency.Milliseconds(), usual.Round(10*time.Microsecond)),
-				"look at its processors, swap and network; to spare clients: node drain "+n.Advertised()+" --leaders")
+			d.find(Warning, "node "+n.Addr, "it responds slowly",
+				fmt.Sprintf("two status calls took %d and %d ms, compared with %s on other nodes", before[n.Addr].Milliseconds(),
+					n.Latency.Milliseconds(), usual.Round(10*time.Microsecond)),
+				"check its CPU, swap and network; to protect clients: node drain "+n.Advertised()+" --leaders")
 		}
 	}
 }
@@ -156,6 +158,7 @@ func (d *doctor) upgrade() {
 		return n.Metrics.Sum("arion_build_release_level") <= n.Metrics.Sum("arion_cluster_release_level")
 	}
 	if len(d.now.Nodes) > 0 && !slices.ContainsFunc(d.now.Nodes, settled) {
-		d.find(Note, "cluster", "an upgrade is not finalized", "new features stay off, and the servers can still be downgraded", "cluster versions; cluster finalize")
+		d.find(Note, "cluster", "an upgrade is not finalized",
+			"new features stay disabled, and the servers can still be downgraded", "cluster versions; cluster finalize")
 	}
 }

@@ -15,8 +15,9 @@ func (d *doctor) loopbackNames() {
 			continue
 		}
 		d.find(Warning, "node "+n.Advertised(),
-			"its host name resolves to a loopback address, so Pegasus's clients on other machines cannot reach it",
-			fmt.Sprintf("the leading meta server resolves %s to %s", n.Advertised(), n.Addr),
-			fmt.Sprintf("give %s its network address in /etc/hosts on the meta servers, or remove its line there", host))
+			"its host name resolves to a loopback address, so Pegasus clients on other machines cannot reach it",
+			fmt.Sprintf("the meta leader resolves %s to %s", n.Advertised(), n.Addr),
+			fmt.Sprintf("map %s to its network address in /etc/hosts on the meta servers, or remove its entry from that file",
+				host))
 	}
 }

@@ -13,12 +13,13 @@ import (
 // deadNode reports a node that the meta servers consider dead, with what that means for the data.
 // The tables that only lack a replica are part of this finding, and get none of their own.
 func (d *doctor) deadNode(n *Node) {
-	evidence := "the meta servers do not hear from it"
+	evidence := "the meta servers receive no reports from it"
 	if len(d.refused) == 0 && !d.now.Topology.hasCut() {
 		evidence += d.consequences(n)
 	}
-	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; "+
-		"if its disk is lost, start it with an empty directory, then: node replace "+n.Advertised()+"; node list -d")
+	d.find(Critical, "node "+n.Addr, notAlive, evidence, "restart it on its machine, and check its log there to see "+
+		"why it stopped; if its disk is lost, start it with an empty directory, then: node replace "+n.Advertised()+
+		"; node list -d")
 }
 
 // silence says why a meta server gives no answer, and whether the rest of its machine is down too.
@@ -50,7 +51,7 @@ func hostOf(addr string) string {
 // call. Only the cause is of use to a reader.
 func causeOf(err error) string {
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return "connection refused: nothing listens at its address"
+		return "connection refused: nothing is listening at its address"
 	}
 	for {
 		wrapper, ok := err.(interface{ Unwrap() []error })
@@ -60,7 +61,7 @@ func causeOf(err error) string {
 		err = wrapper.Unwrap()[1]
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "no answer came in time"
+		return "the request timed out"
 	}
 	return err.Error()
 }
@@ -89,7 +90,7 @@ func (d *doctor) consequences(n *Node) string {
 	stopped, degraded := d.now.damage()
 	text := ". All data can be read and written without it"
 	if len(stopped) > 0 {
-		text = ". Some records can be neither read nor written, in " + some(stopped)
+		text = ". Some records cannot be read or written in " + some(stopped)
 	}
 	var names []string
 	repair := ""
@@ -109,9 +110,11 @@ func (d *doctor) consequences(n *Node) string {
 func (d *doctor) repairOf(t *Table, about string) string {
 	switch alive := len(d.now.Nodes) - d.now.deadNodes(); {
 	case d.now.NoRepair != "":
-		return ". Repair waits for the meta level, which is " + d.now.NoRepair
+		return ". Repair is disabled by the meta level, which is " + d.now.NoRepair
 	case alive < t.Replicas:
-		return fmt.Sprintf(". Repair waits for a node to return or join: %d replicas need %[1]d nodes, and the cluster has %d alive", t.Replicas, alive)
+		return fmt.Sprintf(
+			". Repair is waiting for a node to return or join: %d replicas need %[1]d nodes, and the cluster has %d alive",
+			t.Replicas, alive)
 	}
 	for _, p := range t.Places {
 		if text := d.now.TroubleOf(t, p.Index); text != "" && strings.Contains(text, about) {

@@ -75,12 +75,15 @@ func (d *doctor) overloads() {
 		}
 		evidence := fmt.Sprintf("%.0f requests/s are rejected as busy; most are %ss of %s on %s", o.Rate, o.Kind, shard, o.Node)
 		if s := services[o.Table]; s.QueueP99 > 0 {
-			evidence += "; 99 of 100 queued requests wait " + upTo(s.QueueP99)
+			evidence += "; the 99th percentile of the queue time is " + upTo(s.QueueP99)
 		}
-		next := fmt.Sprintf("hot_clients %s; if its nodes have idle processors: shard split %s; otherwise add a node, or send less", o.Table, shard)
+		next := fmt.Sprintf(
+			"hot_clients %s; if its nodes have idle processors: shard split %s; otherwise add a node, or reduce the load",
+			o.Table, shard)
 		if o.KeyShare > 0 {
-			evidence += fmt.Sprintf("; one hash key takes %.0f %% of that shard's %ss", 100*o.KeyShare, o.Kind)
-			next = fmt.Sprintf("hot_keys %s; hot_clients %[1]s; cache that key or spread it over several, since no split divides it", shard)
+			evidence += fmt.Sprintf("; one hash key receives %.0f %% of that shard's %ss", 100*o.KeyShare, o.Kind)
+			next = fmt.Sprintf("hot_keys %s; hot_clients %[1]s; cache that key or spread it over several keys, since a "+
+				"split cannot divide one hash key", shard)
 		}
 		d.find(Warning, "table "+o.Table, "it is overloaded", evidence, next)
 		d.found[len(d.found)-1].HashKey = d.now.HotKeys[o.Table]
@@ -92,8 +95,9 @@ func (d *doctor) throttles() {
 	services := TableServices(d.before, d.now)
 	for _, t := range d.now.Tables {
 		if rate := services[t.Name].Rejections["throttle"]; rate >= leastOverload {
-			d.find(Note, "table "+t.Name, "its throttle rejects requests", fmt.Sprintf("%.0f requests/s are rejected as busy", rate),
-				"if the limit is no longer wanted, delete it; envs get "+t.Name)
+			d.find(Note, "table "+t.Name, "its configured throttle is rejecting requests",
+				fmt.Sprintf("%.0f requests/s are rejected as busy", rate),
+				"if the limit is no longer needed, delete it; envs get "+t.Name)
 		}
 	}
 }

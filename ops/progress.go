@@ -45,7 +45,7 @@ func (l Lag) String() string {
 	case l.Snapshot:
 		parts = append(parts, "waiting for a snapshot")
 	case l.Entries == 0 && l.Obstacle == "":
-		return "its leader has yet to confirm its position"
+		return "its leader has not confirmed its position yet"
 	}
 	if l.Obstacle != "" {
 		parts = append(parts, "but "+l.Obstacle)
@@ -68,15 +68,16 @@ func (d *doctor) stalls() {
 		if count++; count > shownShards {
 			continue
 		}
-		evidence := fmt.Sprintf("no write has been completed for %d s; its latest leader is on %s", p.StalledSec, p.Leader)
+		evidence := fmt.Sprintf("no write has completed for %d s; its most recent leader is on %s", p.StalledSec, p.Leader)
 		for _, l := range p.Lags {
 			evidence += fmt.Sprintf("; the replica on %s is catching up: %s", l.Node, l)
 		}
-		d.find(Critical, "shard "+d.shardName(p.Table, p.Shard), "it does not commit, so its records cannot be written", evidence,
+		d.find(Critical, "shard "+d.shardName(p.Table, p.Shard), "it cannot commit, so its records cannot be written",
+			evidence,
 			"cluster status; bring back nodes that are down; check the leader's disk, and that large packets pass between the nodes")
 	}
 	if count > shownShards {
-		d.find(Critical, "cluster", "more shards do not commit", fmt.Sprintf("%d in all", count), "cluster status")
+		d.find(Critical, "cluster", "more shards cannot commit", fmt.Sprintf("%d in total", count), "cluster status")
 	}
 }
 
@@ -102,8 +103,9 @@ func (d *doctor) catchingUp() {
 	}
 	for _, n := range d.now.Nodes {
 		if names := shards[n.Advertised()]; len(names) > 0 {
-			d.find(Warning, "node "+n.Addr, "replicas on it are catching up, and do not count towards a majority yet: "+some(names),
-				"the slowest: "+slowest[n.Advertised()].String(), "cluster status; stop no other node meanwhile")
+			d.find(Warning, "node "+n.Addr, "some of its replicas are catching up, and do not count towards a quorum yet: "+
+				some(names),
+				"the slowest: "+slowest[n.Advertised()].String(), "cluster status; do not stop any other node in the meantime")
 		}
 	}
 }

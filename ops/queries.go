@@ -150,14 +150,14 @@ func (d *doctor) wastefulQueries(t *Table) {
 		named++
 		by := "without an index"
 		if q.Index != "" {
-			by = "by the index " + q.Index
+			by = "using the index " + q.Index
 		}
 		remedy := "create an index on the filter's fields"
 		if q.Request == RequestScan {
-			by, remedy = "in a scan", "scans use no index, so replace it by a query on indexed fields"
+			by, remedy = "in a scan", "scans never use an index, so replace the scan with a query on indexed fields"
 		}
 		d.find(Note, "table "+t.Name, "a query examines far more records than it returns",
-			fmt.Sprintf("%s: %d calls of user %s examined %d %s, and returned %d; the last was %s ago",
+			fmt.Sprintf("%s: %d calls by user %s examined %d rows %s, and returned %d; the last call was %s ago",
 				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned, q.Idle.Round(time.Second)),
 			"hot_queries "+t.Name+"; "+remedy+", or give the user a quota: see docs/operating/costly-queries.md")
 	}
@@ -187,7 +187,7 @@ func (d *doctor) smallShards(t *Table, size TableSize) {
 		return q.TableID == t.ID && q.Request != RequestScan && !q.OneHashKey
 	})
 	if queried || shards > manyShards {
-		d.find(Note, "table "+t.Name, "it is small for its number of shards, and a query asks them all",
+		d.find(Note, "table "+t.Name, "it has many shards for its size, and every query reads all of them",
 			fmt.Sprintf("%d shards hold %.1f MB", shards, float64(bytes)/(1<<20)),
 			"unless it will grow, copy it to a table with fewer shards: see docs/operating/costly-queries.md")
 	}

@@ -6,7 +6,8 @@ import "strings"
 const unconvertedRelease = "0.1.0"
 
 // convertAdvice ends a mix of unconvertedRelease and later ones.
-const convertAdvice = "stop every server of release " + unconvertedRelease + " and start it with the new program and --convert; " +
+const convertAdvice = "stop every server of release " + unconvertedRelease +
+	" and start it with the new binary and --convert; " +
 	`see "Upgrading with one stop" in docs/reference/retired-builds.md`
 
 // mixedReleases reports servers of unconvertedRelease in a cluster that also has later ones. It names
@@ -27,7 +28,8 @@ func (d *doctor) mixedReleases() {
 		sortIn("node "+n.Addr, n.Version)
 	}
 	if len(earlier) > 0 && len(later) > 0 {
-		d.find(Warning, "cluster", "its servers run releases that cannot replicate together: replicas on the smaller side never catch up",
+		d.find(Warning, "cluster",
+			"its servers run releases that cannot replicate with each other, so replicas in the minority never catch up",
 			unconvertedRelease+" on "+strings.Join(earlier, ", ")+"; a later release on "+some(later), convertAdvice)
 	}
 }
