@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// The remote commands of replica servers that change their disks.
+// The remote commands that change a replica server's disks.
 const (
 	AddDiskCommand    = "replica.add-disk"
 	RemoveDiskCommand = "replica.remove-disk"
@@ -21,12 +21,12 @@ const (
 // The states of a Disk.
 const (
 	DiskOK       = "ok"
-	DiskFull     = "full"     // its replicas take only deletes
-	DiskFailed   = "failed"   // or not mounted
+	DiskFull     = "full"     // its replicas accept only deletes
+	DiskFailed   = "failed"   // failed or not mounted
 	DiskRemoving = "removing" // its replicas are being moved to the other disks
 )
 
-// LogDisk stands for the tag of a disk that holds only the raft log. No other disk can have it.
+// LogDisk is the tag shown for a disk that holds only the raft log. No other disk can have this tag.
 const LogDisk = "(log)"
 
 // Disk is one disk of a node. Sizes are in bytes.
@@ -39,20 +39,21 @@ type Disk struct {
 	Free     int64  `json:"free_bytes"`
 }
 
-// refusingMetric is 1 while a node refuses writes, to some replicas or to all, for lack of space.
+// refusingMetric is 1 while a node rejects writes to some or all of its replicas for lack of disk space.
 const refusingMetric = "arion_replica_disk_full"
 
-// closed reports whether the failure of the disk is why a replica of its node does not work.
+// closed reports whether the replica r, on the same node, was closed because this disk failed.
 func (disk *Disk) closed(r *arion.ReplicaReport) bool {
 	return disk.State == DiskFailed && strings.Contains(r.Error, "disk "+disk.Tag+" has failed")
 }
 
-// onFailedDisk reports whether a replica of n is covered by the finding about its disk.
+// onFailedDisk reports whether a replica of n is on a failed disk, and is therefore covered by the finding
+// for that disk.
 func onFailedDisk(n *Node, r *arion.ReplicaReport) bool {
 	return slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.closed(r) })
 }
 
-// lostToDisks counts the replicas of a shard that lie on failed disks.
+// lostToDisks returns the number of a shard's replicas that are on failed disks.
 func (d *doctor) lostToDisks(table int32, shard int) (count int) {
 	for _, n := range d.now.Nodes {
 		if !slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskFailed }) {
@@ -67,8 +68,8 @@ func (d *doctor) lostToDisks(table int32, shard int) (count int) {
 	return count
 }
 
-// failedDisk reports a disk with what its failure means for the data. Its replicas, and the tables that
-// only lack those, get no findings of their own.
+// failedDisk reports a failed disk and the effect on the data. The replicas on the disk, and tables that are
+// missing only those replicas, get no separate findings.
 func (d *doctor) failedDisk(n *Node, disk *Disk) {
 	var closed []string
 	for _, r := range n.Replicas {
@@ -87,14 +88,15 @@ func (d *doctor) failedDisk(n *Node, disk *Disk) {
 		"mount it again, or node remove_disk "+n.Advertised()+" "+disk.Tag+" --give-up")
 }
 
-// partlyFull reports whether a node has a full disk beside one with room for replicas. The sum of its
-// disks then says nothing about why writes are refused.
+// partlyFull reports whether a node has both a full disk and a disk with room for replicas. Its total free
+// space then does not explain why writes are rejected.
 func partlyFull(n *Node) bool {
 	return slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskFull }) &&
 		slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskOK && disk.Tag != LogDisk })
 }
 
-// roomAdvice says how to relieve a disk. A new one takes replicas, but not the raft log.
+// roomAdvice returns the advice for a disk that is short of space. Adding a disk helps for replicas, but not
+// for the raft log.
 func roomAdvice(n *Node, disk *Disk) string {
 	if disk.Tag == LogDisk {
 		return "free space on it, enlarge it, or move the raft log as docs/operating/disks.md describes"
@@ -102,7 +104,7 @@ func roomAdvice(n *Node, disk *Disk) string {
 	return "free space on it, or add a disk so that replicas move there; node add_disk " + n.Advertised() + " DIRECTORY"
 }
 
-// eachDisk reports what the sum of a node's disks would hide.
+// eachDisk reports problems of individual disks, which the node's totals would hide.
 func (d *doctor) eachDisk(n *Node) {
 	for _, disk := range n.Disks {
 		subject, percent := "node "+n.Addr, 100*disk.Free/max(disk.Capacity, 1)
@@ -124,8 +126,9 @@ func (d *doctor) eachDisk(n *Node) {
 	}
 }
 
-// disks reports little free space, and what takes the rest. A node refuses writes at a threshold of
-// its own, which is critical whatever the percentage. A capacity of zero means that the disks were not reported.
+// disks reports nodes that are low on disk space, and what is using the space. A node rejects writes below
+// its own threshold, which is critical regardless of the percentage. A capacity of zero means that the disks
+// were not reported.
 func (d *doctor) disks() {
 	d.waitingBuilds()
 	for _, n := range d.now.Nodes {
@@ -155,14 +158,14 @@ func (d *doctor) disks() {
 	}
 }
 
-// diskUse is one of the things that take space on a node's disk.
+// diskUse is one consumer of space on a node's disk, such as a table or an index.
 type diskUse struct {
 	name   string
 	bytes  int64
 	remedy string // may be empty
 }
 
-// waitingBuilds reports the tables whose indexes are not built for lack of space.
+// waitingBuilds reports the tables whose index builds are waiting for disk space.
 func (d *doctor) waitingBuilds() {
 	sizes := Sizes(d.now.Nodes)
 	for _, t := range d.now.Tables {
@@ -173,7 +176,7 @@ func (d *doctor) waitingBuilds() {
 	}
 }
 
-// usesOfTable divides the bytes that a table has on a node.
+// usesOfTable breaks down a table's size on one node into records, bookkeeping, the change feed and indexes.
 func usesOfTable(name string, bytes int64, p *Parts) []diskUse {
 	uses := []diskUse{
 		{name: "table " + name, bytes: max(0, bytes-p.Feed-p.Bookkeeping-p.AllIndexes())},
@@ -187,7 +190,7 @@ func usesOfTable(name string, bytes int64, p *Parts) []diskUse {
 	return uses
 }
 
-// usage lists what takes a node's disk, the largest first.
+// usage lists the consumers of a node's disk space, largest first.
 func (d *doctor) usage(n *Node) []diskUse {
 	bytes, parts := map[int32]int64{}, map[int32]Parts{}
 	for _, r := range n.Replicas {
@@ -215,7 +218,8 @@ func (d *doctor) usage(n *Node) []diskUse {
 	return uses
 }
 
-// spaceAdvice begins with the remedy for the largest feed or index.
+// spaceAdvice returns advice on freeing disk space, starting with the remedy for the largest change feed or
+// index.
 func spaceAdvice(uses []diskUse) string {
 	const look = "node disk; table stat"
 	for _, u := range uses {

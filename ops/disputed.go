@@ -7,8 +7,9 @@ import (
 
 const disputedMetric = "arion_replica_disputed_copy"
 
-// disputedCopies reports the replicas of a node whose committed entries have contradicted their leaders'. The shards
-// look healthy once these are replaced, so a finding stays until an operator has removed the mark in the directory.
+// disputedCopies reports the replicas of a node whose committed log entries conflicted with their leader's.
+// The shard looks healthy once such a replica is replaced, so the finding remains until an operator deletes
+// the marker file in the replica's directory.
 func (d *doctor) disputedCopies(n *Node) {
 	for _, s := range n.Metrics.Samples[disputedMetric] {
 		dir, subject := s.Labels["directory"], "node "+n.Addr

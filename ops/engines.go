@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// engines notes a mix of RocksDB's versions, nodes whose compactions are behind, and disputed copies.
+// engines reports mixed RocksDB versions, nodes whose compactions are falling behind, and replicas whose log
+// conflicted with their leader's.
 func (d *doctor) engines() {
 	nodes := map[string][]string{}
 	for _, n := range d.now.Nodes {

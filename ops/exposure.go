@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// Backed says how recent a state of a table its backups could restore. The zero value means none.
+// Backed describes the most recent state of a table that can be restored from backups. The zero value means
+// that there is no backup.
 type Backed struct {
-	Plan     string // whose last complete backup has the table
-	Archived bool   // the archive of its changes continues that backup
+	Plan     string // the plan whose last complete backup contains the table
+	Archived bool   // whether the change archive continues from that backup
 	Age      time.Duration
 }
 
-// BackupOf returns the most recent backup of a table, judging by the plans and by its present name.
+// BackupOf returns the most recent backup of a table, based on the backup plans and the table's current name.
 func BackupOf(now *Cluster, t *Table) (best Backed) {
 	archiveLag, lagKnown := archiveLag(now.Nodes)
 	unprotected := false
@@ -36,8 +37,8 @@ func BackupOf(now *Cluster, t *Table) (best Backed) {
 	return best
 }
 
-// archiveLag returns the age of the oldest change that is not archived, and at least a second. It is
-// known only if every living node has reported.
+// archiveLag returns the age of the oldest change that has not been archived, with a minimum of one second.
+// The lag is known only if every live node has reported its metrics.
 func archiveLag(nodes []*Node) (lag time.Duration, known bool) {
 	lag = time.Second
 	for _, n := range nodes {

@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// consumerGroups reports the groups that do not advance, have lost changes, or have used up half of changes.keep.
+// consumerGroups reports the consumer groups that are not advancing, have lost changes, or lag by more than
+// half of changes.keep.
 func (d *doctor) consumerGroups() {
 	for _, n := range d.now.Nodes {
 		for _, lag := range n.Metrics.Samples["arion_replica_group_lag_seconds"] {

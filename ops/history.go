@@ -6,25 +6,25 @@ import (
 	"slices"
 )
 
-// The remote commands of replica servers that return history.
+// The remote commands that return a replica server's activity history.
 const (
-	// HistoryCommand takes a number of minutes and perhaps a table. It returns a History with at most
-	// one sample for each column of a chart.
+	// HistoryCommand takes a number of minutes and an optional table name. It returns a History with at most
+	// one sample per chart column.
 	HistoryCommand = "replica.history"
-	// HistoryCopyCommand takes the address of a node and a minute. It returns the samples of that node
-	// from that minute on, unabridged, for the server that keeps a copy.
+	// HistoryCopyCommand takes a node's address and a minute. It returns that node's samples from that minute
+	// on, at full resolution, for the server that keeps a copy of them.
 	HistoryCopyCommand = "replica.history-copy"
 )
 
 // HistoryMinutes is how long samples are kept: one day.
 const HistoryMinutes = 24 * 60
 
-// Activity counts the requests that a node has answered, of one table or of all.
+// Activity counts the requests that a node has served, for one table or for all tables.
 type Activity struct {
 	Reads  float64 `json:"reads,omitempty"`
 	Writes float64 `json:"writes,omitempty"`
-	// The 99th percentiles in milliseconds, or 0 without requests. Over several minutes or nodes they
-	// are the highest, since percentiles cannot be added.
+	// The 99th percentile latencies in milliseconds, or 0 if there were no requests. Percentiles cannot be
+	// added, so for several minutes or nodes these are the maximum.
 	ReadP99  float64 `json:"read_p99_ms,omitempty"`
 	WriteP99 float64 `json:"write_p99_ms,omitempty"`
 }
@@ -40,22 +40,23 @@ type TableActivity struct {
 	Activity
 }
 
-// Sample is what one node did in one minute, or in one column of a chart.
+// Sample describes one node's activity during one minute, or during the period of one chart column.
 type Sample struct {
 	Minute  int64   `json:"minute"`  // since the Unix epoch
-	Seconds float64 `json:"seconds"` // how much of that time the node has observed
+	Seconds float64 `json:"seconds"` // how much of the period the node observed
 	Activity
 	Failed       float64 `json:"failed,omitempty"` // requests that ended in an error
 	CPUSeconds   float64 `json:"cpu_seconds"`
-	DiskUsed     int64   `json:"disk_used_bytes"` // at the end of the time
+	DiskUsed     int64   `json:"disk_used_bytes"` // at the end of the period
 	DiskCapacity int64   `json:"disk_capacity_bytes"`
-	// Tables has the busiest tables. Partial means that others had requests too. In the sample of a
-	// single table it means that some of the table's requests may be missing.
+	// Tables lists the busiest tables. Partial means that other tables also had requests. In a sample for a
+	// single table, Partial means that some of that table's requests may be missing.
 	Tables  []TableActivity `json:"tables,omitempty"`
 	Partial bool            `json:"partial,omitempty"`
 }
 
-// of returns the sample with the activity of one table, or of all if the name is empty.
+// of returns the sample restricted to the named table's activity, or with the total activity if the name is
+// empty.
 func (s Sample) of(table string) Sample {
 	tables := s.Tables
 	s.Tables = nil
@@ -70,11 +71,11 @@ func (s Sample) of(table string) Sample {
 	return s
 }
 
-// History holds samples by the address of their node, oldest first.
+// History maps each node's address to its samples, oldest first.
 type History map[string][]Sample
 
-// Put adds samples of a node. A minute is reported again and again while it fills, and by each server
-// that has a copy, so of two samples for one minute the one that covers more time is kept.
+// Put adds samples for a node. The same minute is reported repeatedly while it is in progress, and by every
+// server that has a copy. If two samples have the same minute, the one that covers more time is kept.
 func (h History) Put(node string, samples ...Sample) {
 	for _, s := range samples {
 		i, found := slices.BinarySearchFunc(h[node], s.Minute, byMinute)
@@ -88,27 +89,27 @@ func (h History) Put(node string, samples ...Sample) {
 
 func byMinute(s Sample, minute int64) int { return cmp.Compare(s.Minute, minute) }
 
-// Since returns the samples of a node from a minute on. They share memory with h.
+// Since returns a node's samples from the given minute on. The result shares memory with h.
 func (h History) Since(node string, minute int64) []Sample {
 	i, _ := slices.BinarySearchFunc(h[node], minute, byMinute)
 	return h[node][i:]
 }
 
-// Columns is the time axis of a chart. Columns begin at multiples of their length, so that those of
-// all servers agree. The last one contains the present, and is still filling.
+// Columns is the time axis of a chart. Each column starts at a multiple of the column length, so that the
+// columns of all servers line up. The last column contains the current time and is incomplete.
 type Columns struct {
 	First, Step int64 // in minutes
 	Count       int
 }
 
-// ColumnsOf divides the given number of minutes up to now, as NewHeat does.
+// ColumnsOf divides the given number of minutes before now into columns, in the same way as NewHeat.
 func ColumnsOf(now, minutes int64) Columns {
 	h := NewHeat("", now, minutes, 1)
 	return Columns{First: h.First, Step: h.Step, Count: len(h.Reads[0])}
 }
 
-// Condensed returns the history with one sample for each column, of one table or, if the name is
-// empty, of all.
+// Condensed returns the history aggregated into one sample per column, for the named table or, if the name is
+// empty, for all tables.
 func (h History) Condensed(c Columns, table string) History {
 	out := History{}
 	for node := range h {
@@ -129,9 +130,9 @@ func (h History) Condensed(c Columns, table string) History {
 	return out
 }
 
-// Point is one column of the charts of a cluster, a table or a node.
+// Point holds the values of one chart column for a cluster, a table or a node.
 type Point struct {
-	Time     int64   `json:"time"` // Unix second at which the column begins
+	Time     int64   `json:"time"` // start of the column, in Unix seconds
 	Reads    float64 `json:"reads_per_sec"`
 	Writes   float64 `json:"writes_per_sec"`
 	Failed   float64 `json:"failed_per_sec"`
@@ -139,13 +140,13 @@ type Point struct {
 	WriteP99 float64 `json:"write_p99_ms"`
 	CPU      float64 `json:"cpus"`         // of the busiest node
 	Disk     float64 `json:"disk_percent"` // of the fullest node
-	// Missing names the nodes whose figures the column lacks, wholly or in part.
+	// Missing lists the nodes whose data is partly or completely missing from the column.
 	Missing []string `json:"missing"`
 }
 
-// Points adds up a condensed history. Columns for which no node has a sample are left out. expected
-// has the nodes that should have a sample in each column, and whether each is alive: a living node
-// may just not have reached the last column yet.
+// Points aggregates a condensed history over all nodes. Columns for which no node has a sample are omitted.
+// expected lists the nodes that should have a sample in each column, and whether each is alive. A live node
+// is not reported as missing from the last column, because it may not have reached it yet.
 func (h History) Points(c Columns, expected map[string]bool) []Point {
 	points := []Point{}
 	nodes := slices.Concat(slices.Collect(maps.Keys(h)), slices.Collect(maps.Keys(expected)))
@@ -176,8 +177,9 @@ func (h History) Points(c Columns, expected map[string]bool) []Point {
 		if seconds == 0 {
 			continue
 		}
-		// The counts are divided by the longest time, not each by its own: the load of a node that
-		// died in this column has moved to the others, and would otherwise count twice.
+		// Divide the summed counts by the longest observed time, instead of each node's count by its own time.
+		// The load of a node that died during this column has moved to the other nodes, and would otherwise be
+		// counted twice.
 		p.Reads, p.Writes, p.Failed = sum.Reads/seconds, sum.Writes/seconds, p.Failed/seconds
 		p.ReadP99, p.WriteP99 = sum.ReadP99, sum.WriteP99
 		points = append(points, p)

@@ -11,10 +11,12 @@ import (
 	"github.com/arionkv/arion/ops/metrics"
 )
 
-// UseCopyCommand has a replica server rebuild a damaged replica from a kept copy.
+// UseCopyCommand makes a replica server rebuild a damaged replica from the retained data of a removed
+// replica.
 const UseCopyCommand = "replica.use-copy"
 
-// keptCopies names the data of removed replicas whose shards have no sound replica to copy a replacement from.
+// keptCopies reports the retained data of removed replicas whose shards have no healthy replica from which to
+// copy a replacement.
 func (d *doctor) keptCopies() {
 	noneWorks := d.withoutWorkingReplica()
 	for _, n := range d.now.Nodes {
@@ -61,7 +63,7 @@ func isRunning(r *arion.ReplicaReport) bool {
 	return r.AppliedIndex > 0 && (damaged || r.State == arion.ReplicaState_SERVING)
 }
 
-// adviceOnCopy returns the steps that bring back the records of a kept copy.
+// adviceOnCopy returns the steps for recovering the records of a kept copy.
 func (d *doctor) adviceOnCopy(dir string, group int64) string {
 	node := d.bestDamaged(group)
 	if node == "" {
@@ -74,7 +76,8 @@ func (d *doctor) adviceOnCopy(dir string, group int64) string {
 		"remote_command --timeout 1h -l %[1]s %s %s", node, UseCopyCommand, dir)
 }
 
-// bestDamaged returns the node with a damaged replica of a raft group, by preference the leader, or "".
+// bestDamaged returns the address of a node that has a damaged replica of the raft group, preferring the
+// leader. It returns "" if there is none.
 func (d *doctor) bestDamaged(group int64) (node string) {
 	for _, n := range d.now.Nodes {
 		for _, r := range n.Replicas {

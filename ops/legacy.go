@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// Meta servers up to release 0.4.0 reply only with text, and this file parses it. It is frozen: what those
-// servers write cannot change, and fields that a reply has gained since stay zero. Nothing but package
-// metacmd should call these functions, and the file can go when those releases are no longer supported.
+// Meta servers up to release 0.4.0 reply only with text, which this file parses. The parsers are frozen: the
+// output of those servers cannot change, and fields that were added to a reply later stay zero. Only package
+// metacmd should call these functions, and the file can be deleted once those releases are no longer
+// supported.
 
-// ParseNodeList reads the text of node.list. The zone may contain blanks, so it is whatever lies between
-// the first four columns and the last four.
+// ParseNodeList parses the text reply of node.list. The zone may contain spaces, so it is taken to be
+// everything between the first four and the last four columns.
 func ParseNodeList(text string) (all NodeList) {
 	const columns, zone = 9, 4
 	for _, line := range linesAfter(text, 1) {
@@ -31,7 +32,7 @@ func ParseNodeList(text string) (all NodeList) {
 	return all
 }
 
-// ParseDrainList reads the text of node.drain-status, whose lines have the form "ADDRESS draining
+// ParseDrainList parses the text reply of node.drain-status, whose lines have the form "ADDRESS draining
 // leaders=2 replicas=8 … PROGRESS".
 func ParseDrainList(text string) (all DrainList) {
 	for line := range strings.Lines(text) {
@@ -50,11 +51,11 @@ func ParseDrainList(text string) (all DrainList) {
 	return all
 }
 
-// Drains reads the text of node.drain-status as jobs.
+// Drains parses the text reply of node.drain-status and returns the drains as jobs.
 func Drains(text string) []Job { return ParseDrainList(text).Jobs() }
 
-// Refusals reads the text of node.refused, whose lines have the form "ADDRESS waits: why" or
-// "ADDRESS refused …: why".
+// Refusals parses the text reply of node.refused, whose lines have the form "ADDRESS waits: why" or "ADDRESS
+// refused …: why".
 func Refusals(text string) (all RefusalList) {
 	for line := range strings.Lines(text) {
 		addr, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -65,7 +66,7 @@ func Refusals(text string) (all RefusalList) {
 	return all
 }
 
-// Shards reads the text of shard.list. It skips any line that it does not understand.
+// Shards parses the text reply of shard.list. It skips lines that it cannot parse.
 //
 //	shard  slots      partitions  bytes  leader  followers  state
 //	1.0    0000-7fff  128         4096   a:1     b:1,c:1    serves
@@ -86,24 +87,25 @@ func Shards(text string) (all ShardList) {
 	return all
 }
 
-// parseCondition reads a Shard.State.
+// parseCondition parses the text of Shard.State.
 func parseCondition(state string) ShardCondition {
 	phase, obstacle, _ := strings.Cut(state, ", but ")
 	return ShardCondition{Phase: ShardPhase(phase), Obstacle: obstacle, NoLeader: strings.HasSuffix(state, "no leader")}
 }
 
-// ParseRepairStatus reads the text of repair.status. What the first line lacks stays zero.
+// ParseRepairStatus parses the text reply of repair.status. Values that are missing from the first line stay
+// zero.
 func ParseRepairStatus(text string) (s RepairStatus) {
 	words := strings.ReplaceAll(text, ";", "")
 	_, _ = fmt.Sscanf(words, "%d shards are not as they should be the meta level is %s %d replica servers", &s.Unhealthy, &s.Level, &s.Refused)
 	for _, c := range rowsAfter(text, 1, 2) {
 		s.Repairs = append(s.Repairs, Repair{Shard: c[0], Text: c[1]})
 	}
-	s.Unhealthy = max(s.Unhealthy, len(s.Repairs)) // an unreadable first line must not give the all-clear
+	s.Unhealthy = max(s.Unhealthy, len(s.Repairs)) // never report healthy because the first line is unreadable
 	return s
 }
 
-// ParseBalancePlan reads the text of balance.plan.
+// ParseBalancePlan parses the text reply of balance.plan.
 func ParseBalancePlan(text string) BalancePlan {
 	p := BalancePlan{Imbalance: ParseImbalance(text)}
 	for _, c := range rowsAfter(text, 1, 5) {
@@ -112,7 +114,8 @@ func ParseBalancePlan(text string) BalancePlan {
 	return p
 }
 
-// ParseImbalance reads the first line of balance.plan. Any other text gives no imbalance.
+// ParseImbalance parses the first line of the text reply of balance.plan. For any other text it returns the
+// zero Imbalance.
 func ParseImbalance(text string) (b Imbalance) {
 	if _, err := fmt.Sscanf(text, "%d replicas and %d leaders would move; the meta level is %s", &b.Replicas, &b.Leaders, &b.Level); err != nil {
 		return Imbalance{}
@@ -120,17 +123,17 @@ func ParseImbalance(text string) (b Imbalance) {
 	return b
 }
 
-// ParseMetaList reads the text of meta.list.
+// ParseMetaList parses the text reply of meta.list.
 func ParseMetaList(text string) (all MetaList) {
 	for _, c := range rowsAfter(text, 0, 5) {
-		if id, err := strconv.ParseUint(c[1], 10, 64); err == nil { // not the header
+		if id, err := strconv.ParseUint(c[1], 10, 64); err == nil { // skips the header
 			all = append(all, MetaEntry{Addr: c[0], ReplicaID: id, NodeID: c[2], State: c[3], Role: c[4]})
 		}
 	}
 	return all
 }
 
-// ParseVersionList reads the text of upgrade.status.
+// ParseVersionList parses the text reply of upgrade.status.
 func ParseVersionList(text string) (all VersionList) {
 	for _, c := range rowsAfter(text, 1, 6) {
 		all = append(all, Version{Addr: c[0], Role: c[1], Alive: c[2] == "true", Release: c[3], KnownLevel: number(c[4]), ClusterLevel: number(c[5])})
@@ -138,7 +141,7 @@ func ParseVersionList(text string) (all VersionList) {
 	return all
 }
 
-// ParseSettingList reads the text of setting.
+// ParseSettingList parses the text reply of the setting command.
 func ParseSettingList(text string) (all SettingList) {
 	for _, c := range rowsAfter(text, 0, 3) {
 		all = append(all, Setting{Name: c[0], Value: c[1], Meaning: c[2]})
@@ -146,7 +149,7 @@ func ParseSettingList(text string) (all SettingList) {
 	return all
 }
 
-// ParseClockList reads the text of clock.list, whose last line may be a warning.
+// ParseClockList parses the text reply of clock.list, whose last line may be a warning.
 func ParseClockList(text string) (l ClockList) {
 	for _, c := range rowsAfter(text, 1, 2) {
 		if ahead, err := time.ParseDuration(c[1]); err == nil {
@@ -158,13 +161,13 @@ func ParseClockList(text string) (l ClockList) {
 	return l
 }
 
-// linesAfter returns the lines of text without the first skip.
+// linesAfter returns the lines of text, omitting the first skip lines.
 func linesAfter(text string, skip int) []string {
 	lines := slices.Collect(strings.Lines(text))
 	return lines[min(skip, len(lines)):]
 }
 
-// rowsAfter splits each line of text but the first skip into count cells.
+// rowsAfter omits the first skip lines of text, and splits each remaining line into count cells.
 func rowsAfter(text string, skip, count int) (rows [][]string) {
 	for _, line := range linesAfter(text, skip) {
 		rows = append(rows, cells(strings.Fields(line), count))
@@ -172,8 +175,8 @@ func rowsAfter(text string, skip, count int) (rows [][]string) {
 	return rows
 }
 
-// cells returns exactly count cells, of which the last takes the remaining words. A dash and a missing
-// cell are empty.
+// cells distributes words over exactly count cells; the last cell takes all remaining words. A dash or a
+// missing word gives an empty cell.
 func cells(words []string, count int) []string {
 	row := make([]string, count)
 	for i, word := range words {
@@ -186,7 +189,7 @@ func cells(words []string, count int) []string {
 	return row
 }
 
-// number reads a cell that a server has written as a number; an empty cell is 0.
+// number parses a numeric cell. An empty or malformed cell gives 0.
 func number(cell string) int {
 	n, _ := strconv.Atoi(cell)
 	return n

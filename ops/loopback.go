@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// loopbackNames reports nodes whose advertised host name resolves to a loopback address on the leading meta server.
-// Pegasus's clients receive only that address, so they cannot reach the node from another machine.
+// loopbackNames reports nodes whose advertised host name resolves to a loopback address on the meta leader.
+// Pegasus clients receive only that address, so they cannot reach the node from another machine.
 func (d *doctor) loopbackNames() {
 	for _, n := range d.now.Nodes {
 		host, _, _ := strings.Cut(strings.ToLower(n.Advertised()), ":")
-		local := host == "localhost" || strings.HasSuffix(host, ".localhost") // these promise nothing else
+		local := host == "localhost" || strings.HasSuffix(host, ".localhost") // these names are meant to be local
 		if n.Advertised() == n.Addr || local || !strings.HasPrefix(n.Addr, "127.") {
 			continue
 		}

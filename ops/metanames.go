@@ -2,8 +2,9 @@ package ops
 
 import "strings"
 
-// unresolvedMetas reports the meta servers whose names this machine cannot resolve, and returns true if they could
-// complete a quorum. Whether a quorum exists is then unknown, and advice to recover the meta servers would be harmful.
+// unresolvedMetas reports the meta servers whose names this machine cannot resolve, and returns true if they
+// could complete a quorum. In that case it is unknown whether a quorum exists, and advising the operator to
+// recover the meta servers would be harmful.
 func (d *doctor) unresolvedMetas() bool {
 	var unresolved []string
 	var lookup error

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// deadNode reports a node that the meta servers consider dead, with what that means for the data.
-// The tables that only lack a replica are part of this finding, and get none of their own.
+// deadNode reports a node that the meta servers consider dead, and the effect on the data. Tables that are
+// only missing a replica are covered by this finding and get no separate finding.
 func (d *doctor) deadNode(n *Node) {
 	evidence := "the meta servers receive no reports from it"
 	if len(d.refused) == 0 && !d.now.Topology.hasCut() {
@@ -22,7 +22,8 @@ func (d *doctor) deadNode(n *Node) {
 		"; node list -d")
 }
 
-// silence says why a meta server gives no answer, and whether the rest of its machine is down too.
+// silence explains why a meta server does not respond, and mentions if the replica servers on its machine are
+// down too.
 func (d *doctor) silence(m *Server) string {
 	var dead []string
 	for _, n := range d.now.Nodes {
@@ -47,8 +48,8 @@ func hostOf(addr string) string {
 	return addr
 }
 
-// causeOf says why a server gave no answer. The client's errors wrap a kind and then a cause, and name the
-// call. Only the cause is of use to a reader.
+// causeOf returns the reason why a server did not respond. The client's errors wrap an error kind and then a
+// cause, and include the name of the call. Only the cause is useful to an operator.
 func causeOf(err error) string {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return "connection refused: nothing is listening at its address"
@@ -68,8 +69,8 @@ func causeOf(err error) string {
 
 const notAlive = "it is not alive"
 
-// damage returns the names of the tables that cannot serve all their records, and the tables that
-// serve them with too few replicas.
+// damage returns the names of the tables that cannot serve all their records, and the tables that serve all
+// records but have too few replicas.
 func (c *Cluster) damage() (stopped []string, degraded []*Table) {
 	for i := range c.Tables {
 		t := &c.Tables[i]
@@ -85,7 +86,8 @@ func (c *Cluster) damage() (stopped []string, degraded []*Table) {
 	return stopped, degraded
 }
 
-// consequences says whether the tables serve without a node, and what the repair of their shards waits for.
+// consequences returns sentences that state whether the tables are available without node n, and what the
+// repair of their shards is waiting for.
 func (d *doctor) consequences(n *Node) string {
 	stopped, degraded := d.now.damage()
 	text := ". All data can be read and written without it"
@@ -105,8 +107,9 @@ func (d *doctor) consequences(n *Node) string {
 	return text + repair
 }
 
-// repairOf returns a sentence, with a leading full stop, on what the repair of a table waits for, or "".
-// Of the reasons that the meta servers give for its shards, it takes the first that contains about.
+// repairOf returns a sentence, with a leading full stop, that explains what the repair of a table is waiting
+// for, or "". If it uses the meta servers' per-shard reasons, it picks the first reason that contains the
+// string about.
 func (d *doctor) repairOf(t *Table, about string) string {
 	switch alive := len(d.now.Nodes) - d.now.deadNodes(); {
 	case d.now.NoRepair != "":
@@ -133,7 +136,8 @@ func (c *Cluster) deadNodes() (count int) {
 	return count
 }
 
-// barredNodes counts the nodes that are alive but get no assignments, and have a finding that says why.
+// barredNodes returns the number of nodes that are alive but receive no assignments. Each of them has a
+// separate finding with the reason.
 func (c *Cluster) barredNodes() (count int) {
 	for _, n := range c.Nodes {
 		if n.Alive && slices.ContainsFunc(c.Refusals, func(r Refusal) bool { return r.Addr == n.Advertised() }) {
@@ -143,15 +147,15 @@ func (c *Cluster) barredNodes() (count int) {
 	return count
 }
 
-// explainedByFailures reports whether the dead or barred nodes, the failed disks and the replicas that are
-// catching up can account for all that a shard lacks.
+// explainedByFailures reports whether all missing replicas of a shard are accounted for by dead or refused
+// nodes, failed disks, and replicas that are catching up.
 func (d *doctor) explainedByFailures(table int32, p Placement) bool {
 	missing := p.Replicas - len(p.Followers) - 1 - len(d.now.lagsOf(table, p.Index))
 	return p.Writable() && missing <= d.now.deadNodes()+d.now.barredNodes()+d.lostToDisks(table, p.Index)
 }
 
-// TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,
-// and for those that the meta servers have left out of a long list.
+// TroubleOf describes what is wrong with a shard and what its repair is waiting for. It returns "" for a
+// healthy shard, and for a shard that the meta servers omitted from a long list.
 func (c *Cluster) TroubleOf(t *Table, shard int) string {
 	if text, found := c.Troubles[fmt.Sprintf("%d.%d", t.ID, shard)]; found {
 		return text
@@ -159,8 +163,8 @@ func (c *Cluster) TroubleOf(t *Table, shard int) string {
 	return c.Troubles[fmt.Sprintf("%s.%d", t.Name, shard)]
 }
 
-// shardName returns the name that users type, such as users.3. It has the table's id instead if the
-// table is dropped, or if its name could be taken for an id.
+// shardName returns the shard name that users type, such as users.3. It uses the table's id instead of its
+// name if the table is dropped, or if the name could be mistaken for an id.
 func (d *doctor) shardName(table, index int32) string {
 	for _, t := range d.now.Tables {
 		if t.ID != table {
@@ -173,7 +177,7 @@ func (d *doctor) shardName(table, index int32) string {
 	return fmt.Sprintf("%d.%d", table, index)
 }
 
-// nameOf is shardName for a shard of the list that the meta servers give.
+// nameOf is like shardName, but takes an entry of the meta servers' shard list.
 func (d *doctor) nameOf(s *Shard) string {
 	for _, t := range d.now.Tables {
 		if s.Of(t.ID) {

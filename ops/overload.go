@@ -20,25 +20,27 @@ const (
 )
 
 const (
-	// leastOverload is the rate of rejections, in the mean of ten seconds, from which a table is reported.
-	// Below it there has only been a short burst.
+	// leastOverload is the minimum rate of rejections per second, averaged over ten seconds, at which a table
+	// is reported. A lower rate indicates only a short burst.
 	leastOverload = 1.0
-	// hotShare is the part of a shard's requests from which one hash key is named as a cause.
+	// hotShare is the minimum fraction of a shard's requests that one hash key must receive to be reported as a
+	// cause.
 	hotShare = 0.2
 )
 
-// Overload describes a table whose requests are rejected for lack of capacity, by the shard that rejects most.
+// Overload describes a table whose requests are being rejected for lack of capacity, and the shard with the
+// most rejections.
 type Overload struct {
 	Table     string
-	Rate      float64 // rejections a second, in all shards
+	Rate      float64 // rejections per second, over all shards
 	Shard     int
 	Node      string
 	Kind      string  // read or write
-	ShardRate float64 // of that kind, in that shard
-	KeyShare  float64 // of the hottest hash key in those requests; 0 unless it is hot
+	ShardRate float64 // rejections per second of that kind in that shard
+	KeyShare  float64 // share of those requests for the hottest hash key; 0 unless it is hot
 }
 
-// Overloads lists the overloaded tables, the worst first. It needs only one snapshot, with metrics.
+// Overloads lists the overloaded tables, worst first. It needs only one snapshot, which must include metrics.
 func Overloads(now *Cluster) []Overload {
 	tables := map[string]Overload{}
 	for _, n := range now.Nodes {
@@ -47,7 +49,7 @@ func Overloads(now *Cluster) []Overload {
 			o := tables[table]
 			if o.Rate += x.Value; x.Value > o.ShardRate {
 				o.Table, o.Node, o.Kind, o.ShardRate = table, n.Addr, kind, x.Value
-				o.Shard, _ = strconv.Atoi(shard) // servers write a number
+				o.Shard, _ = strconv.Atoi(shard) // servers always send a number
 				if o.KeyShare = n.Metrics.Sum(hottestShare, "table", table, "shard", shard, "kind", kind); o.KeyShare < hotShare {
 					o.KeyShare = 0
 				}
@@ -60,8 +62,8 @@ func Overloads(now *Cluster) []Overload {
 	return all
 }
 
-// overloads reports the tables of Overloads. A shard that does not commit also rejects writes, but has
-// a finding that names the real cause.
+// overloads reports the tables that Overloads returns. It skips a shard that cannot commit: such a shard also
+// rejects writes, but has its own finding with the real cause.
 func (d *doctor) overloads() {
 	all := Overloads(d.now)
 	if len(all) == 0 {
@@ -90,7 +92,8 @@ func (d *doctor) overloads() {
 	}
 }
 
-// throttles reports the tables whose own limits reject requests, since a limit that was set in an emergency is easily forgotten.
+// throttles reports the tables whose configured throttles are rejecting requests, since a limit that was set
+// in an emergency is easily forgotten.
 func (d *doctor) throttles() {
 	services := TableServices(d.before, d.now)
 	for _, t := range d.now.Tables {
@@ -102,7 +105,7 @@ func (d *doctor) throttles() {
 	}
 }
 
-// rejectionRates returns the rejections a second by cause, leaving out the causes that did not occur.
+// rejectionRates returns the rejections per second for each cause, omitting causes that did not occur.
 func rejectionRates(before, now metrics.Set) map[string]float64 {
 	rates := map[string]float64{}
 	for _, x := range now.Samples[rejections] {

@@ -8,27 +8,27 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// MaxLag is how far a follower may be behind its leader and still count as caught up, and how long a
-// shard may fail to commit before that is reported. It leaves room for a report that is a second old,
-// one that is lost, and a stall of a disk.
+// MaxLag is how far a follower may be behind its leader and still count as caught up, and how long a shard
+// may fail to commit before that is reported. It allows for a report that is one second old, one lost report,
+// and a brief disk stall.
 const MaxLag = 5 * time.Second
 
-// Progress describes a shard whose leaders do not commit, or that has replicas that are behind.
+// Progress describes a shard that cannot commit or that has lagging replicas.
 type Progress struct {
 	Table      int32  `json:"table"`
 	Shard      int32  `json:"shard"`
 	Leader     string `json:"leader"`
-	StalledSec int64  `json:"stalled_sec"` // for how long writes have waited in vain; 0 if they commit
+	StalledSec int64  `json:"stalled_sec"` // how long no write has committed; 0 if not stalled
 	Lags       []Lag  `json:"lags"`
 }
 
 // Lag describes a replica that follows its leader, but has not caught up.
 type Lag struct {
 	Node    string `json:"node"`
-	New     bool   `json:"new"` // it is being added, and has no vote yet
+	New     bool   `json:"new"` // the replica is being added and is not a voter yet
 	Entries int64  `json:"entries"`
-	// Snapshot is set if the leader's log no longer has those entries, so that all data must be copied.
-	// TotalBytes is 0 until that has begun.
+	// Snapshot is set if the leader's log no longer contains the missing entries, so that all data must be
+	// copied. TotalBytes is 0 until the copy has started.
 	Snapshot   bool   `json:"snapshot"`
 	SentBytes  int64  `json:"sent_bytes"`
 	TotalBytes int64  `json:"total_bytes"`
@@ -36,7 +36,7 @@ type Lag struct {
 	Obstacle   string `json:"obstacle"` // why it cannot catch up, as a clause; empty if it can
 }
 
-// String says how far the replica is behind, and how long it will take to catch up.
+// String describes how far the replica is behind, and how long it will take to catch up.
 func (l Lag) String() string {
 	parts := []string{plural.Count(l.Entries, "log entry") + " behind"}
 	switch {
@@ -55,10 +55,10 @@ func (l Lag) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// shownShards is how many shards get a finding of their own for the same problem.
+// shownShards is the maximum number of shards that get a separate finding for the same problem.
 const shownShards = 5
 
-// stalls reports shards that have a leader and yet commit nothing.
+// stalls reports shards that have a leader but cannot commit.
 func (d *doctor) stalls() {
 	count := 0
 	for _, p := range d.now.Progress {
@@ -81,8 +81,8 @@ func (d *doctor) stalls() {
 	}
 }
 
-// catchingUp reports replicas that are behind: each one that cannot catch up, and the others by node.
-// A new replica is behind by design, and so is reported only if it gets nowhere.
+// catchingUp reports lagging replicas. A replica that cannot catch up gets its own finding, and the others
+// are grouped by node. A new replica is expected to lag, so it is reported only if it cannot catch up.
 func (d *doctor) catchingUp() {
 	shards, slowest, hopeless := map[string][]string{}, map[string]Lag{}, 0
 	for _, p := range d.now.Progress {
@@ -110,7 +110,7 @@ func (d *doctor) catchingUp() {
 	}
 }
 
-// lagsOf returns the voting replicas of a shard that are catching up.
+// lagsOf returns the lags of a shard's voting replicas that are catching up.
 func (c *Cluster) lagsOf(table int32, shard int) (lags []Lag) {
 	for _, p := range c.Progress {
 		for _, l := range p.Lags {

@@ -8,31 +8,33 @@ import (
 	"time"
 )
 
-// RequestScan is the QueryKind.Request of the reads that never use an index.
+// RequestScan is the value of QueryKind.Request for scans, which never use an index.
 const RequestScan = "scan"
 
-// QueryKind is what the queries that are counted together have in common.
+// QueryKind is the key by which queries are grouped in the statistics.
 type QueryKind struct {
 	TableID int32  `json:"table_id"`
 	User    string `json:"user"`
 	// Request is query, count, aggregate or RequestScan.
 	Request string `json:"request"`
-	// OneHashKey says that the query reads a single hash key, and so asks a single shard.
+	// OneHashKey is set if the query reads a single hash key, and therefore a single shard.
 	OneHashKey bool `json:"one_hash_key"`
-	// Filter has a question mark in place of each value.
+	// Filter is the query's filter, with each value replaced by a question mark.
 	Filter string `json:"filter"`
 	Index  string `json:"index"` // empty if none was used
 }
 
-// QueryCost adds up the queries of one kind.
+// QueryCost holds the totals for the queries of one kind.
 type QueryCost struct {
 	QueryKind
-	// Calls counts a query once, however many shards it asks. For a scan by the calls of Pegasus it counts each page.
+	// Calls counts each query once, regardless of how many shards it reads. For a scan through Pegasus's
+	// protocol, it counts each page.
 	Calls int64 `json:"calls"`
-	// Examined counts records and index entries. Returned counts those that passed the filter.
+	// Examined is the number of records and index entries that were read. Returned is the number that passed
+	// the filter.
 	Examined int64 `json:"examined"`
 	Returned int64 `json:"returned"`
-	// Cost is the processor time as estimated from the work, which does not depend on how busy a server is.
+	// Cost is the CPU time estimated from the amount of work, so it does not depend on how busy a server is.
 	Cost time.Duration `json:"cost_ns"`
 	// Idle is the time since the last request.
 	Idle time.Duration `json:"idle_ns"`
@@ -46,7 +48,8 @@ func (q *QueryCost) Add(other *QueryCost, n int64) {
 	q.Cost += time.Duration(n) * other.Cost
 }
 
-// RankQueries adds up the reports of several servers, and subtracts earlier ones. The costliest kind comes first.
+// RankQueries sums the reports of several servers, subtracts the earlier reports, and sorts the result by
+// descending cost.
 func RankQueries(reports, earlier []QueryCost) []QueryCost {
 	sums := map[QueryKind]QueryCost{}
 	for _, q := range reports {
@@ -61,7 +64,7 @@ func RankQueries(reports, earlier []QueryCost) []QueryCost {
 		sum.Add(&q, -1)
 		sums[q.QueryKind] = sum
 	}
-	// Counts fall if a server has restarted in between.
+	// Drop negative totals, which occur if a server restarted between the reports.
 	maps.DeleteFunc(sums, func(_ QueryKind, q QueryCost) bool {
 		return q.Cost <= 0 || min(q.Calls, q.Examined, q.Returned) < 0
 	})
@@ -70,19 +73,21 @@ func RankQueries(reports, earlier []QueryCost) []QueryCost {
 	})
 }
 
-// IndexUse tells how much an index of records has been read while servers have watched it.
+// IndexUse describes how often a record index was read during the time for which the servers have tracked it.
 type IndexUse struct {
 	TableID int32  `json:"table_id"`
 	Index   string `json:"index"`
-	// Reads counts the requests to servers that have used it, and OtherQueries the table's queries that have not.
+	// Reads is the number of server requests that used the index. OtherQueries is the number of the table's
+	// queries that did not use it.
 	Reads        int64         `json:"reads"`
 	OtherQueries int64         `json:"other_queries"`
 	Watched      time.Duration `json:"watched_ns"`
 }
 
-// SumIndexUses adds up the reports of several servers. Watched is the time for which all of them have watched.
+// SumIndexUses sums the reports of several servers for each index. Watched is the shortest tracking time
+// among those servers.
 func SumIndexUses(reports []IndexUse) []IndexUse {
-	sums := []IndexUse{} // in a Cluster, nil means that they are unknown
+	sums := []IndexUse{} // not nil, which in a Cluster means unknown
 	order := func(a, b IndexUse) int {
 		return cmp.Or(cmp.Compare(a.TableID, b.TableID), cmp.Compare(a.Index, b.Index))
 	}
@@ -101,19 +106,22 @@ func SumIndexUses(reports []IndexUse) []IndexUse {
 
 // The thresholds of the checks on queries.
 const (
-	// A kind of query is wasteful if it is repeated and recent, and examines so many rows for each call and each result.
+	// A kind of query is wasteful if it has run at least wastefulCalls times, most recently within
+	// wastefulWithin, and examines at least wastefulPerCall rows per call and wastefulPerResult rows per
+	// result.
 	wastefulCalls     = 5
 	wastefulWithin    = 10 * time.Minute
 	wastefulPerCall   = 1000
 	wastefulPerResult = 100
-	maxWasteful       = 3 // findings for one table
+	maxWasteful       = 3 // maximum number of findings per table
 
-	// An index is unused after this time, or after so many queries that have done without it.
+	// An index counts as unused if it has not been read for unusedAfter, or by any of unusedAfterQueries
+	// queries.
 	unusedAfter        = 24 * time.Hour
 	unusedAfterQueries = 100
 
-	// Shards are too many if they are this small on average, and if the table has manyQueriedShards and is queried, or
-	// has more than the manyShards that a new table gets at most.
+	// A table has too many shards if their average size is at most smallShard, and it either has at least
+	// manyQueriedShards and is being queried, or has more than manyShards, the maximum default for a new table.
 	smallShard        = 8 << 20
 	manyQueriedShards = 16
 	manyShards        = 64

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// redisLimits reports the tables on which transactions or scripts of Redis's clients have recently failed at a limit.
-// Several caches hide the error from their applications. A command that Arion lacks counts as a limit too.
+// redisLimits reports the tables on which Redis transactions or scripts have recently failed because of a
+// limit. Several caching libraries hide such errors from their applications. It also reports commands that
+// Arion does not support.
 func (d *doctor) redisLimits() {
 	d.redisUnknownCommands()
 	failures := map[[2]string]float64{}
@@ -31,8 +32,8 @@ func (d *doctor) redisLimits() {
 	}
 }
 
-// redisUnknownCommands reports the commands that Redis's clients have recently sent although Arion lacks them. Some
-// libraries hide the error, so that a rate limit lets everything through or a cache serves stale values.
+// redisUnknownCommands reports the unsupported commands that Redis clients have recently sent. Some libraries
+// hide the error, with the result that a rate limiter lets everything through or a cache serves stale values.
 func (d *doctor) redisUnknownCommands() {
 	byTable := map[string]map[string]float64{}
 	for _, n := range d.now.Nodes {
@@ -57,7 +58,7 @@ func (d *doctor) redisUnknownCommands() {
 	report("Redis databases without a table", byTable[""])
 }
 
-// mostFrequentCommands lists names with their counts.
+// mostFrequentCommands formats the ten most frequent command names with their counts.
 func mostFrequentCommands(counts map[string]float64) string {
 	const maxListed = 10
 	names := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {

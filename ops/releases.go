@@ -2,16 +2,17 @@ package ops
 
 import "strings"
 
-// unconvertedRelease has another raft protocol than all later releases, and cannot replicate with them.
+// unconvertedRelease is the release whose raft protocol differs from that of all later releases, so that it
+// cannot replicate with them.
 const unconvertedRelease = "0.1.0"
 
-// convertAdvice ends a mix of unconvertedRelease and later ones.
+// convertAdvice is the advice for a cluster that mixes unconvertedRelease with later releases.
 const convertAdvice = "stop every server of release " + unconvertedRelease +
 	" and start it with the new binary and --convert; " +
 	`see "Upgrading with one stop" in docs/reference/retired-builds.md`
 
-// mixedReleases reports servers of unconvertedRelease in a cluster that also has later ones. It names
-// all of them, because each must be converted.
+// mixedReleases reports servers that run unconvertedRelease in a cluster that also has later releases. It
+// lists all such servers, because each must be converted.
 func (d *doctor) mixedReleases() {
 	var earlier, later []string
 	sortIn := func(server, release string) {
@@ -34,7 +35,8 @@ func (d *doctor) mixedReleases() {
 	}
 }
 
-// cutOffByRelease reports whether a majority of the meta servers runs a release that cannot replicate with that of m.
+// cutOffByRelease reports whether a majority of the meta servers runs a release that cannot replicate with
+// m's release.
 func (c *Cluster) cutOffByRelease(m *Server) bool {
 	others := 0
 	for _, other := range c.Metas {
