@@ -169,7 +169,7 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	s.ok(run + " --remove_surplus --dry-run --surplus_file list")
 	require.ElementsMatch(t, []string{`""`, `"session:1"`, `"session:3"`, `"user:1"`}, strings.Fields(s.read("list")))
 	s.rejects(map[string]string{
-		run + " --remove_surplus --compare_only":         "excludes",
+		run + " --remove_surplus --compare_only":         "cannot be combined with",
 		run + " --remove_surplus --cursor_file finished": "clients have written",
 	})
 	require.Contains(t, s.ends(ExitRefused, run+" --remove_surplus --source_database 5"), "currently 6 of 6")
