@@ -153,7 +153,7 @@ func TestFullDiskHeals(t *testing.T) {
 
 	table := filepath.Join(dir, "table")
 	require.NoError(t, engine.WriteTable(s, table, &last))
-	require.ErrorContains(t, s.Ingest([]string{table}), "opened again")
+	require.ErrorContains(t, s.Ingest([]string{table}), "must be reopened")
 	require.NoError(t, s.Close())
 	require.NoError(t, open(t, s.opener, s.dir).Ingest([]string{table}))
 }
