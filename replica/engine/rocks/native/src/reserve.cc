@@ -80,7 +80,7 @@ class Output final : public rocksdb::FSWritableFileOwnerWrapper {
 
   static IOStatus Refusal() {
     const bool cancelled = merging != nullptr && merging->cancel->load();
-    return IOStatus::NoSpace(cancelled ? "the compaction is cancelled" : "the compaction would take the reserve of the disk");
+    return IOStatus::NoSpace(cancelled ? "the compaction is cancelled" : "the compaction would use the disk's reserved space");
   }
 
   const std::string path_;
