@@ -1,16 +1,16 @@
-// A memtable for keys that begin with a slot: a skip list for every four slots, found by
-// a directory of two levels.
+// A memtable for keys that start with a slot. It has one skip list per four slots, located through a
+// two-level directory.
 //
-// In RocksDB's single skip list an insert among 300,000 records looks at some thirty of
-// them, half of which are not in any cache: a third of what a replicated put cost. Slots
-// are hashes, so a list here holds some twenty records. The lists follow each other in the
-// order of keys; where all keys have one slot, this is an ordinary skip list.
+// In RocksDB's single skip list, an insert among 300,000 records visits about thirty nodes, half of which
+// miss the CPU caches. That would be a third of the cost of a replicated put. Slots are hashes, so each list
+// here holds only about twenty records. The lists are in key order, and if all keys have the same slot, this
+// behaves like an ordinary skip list.
 //
-// A list holds only the first version of each key, its anchor. Later versions hang from the anchor
-// in a chain, so overwrites make neither searches nor walks longer.
+// A list contains only the first version of each key, called its anchor. Later versions are chained to the
+// anchor, so overwrites do not slow down searches or iteration.
 //
-// One thread writes (see SetWritePath) while any number read without a lock: whatever is
-// linked in is complete by then, and nothing is freed before the memtable.
+// There is one writer thread (see SetWritePath) and any number of lock-free readers. Nodes are fully
+// initialised before they are linked in, and nothing is freed until the memtable is.
 #include "memtable.h"
 
 #include <algorithm>
@@ -29,11 +29,13 @@ namespace {
 using rocksdb::MemTableRep;
 using rocksdb::Slice;
 
-constexpr int kFanout = 128;  // of each level of the directory: 1 KB, all that an idle shard pays
+constexpr int kFanout = 128;  // entries per directory level: 1 KB, which is all that an idle shard uses
 constexpr int kLists = kFanout * kFanout;
-constexpr int kMaxHeight = 11;  // each level has a quarter of the one below: for 4M records in a list
+// each level has a quarter of the nodes of the one below; enough for 4M records per list
+constexpr int kMaxHeight = 11;
 
-// An entry has two fields, its key and its value. Each begins with its length, as a varint.
+// Returns the field that starts at the given address. An entry has two fields, key and value, each prefixed
+// with its length as a varint.
 Slice FieldAt(const char* at) {
   size_t len = 0;
   for (int shift = 0;; shift += 7) {
@@ -43,7 +45,8 @@ Slice FieldAt(const char* at) {
   }
 }
 
-// Slice::compare by words. Most keys differ early, where a call of memcmp would cost more than the comparison.
+// Like Slice::compare, but compares eight bytes at a time inline. Most keys differ early, so the overhead of
+// calling memcmp would exceed the cost of the comparison.
 inline int Compare(const Slice& a, const Slice& b) {
   const size_t common = std::min(a.size(), b.size());
   size_t at = 0;
@@ -55,20 +58,21 @@ inline int Compare(const Slice& a, const Slice& b) {
   return Slice(a.data() + at, a.size() - at).compare(Slice(b.data() + at, b.size() - at));
 }
 
-// RocksDB's internal key: ours, and eight bytes of sequence number and kind.
+// RocksDB's internal key: the user key followed by eight bytes that hold the sequence number and the entry
+// type.
 struct Key {
   Slice user;
   uint64_t sequence;
 
   explicit Key(const Slice& internal) : user(internal.data(), internal.size() - sizeof sequence) {
-    memcpy(&sequence, user.data() + user.size(), sizeof sequence);  // little-endian, as our machines are
+    memcpy(&sequence, user.data() + user.size(), sizeof sequence);  // assumes a little-endian CPU
   }
 
   Key(const Slice& user, uint64_t sequence) : user(user), sequence(sequence) {}
 
   static Key Of(const char* entry) { return Key(FieldAt(entry)); }
 
-  // The newer of two versions comes first.
+  // Orders by user key, and then newest version first.
   bool operator<(const Key& other) const {
     const int order = user.compare(other.user);
     return order != 0 ? order < 0 : sequence > other.sequence;
@@ -82,13 +86,14 @@ struct Key {
   }
 };
 
-// A node is the address of its entry. Its links lie in front of it, the lowest last. The
-// head of a list is a node of full height, with a ListFilter in place of an entry.
+// A Node points to its entry. Its links are stored just before the entry, with the lowest level last. The
+// head of a list is a node of full height that has a ListFilter instead of an entry.
 using Node = const char*;
 using Link = std::atomic<Node>;
 
-// Below its levels a node has two links for the chain, which are null until it is overwritten. Only an anchor uses
-// kNewest. A later version is in no list, and has the version before it in place of level 0.
+// In addition to its skip list levels, a node has two links for its version chain, which are null until the
+// key is overwritten. Only an anchor uses kNewest. A later version is not in any skip list, and reuses its
+// level 0 link (kOlder) to point to the previous version.
 constexpr int kOlder = 0, kNewest = -1, kNewer = -2, kChainLinks = 2;
 
 Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-1 - kChainLinks - level]; }
@@ -99,7 +104,7 @@ Node NewestOf(Node anchor) {
   return newest != nullptr ? newest : anchor;
 }
 
-// The newest version at an anchor that is not before key, or null.
+// Returns the newest version in anchor's chain that does not sort before key, or null.
 Node VersionFor(Node anchor, const Key& key) {
   if (Key::Of(anchor) < key) return nullptr;
   Node n = NewestOf(anchor);
@@ -107,20 +112,21 @@ Node VersionFor(Node anchor, const Key& key) {
   return n;
 }
 
-// The value of a version, unless that is a delete.
+// Returns the value of a version, or nullopt if the version is a delete.
 std::optional<Slice> ValueOf(Node version) {
   const Slice key = FieldAt(version);
   if (!Key(key).Put()) return std::nullopt;
   return FieldAt(key.data() + key.size());
 }
 
-// A bloom filter of the keys in a list. Most gets of a large table find nothing in the memtable, and
-// learn that here from one cache line. With twenty keys it passes one in fifty others.
+// A Bloom filter of the keys in one list. In a large table, most gets find nothing in the memtable, and this
+// filter shows that by reading one cache line. With twenty keys, its false positive rate is 2%.
 class ListFilter {
  public:
   static ListFilter& Of(Node head) { return *reinterpret_cast<ListFilter*>(const_cast<char*>(head)); }
 
-  // Readers learn of the key by RocksDB's sequence number, which is published later.
+  // Relaxed ordering is enough, because the key becomes visible to readers only when RocksDB later publishes
+  // its sequence number.
   void Add(const Slice& key) {
     const auto [word, bits] = Place(key);
     words_[word].store(words_[word].load(std::memory_order_relaxed) | bits, std::memory_order_relaxed);
@@ -143,40 +149,43 @@ class ListFilter {
   std::atomic<uint64_t> words_[kWords] = {};
 };
 
-// Asks for the links and the key of a node, which often lie in two cache lines.
+// Prefetches the links and the key of a node, which often span two cache lines.
 void Prefetch(Node n) {
   if (n == nullptr) return;
   __builtin_prefetch(n - 4 * sizeof(Link));
   __builtin_prefetch(n + 32);
 }
 
-// Also asks for the start of the value, which a walk copies.
+// Like Prefetch, but also prefetches the start of the value, which an iterator will copy.
 void PrefetchWithValue(Node n) {
   Prefetch(n);
   Prefetch(n + 128);
 }
 
-// The last node before a key on each level, as a search has found them. Later inserts may lie between those and the key.
+// The result of an earlier search: the last node before the key on each level. Nodes inserted since may lie
+// between these nodes and the key.
 struct Trail {
-  Node head;  // of the list, or null if there is no trail
+  Node head;  // head of the list, or null if the trail is invalid
   Node before[kMaxHeight];
 };
 
-// Where a key belongs in a list, on each level. before may be the head, after null.
+// The position of a key in a list: its neighbours on each level. before may be the list's head, and after may
+// be null.
 struct Gap {
   Node before[kMaxHeight], after[kMaxHeight];
-  Node anchor = nullptr;  // the key's own, if the search has ended there
+  Node anchor = nullptr;  // the key's anchor, if the search found it
 
   enum Until { kBottom, kAnchor };
 
-  // Without a key it is the end of the list. A search that ends at the anchor leaves the lower levels unset.
+  // Searches for key, or for the end of the list if key is null. If the search stops at the key's anchor, the
+  // lower levels are left unset.
   Gap(Node head, const Slice* key, Until until) {
     Node at = head, bound = nullptr;
     for (int level = kMaxHeight - 1; level >= 0 && anchor == nullptr; level--) {
       Node next = NextOf(at, level);
       for (; next != bound; next = NextOf(at, level)) {
         Prefetch(next);
-        if (level > 0) Prefetch(NextOf(at, level - 1));  // in case next is too far
+        if (level > 0) Prefetch(NextOf(at, level - 1));  // in case next is past the key
         const int order = key != nullptr ? Compare(Key::Of(next).user, *key) : -1;
         if (order == 0 && until == kAnchor) anchor = next;
         if (order >= 0) break;
@@ -187,7 +196,7 @@ struct Gap {
     }
   }
 
-  // Goes on from a trail, and sets only the levels of a node of this height.
+  // Continues the search from a trail. It sets only the levels that a node of the given height needs.
   Gap(const Trail& trail, const Slice& key, int height) {
     for (int level = 0; level < height; level++) {
       Node at = trail.before[level], next = NextOf(at, level);
@@ -203,21 +212,23 @@ struct Gap {
   }
 };
 
-constexpr int kAhead = 16;  // searches side by side: about the cache misses that a core can have open
+// number of interleaved searches; roughly the cache misses that one core can have outstanding
+constexpr int kAhead = 16;
 
-// Of the batch that this thread is writing, if any.
+// The lookahead state for the batch that this thread is writing, if any.
 thread_local Lookahead* lookahead = nullptr;
 thread_local Trail trails[kAhead];
 
 // The iterator that this thread is creating sees all writes up to this sequence number; see NewForwardIterator.
 thread_local uint64_t visible = 0;
 
-// The installed headers only name LookupKey. RocksDB's own Get takes it apart, and seeks the key with
-// an iterator that it never frees. It is given this one, which lives on the stack and only notes the key.
+// Extracts the key from a LookupKey, which the installed headers declare but do not define. RocksDB's default
+// Get unpacks the LookupKey and seeks to the key with an iterator that it never frees. We pass it this
+// stack-allocated fake iterator, which only records the key.
 class KeyCatcher final : public MemTableRep::Iterator {
  public:
   explicit KeyCatcher(const char** entry) : entry_(entry) {}
-  static void operator delete(void*) {}  // in case a later version does free it
+  static void operator delete(void*) {}  // in case a later RocksDB version does free it
 
   void Seek(const Slice&, const char* entry) override { *entry_ = entry; }
   bool Valid() const override { return false; }
@@ -232,7 +243,7 @@ class KeyCatcher final : public MemTableRep::Iterator {
   const char** const entry_;
 };
 
-// What GetIterator returns next on this thread, if set.
+// If set, the next call of GetIterator on this thread returns this iterator.
 thread_local KeyCatcher* catcher = nullptr;
 
 class SlotTable final : public MemTableRep, public Unflushed::Member {
@@ -246,7 +257,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
 
   bool Has(const Slice& key) const override {
     const Node anchor = Find(Key(key, 0));
-    if (anchor != nullptr) PrefetchWithValue(NewestOf(anchor));  // a get follows
+    if (anchor != nullptr) PrefetchWithValue(NewestOf(anchor));  // a get of this key will follow
     return anchor != nullptr;
   }
 
@@ -270,13 +281,13 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     }
   }
 
-  // RocksDB calls this once the table is live. Iterators may keep the memtable for much longer.
+  // RocksDB calls this once the flushed table is live. Iterators may keep the memtable alive for much longer.
   void MarkFlushed() override {
     unflushed_->Remove(this);
     unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed);
   }
 
-  // RocksDB fills the entry and inserts it before it asks for another.
+  // RocksDB fills in and inserts each entry before it allocates the next one.
   rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
     for (height_ = 1; height_ < kMaxHeight && random_() % 4 == 0;) height_++;
     return *buf = NewNode(height_, len);
@@ -297,7 +308,8 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
       return;
     }
     Count(key, nullptr);
-    for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
+    // link from the bottom up, because a reader may descend at any level
+    for (int level = 0; level < height_; level++) {
       LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
       LinkOf(gap.before[level], level).store(node, std::memory_order_release);
     }
@@ -319,17 +331,18 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     for (Node n = VersionFor(anchor, key); n != nullptr && more(arg, n) && n != anchor;) n = NextOf(n, kOlder);
   }
 
-  size_t ApproximateMemoryUsage() override { return 0; }  // beyond the arena, which RocksDB counts
+  size_t ApproximateMemoryUsage() override { return 0; }  // all memory is in the arena, which RocksDB counts itself
 
   Iterator* GetIterator(rocksdb::Arena* arena) override;
 
-  // The anchor of key or else the next one, as far as its own list goes.
+  // Returns the anchor of key, or otherwise the next anchor in the same list. Returns null at the end of that
+  // list.
   Node SeekInList(const Key& key) const {
     const Node head = Head(key.List());
     return head == nullptr ? nullptr : Gap(head, &key.user, Gap::kBottom).after[0];
   }
 
-  // The first node of this list or a later one, up to last_list.
+  // Returns the first node in the lists from list through last_list, or null.
   Node FirstFrom(int list, int last_list = kLists - 1) const {
     for (; list <= last_list; list++) {
       if (Page(list) == nullptr) {
@@ -341,9 +354,10 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return nullptr;
   }
 
-  // Brings the nodes of kAhead lists into the cache. Like SearchAhead, it walks them side by side.
+  // Prefetches the nodes of kAhead lists, starting with first. Like SearchAhead, it interleaves the
+  // traversals.
   void WarmLists(int first) const {
-    constexpr int kMostSteps = 64;  // longer lists would push each other out of the cache
+    constexpr int kMostSteps = 64;  // longer lists would evict each other from the cache
     Node walks[kAhead];
     int open = 0;
     for (int list = first; list < std::min(first + kAhead, kLists); list++) {
@@ -358,7 +372,8 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     }
   }
 
-  // The last anchor before key's own, or of all, from first_list on.
+  // Returns the last anchor before key, or the last anchor overall if key is null. Lists before first_list
+  // are not searched.
   Node LastBefore(const Key* key, int first_list = 0) const {
     for (int list = key == nullptr ? kLists - 1 : key->List(); list >= first_list; list--) {
       if (Page(list) == nullptr) {
@@ -371,7 +386,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   }
 
  private:
-  // The anchor of key, or null.
+  // Returns the anchor of key, or null.
   Node Find(const Key& key) const {
     const Node head = Head(key.List());
     if (head == nullptr || !ListFilter::Of(head).MayHave(key.user)) return nullptr;
@@ -383,7 +398,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return anchor != nullptr ? VersionFor(anchor, key) : nullptr;
   }
 
-  // former is the key's last version here, or null.
+  // Updates the record count for a new entry. former is the key's previous version in this memtable, or null.
   void Count(const Key& key, Node former) {
     if (IsInternal(key.user)) return;
     const int change = former != nullptr ? key.Put() - Key::Of(former).Put() : key.Put() ? 1 : -1;
@@ -391,8 +406,8 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     unflushed_->records.fetch_add(change, std::memory_order_relaxed);
   }
 
-  // Finds the trails of some keys, and changes no list. A search waits for memory at each step; these take their steps
-  // in turn, and wait together.
+  // Computes the trails of n keys without modifying any list. Each step of a search stalls on a cache miss,
+  // so the searches are interleaved to overlap their misses.
   void SearchAhead(const Slice* keys, int n) const {
     struct Search {
       Slice key;
@@ -417,7 +432,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
         if (order < 0) s.at = s.next;
         if (order == 0) {
           Prefetch(NextOf(s.next, kNewest));
-          s.trail->head = nullptr;  // it lacks the lower levels
+          s.trail->head = nullptr;  // the trail lacks the lower levels
           s.level = -1;
         }
         for (; s.level >= 0 && (NextOf(s.at, s.level) == nullptr || NextOf(s.at, s.level) == s.next); s.level--) {
@@ -434,7 +449,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     }
   }
 
-  // Finds the place of the key that is being inserted, by its trail if it has one.
+  // Returns the position for the key being inserted, starting from its precomputed trail if there is one.
   Gap PlaceOf(Node head, const Slice& key) const {
     if (lookahead != nullptr && lookahead->inserted < lookahead->keys.size()) {
       const size_t at = lookahead->inserted++, left = lookahead->keys.size() - at;
@@ -465,7 +480,8 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return reinterpret_cast<char*>(NewLinks(links, room) + links);
   }
 
-  // Null links with room behind them, from the arena, which aligns nothing.
+  // Allocates count null links followed by room bytes. The arena does not align its allocations, so this
+  // function does.
   Link* NewLinks(int count, size_t room) {
     char* raw;
     MemTableRep::Allocate(alignof(Link) - 1 + count * sizeof(Link) + room, &raw);
@@ -475,7 +491,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   }
 
   std::atomic<Link*> pages_[kFanout] = {};
-  int height_ = 0;  // of the node that was allocated last
+  int height_ = 0;  // height of the most recently allocated node
   std::minstd_rand random_;
   int64_t records_ = 0;
   const std::shared_ptr<Unflushed> unflushed_;
@@ -485,8 +501,9 @@ class SlotIterator final : public MemTableRep::Iterator {
  public:
   SlotIterator(const SlotTable* table, bool frees_itself) : table_(table), frees_itself_(frees_itself) {}
 
-  // RocksDB does not free an iterator that it wanted in its arena, and the installed headers
-  // offer no way into that. The memory goes when this thread ends the next one, or ends.
+  // RocksDB does not free an iterator that it asked to have allocated in its arena, but the installed headers
+  // provide no way to allocate from that arena. Such an iterator is therefore heap-allocated, and its memory
+  // is freed when this thread destroys the next one or exits.
   ~SlotIterator() override {
     struct Free {
       void operator()(void* p) const { ::operator delete(p); }
@@ -536,8 +553,8 @@ class SlotIterator final : public MemTableRep::Iterator {
   }
 
  private:
-  // Whether the reader has no use for the versions before the one at hand. Those of a delete
-  // are shown, since they count towards engine.Page.Passed.
+  // Reports whether the reader can skip the versions older than the current one. The versions under a delete
+  // are not skipped, because they count towards engine.Page.Passed.
   bool HidesOlder() const {
     const Key key = Key::Of(at_);
     return key.Put() && key.sequence >> 8 <= visible_;
@@ -569,8 +586,8 @@ class SlotIterator final : public MemTableRep::Iterator {
   const bool frees_itself_;
   const uint64_t visible_ = visible;
   Node anchor_ = nullptr, at_ = nullptr;
-  // The first list that has not been warmed. Only a walk from the start, as by a flush, warms any: a
-  // range read would mostly end before it came to them.
+  // The first list that has not been prefetched. Only an iteration from the very start, such as a flush,
+  // prefetches lists; a range read would usually end before reaching them.
   int cold_from_ = kLists + 1;
 };
 
@@ -598,16 +615,16 @@ class MemtableFactory final : public rocksdb::MemTableRepFactory {
 }  // namespace
 
 Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
-  if (batch.Count() < 4) return;  // too few to wait together
+  if (batch.Count() < 4) return;  // too few keys to benefit from interleaving
   keys.reserve(batch.Count());
-  batch.Iterate(this).PermitUncheckedError();  // it stops at a range delete; the rest goes without
+  batch.Iterate(this).PermitUncheckedError();  // stops at a range delete; later keys get no lookahead
   lookahead = this;
 }
 
 Lookahead::~Lookahead() { lookahead = nullptr; }
 
 rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o) {
-  // The iterator's own sequence number is no lower.
+  // The iterator's own sequence number will be at least this high.
   visible = o.snapshot != nullptr ? o.snapshot->GetSequenceNumber() : db->GetLatestSequenceNumber();
   rocksdb::Iterator* it = db->NewIterator(o);
   visible = 0;

@@ -11,12 +11,12 @@
 
 namespace arion {
 
-// Memtables for databases with one writer and keys in bytewise order; quick if they begin with a hash.
-// Each is a member of unflushed until it is flushed.
+// Returns a memtable factory for databases with a single writer and bytewise key order. The memtables are
+// fast if keys start with a hash. Each is registered in unflushed until it has been flushed.
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed);
 
-// While one lives, these memtables know which keys its thread is about to insert, and search
-// for their places ahead. It is a hint only. The batch must outlive it.
+// While a Lookahead exists, the memtables know which keys its thread is about to insert, and search for their
+// positions in advance. It is only a performance hint. The batch must outlive it.
 struct Lookahead final : rocksdb::WriteBatch::Handler {
   explicit Lookahead(const rocksdb::WriteBatch& batch);
   ~Lookahead() override;
@@ -27,8 +27,8 @@ struct Lookahead final : rocksdb::WriteBatch::Handler {
   size_t inserted = 0;
 };
 
-// Returns an iterator that passes all overwritten versions of a key in a memtable in one step. It must
-// not go backwards.
+// Returns an iterator that skips all overwritten versions of a memtable key in one step. It must only be
+// moved forwards.
 rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o);
 
 }  // namespace arion

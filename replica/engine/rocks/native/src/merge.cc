@@ -1,4 +1,4 @@
-// Describes the tables of a database to package lsm, and carries out its jobs.
+// Lists a database's tables for package lsm, and runs the merge jobs that it plans.
 #include <pthread.h>
 #include <rocksdb/metadata.h>
 #include <sys/resource.h>
@@ -23,8 +23,9 @@ static arion_result Hand(const arion::Encoder& e, char** out) {
   return Ok(e.out.size());
 }
 
-// The list must have the table of every memtable that has left Unflushed. GetColumnFamilyMetaData would not do: it
-// reads the super version, which RocksDB replaces only some time after it has marked a memtable as flushed.
+// The list must include the table of every memtable that has been removed from Unflushed.
+// GetColumnFamilyMetaData cannot guarantee that: it reads the super version, which RocksDB replaces only some
+// time after marking a memtable as flushed.
 arion_result arion_list_tables(arion_db* d, char** out) {
   std::vector<rocksdb::LiveFileMetaData> files;
   d->db->GetLiveFilesMetaData(&files);
@@ -51,8 +52,8 @@ arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** o
   return Hand(e, out);
 }
 
-// Runs work with so much more niceness, and waits for it. That takes a thread of its own, since an
-// unprivileged one cannot get its priority back. Only on Linux does each thread have its own.
+// Runs work with its nice value increased by niceness, and waits for it. This needs a new thread, because an
+// unprivileged thread cannot restore its priority. Only Linux has per-thread nice values.
 static void RunNicer([[maybe_unused]] int niceness, const std::function<void()>& work) {
 #ifdef __linux__
   std::function<void()> nicer = [&] {
@@ -71,7 +72,8 @@ static void RunNicer([[maybe_unused]] int niceness, const std::function<void()>&
   work();
 }
 
-// The option is deprecated. A RocksDB without it only takes longer.
+// Disables compression for a merge. The option is deprecated; with a RocksDB that lacks it, the merge is
+// merely slower.
 static void SkipCompression(auto& options) {
   if constexpr (requires { options.compression; }) options.compression = rocksdb::kNoCompression;
 }

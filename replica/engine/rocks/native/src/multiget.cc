@@ -1,4 +1,4 @@
-// Many keys per crossing.
+// Lookups of many keys in one cgo call.
 #include <rocksdb/options.h>
 
 #include <algorithm>
@@ -20,16 +20,16 @@ using rocksdb::Status;
 
 static constexpr uint64_t kMaxLookup = uint64_t{4} << 20;  // engine.MaxLookup
 
-// Values found, held back until the caller has room for them: pinned as RocksDB
-// gave them, or packed with their rows.
+// Holds the values of a multi-get until the caller has allocated a large enough buffer. They are either
+// pinned as RocksDB returned them, or packed together with their row descriptors.
 struct arion_values {
   std::vector<PinnableSlice> values;
   std::vector<Status> statuses;
   std::string packed;
   std::vector<arion_row> rows;
 
-  // Looks up all keys at one sequence number; the first failure is the result,
-  // IsAborted if the values are more than kMaxLookup.
+  // Looks up all keys at one sequence number, and returns the first failure. The status is Aborted if the
+  // values exceed kMaxLookup.
   Status Load(DB* db, rocksdb::ReadOptions o, std::vector<Slice>& keys) {
     o.value_size_soft_limit = kMaxLookup;
     values.resize(keys.size());
@@ -69,20 +69,18 @@ struct arion_values {
 
 namespace {
 
-// Finds keys of one hash key by walking over what lies between them. Where most
-// records between the first and the last key are asked for, a step of an iterator
-// takes a fifth of a lookup: BenchmarkMultiGetDense. The walk gives up early where
-// they are far apart, and then everything is looked up.
+// Looks up keys of one hash key by iterating from the first to the last. If most records in that range are
+// requested, an iterator step costs a fifth of a lookup; see BenchmarkMultiGetDense. If the keys are far
+// apart, the walk gives up early and all keys are looked up individually.
 class Walk {
  public:
-  // Fewer keys do not make up for creating the iterator.
+  // With fewer keys, creating the iterator costs more than it saves.
   static constexpr size_t kLeastKeys = 8;
 
   Walk(arion_db* d, const arion_snapshot* at, const std::vector<Slice>& keys, char* buf, size_t cap, arion_row* rows)
       : d_(d), at_(at), keys_(keys), buf_(buf), cap_(cap), rows_(rows) {}
 
-  // False if the keys are not for walking, or the walk has found out so: nothing
-  // is known then.
+  // Returns false if the keys are unsuitable for iteration or the walk gave up. The output is then invalid.
   bool Run() {
     if (keys_.size() < kLeastKeys || !SameHashKey(keys_.front(), keys_.back())) return false;
     order_.resize(keys_.size());
@@ -92,7 +90,7 @@ class Walk {
     if (!distinct_) std::sort(order_.begin(), order_.end(), less);
     if (!SameHashKey(keys_[order_.front()], keys_[order_.back()])) return false;
 
-    // The iterator keeps a pointer to its bound, and goes before MultiGet begins.
+    // The iterator keeps a pointer to its bound, so it is destroyed before this function returns.
     const std::string upper = keys_[order_.back()].ToString() + '\0';
     const Slice upper_slice = upper;
     Status failed;
@@ -112,12 +110,11 @@ class Walk {
   }
 
  private:
-  // Steps to a key before the iterator seeks it instead; a seek costs about as
-  // many.
+  // The maximum number of steps towards a key before seeking instead. A seek costs about this many steps.
   static constexpr int kSteps = 6;
-  // Seeks beyond one for each kKeysPerSeek keys found end the walk.
+  // The walk gives up if it needs more than one seek per kKeysPerSeek keys.
   static constexpr size_t kKeysPerSeek = 8;
-  // Deleted records in a row that a walk puts up with.
+  // The maximum number of consecutive deleted records that a walk will skip.
   static constexpr uint64_t kMostDeleted = 64;
 
   bool FindAll(const Slice* upper) {
@@ -141,8 +138,8 @@ class Walk {
     return transform.InDomain(a) && b.starts_with(transform.Transform(a));
   }
 
-  // Moves to the first record at or behind key, the n-th; there says that it is at
-  // key. False to give up.
+  // Moves to the first record at or after key, which is the n-th key. Sets *there if that record's key
+  // matches. Returns false if the walk should give up.
   bool Reach(const Slice& key, size_t n, bool* there) {
     *there = false;
     for (int steps = 0; it_->Valid(); steps++) {
@@ -157,19 +154,19 @@ class Walk {
         it_->Seek(key);
       }
     }
-    // Incomplete is too many deleted records. Other failures are MultiGet's to
-    // tell, which reads no more than the keys.
+    // Incomplete means too many deleted records. Other errors are left for MultiGet to report, because it
+    // reads only the requested keys.
     return it_->status().ok();
   }
 
-  // Copies the value of key i if the iterator is there.
+  // Stores the result for key i: the iterator's value if there is set, and otherwise a missing marker.
   bool Take(uint32_t i, bool there) {
     if (!there) {
       rows_[i] = {static_cast<uint32_t>(used_), 0, kMissing};
       return true;
     }
     const Slice v = it_->value();
-    if (used_ > kMaxLookup) return false;  // MultiGet says so
+    if (used_ > kMaxLookup) return false;  // MultiGet will report the error
     if (!spilled_ && v.size() > cap_ - used_) {
       spilled_ = true;
       spill_.assign(buf_, used_);
@@ -191,12 +188,12 @@ class Walk {
   const size_t cap_;
   arion_row* const rows_;
 
-  std::vector<uint32_t> order_;  // indexes of keys_, ascending by key
-  bool distinct_ = false;        // it is known that no key is repeated
+  std::vector<uint32_t> order_;  // indexes into keys_, in ascending key order
+  bool distinct_ = false;        // set if the keys are known to have no duplicates
   std::unique_ptr<rocksdb::Iterator> it_;
   size_t seeks_ = 0, used_ = 0;
   bool spilled_ = false;
-  std::string spill_;  // all values, once they do not fit into buf_
+  std::string spill_;  // holds all values once they no longer fit in buf_
 };
 
 }  // namespace

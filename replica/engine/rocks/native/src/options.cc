@@ -1,4 +1,4 @@
-// Opening databases, and what they share.
+// Opening databases, and the resources that they share.
 #include <rocksdb/cache.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
@@ -24,11 +24,11 @@ struct arion_opener {
   arion::Reserve reserve;
   std::shared_ptr<rocksdb::Cache> cache;
   std::shared_ptr<arion::Counters> counters = std::make_shared<arion::Counters>();
-  Options options;  // of each database
+  Options options;  // base options for every database
 };
 
 void ErrorKeeper::OnBackgroundError(rocksdb::BackgroundErrorReason, Status* s) {
-  if (s->ok()) return;  // an earlier listener has dealt with it
+  if (s->ok()) return;  // an earlier listener has cleared the error
   std::lock_guard<std::mutex> lock(mu_);
   status_ = *s;
   ever_failed_.store(true);
@@ -44,7 +44,7 @@ Status ErrorKeeper::Get() {
   return status_;
 }
 
-// Indexes and filters are in the cache, so that its size bounds all memory of reads.
+// Indexes and filters are kept in the block cache, so that its size limits all memory used for reads.
 static rocksdb::TableFactory* NewTables(const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::BlockBasedTableOptions t = arion::TableFormat();
   t.block_cache = cache;
@@ -55,11 +55,11 @@ static rocksdb::TableFactory* NewTables(const std::shared_ptr<rocksdb::Cache>& c
 
 static void SetSizes(Options& o, const arion_config& c) {
   o.write_buffer_size = c.memtable_bytes;
-  o.max_write_buffer_number = 4;  // writes go on while earlier memtables are flushed
+  o.max_write_buffer_number = 4;  // writes continue while earlier memtables are flushed
   o.arena_block_size = ARION_ARENA_BLOCK_BYTES;
   o.max_open_files = c.open_files;
-  // One flush at a time: when one of two concurrent flushes fails, RocksDB 7.8 can put their
-  // files in the wrong order, or delete the file of the other.
+  // Allow only one flush at a time: if one of two concurrent flushes fails, RocksDB 7.8 can order their files
+  // incorrectly, or delete the other flush's file.
   o.max_background_flushes = 1;
   o.max_background_compactions = c.threads;
   o.target_file_size_base = c.table_bytes;
@@ -67,25 +67,27 @@ static void SetSizes(Options& o, const arion_config& c) {
   o.level_compaction_dynamic_level_bytes = true;
   o.compression = rocksdb::kLZ4Compression;
   o.bottommost_compression = rocksdb::kLZ4Compression;  // see Tune
-  // Tables go to the disk as they are written, with no more than two megabytes under way. A burst at
-  // their sync would hold up those of the raft log.
+  // Write tables back to disk incrementally, with at most two megabytes in flight. Otherwise the burst of I/O
+  // at the final sync would delay the raft log's syncs.
   o.bytes_per_sync = 1 << 20;
   o.strict_bytes_per_sync = true;
 }
 
-// Package lsm chooses the compactions, and pressure.go slows writers. RocksDB does neither.
+// Disables RocksDB's automatic compactions and write throttling. Package lsm chooses the compactions, and
+// pressure.go slows writers.
 static void SetCompactions(Options& o) {
   o.disable_auto_compactions = true;
   o.periodic_compaction_seconds = 0;
   o.ttl = 0;
-  o.compaction_readahead_size = 512 << 10;  // for each input, of which a job may have twenty
-  // A job leaves its output behind if it is cancelled, or if it fails beside an older job. RocksDB finds such files
-  // only by listing the directory, by default every six hours. With 0 it does so after each flush and compaction.
+  o.compaction_readahead_size = 512 << 10;  // per input file; a job may have twenty
+  // A job leaves its output files behind if it is cancelled, or if it fails while an older job is running.
+  // RocksDB finds such files only by listing the directory, which it does every six hours by default. With 0
+  // it does so after every flush and compaction.
   o.delete_obsolete_files_period_micros = 0;
 }
 
-// One writer per database and no log: the write path is kept in its plainest
-// mode, in which memtables fill, switch and flush strictly in write order.
+// Each database has one writer and no write-ahead log, so the write path uses its simplest mode, in which
+// memtables are filled, switched and flushed strictly in write order.
 static void SetWritePath(Options& o) {
   o.allow_concurrent_memtable_write = false;
   o.enable_pipelined_write = false;
@@ -93,24 +95,26 @@ static void SetWritePath(Options& o) {
   o.two_write_queues = false;
 }
 
-// A process holds up to a thousand databases, most of them idle: no periodic work per
-// database, few shards in its table of open files, little disk.
+// A process can hold up to a thousand databases, most of them idle. These options avoid periodic work per
+// database, use few shards for the table cache, and save disk space.
 static void SetFrugal(Options& o) {
   o.stats_dump_period_sec = 0;
   o.stats_persist_period_sec = 0;
   o.table_cache_numshardbits = 2;
   o.max_manifest_file_size = 16 << 20;
-  o.allow_fallocate = false;  // a manifest would take 4 MB of disk at once, and a table that is begun 70 MB
+  o.allow_fallocate = false;  // otherwise each manifest would preallocate 4 MB, and each new table 70 MB
   o.skip_stats_update_on_db_open = true;
-  o.max_file_opening_threads = 1;  // the default starts 15 threads, twice, for each database; several open at once anyway
+  // the default starts 15 threads twice per database; databases are opened in parallel anyway
+  o.max_file_opening_threads = 1;
 }
 
-// The filter of a table file from an earlier release is one entry of the cache, of a megabyte or more
-// where records are small. One that does not fit into its shard of the cache is read again for each
-// lookup. RocksDB would make shards as small as 512 KB. With few shards, readers wait for each other.
+// In a table file from an earlier release, the whole filter is a single cache entry, which takes a megabyte
+// or more if records are small. A filter that does not fit in its cache shard is reread for every lookup, and
+// RocksDB would make shards as small as 512 KB. On the other hand, too few shards cause lock contention
+// between readers.
 static int CacheShardBits(uint64_t cache_bytes) {
   constexpr uint64_t kMinShardBytes = 8 << 20;
-  constexpr int kMaxBits = 6;  // as RocksDB
+  constexpr int kMaxBits = 6;  // same as RocksDB's maximum
   int bits = 0;
   while (bits < kMaxBits && cache_bytes >> (bits + 1) >= kMinShardBytes) bits++;
   return bits;
@@ -178,7 +182,7 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
 
 namespace {
 
-// Without one RocksDB would begin a log in the directory.
+// A logger that discards everything. Without a logger, RocksDB would create a log file in the directory.
 class NoLog final : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
@@ -224,7 +228,8 @@ arion_result arion_get_of_family(const char* dir, size_t len, const char* family
 void arion_close(arion_db* d) { delete d; }
 
 arion_result arion_checkpoint(arion_db* d, const char* dir, size_t len) {
-  // There is no log, and the checkpoint's own flush may not wait, see ErrorKeeper::EverFailed.
+  // Flush first, because there is no write-ahead log and the checkpoint's own flush may fail to wait; see
+  // ErrorKeeper::EverFailed.
   if (const arion_result r = arion_flush(d, 1); r.code != ARION_OK) return r;
   rocksdb::Checkpoint* c = nullptr;
   Status s = rocksdb::Checkpoint::Create(d->db.get(), &c);

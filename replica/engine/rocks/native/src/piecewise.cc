@@ -1,9 +1,9 @@
-// Compaction with little free space.
+// Compaction for disks with little free space.
 //
-// Keys are spread by their hash, so every table of level 0 overlaps all others, and RocksDB merges
-// them with the whole next level at once. That needs room for all records that survive. Here one table
-// at a time is cut into pieces at the boundaries of the tables below it, and each piece is merged
-// downwards alone. That writes some times as much, but never needs more room than the largest table.
+// Keys are distributed by hash, so every level 0 table overlaps all other tables, and RocksDB merges them
+// with the entire next level at once. That needs space for a copy of all surviving records. This code instead
+// splits one table at a time at the boundaries of the tables below it, and merges each piece downwards
+// separately. It writes several times as much data, but never needs more free space than the largest table.
 #include <rocksdb/metadata.h>
 
 #include <algorithm>
@@ -24,8 +24,8 @@ class Piecewise {
     for (const auto& f : Files(0)) flushed_.insert(f.name);
   }
 
-  // Does the next step, and reports whether there was one. Afterwards all that was flushed before
-  // the first step lies in the last level.
+  // Performs the next step, or returns false if there is nothing left to do. At that point, all data flushed
+  // before the first step is in the last level.
   bool Step(Status* s) {
     db_->GetColumnFamilyMetaData(&meta_);
     const bool flushed = !Files(0).empty() && flushed_.count(Files(0).back().name) > 0;
@@ -35,7 +35,7 @@ class Piecewise {
     }
     const int level = Below(0);
     if (level == Last()) return false;
-    // Tables of level 0 gather above the last level, so that it is rewritten once.
+    // Collect the level 0 tables above the last level first, so that the last level is rewritten only once.
     *s = Push(Files(level).front(), level, std::min(Below(level), flushed ? Last() - 1 : Last()));
     return true;
   }
@@ -45,14 +45,14 @@ class Piecewise {
 
   int Last() const { return static_cast<int>(meta_.levels.size()) - 1; }
 
-  // The next level that has tables, or else the last.
+  // Returns the next lower level that has tables, or the last level if there is none.
   int Below(int level) const {
     while (++level < Last() && Files(level).empty()) continue;
     return level;
   }
 
-  // Merges f into level to, or first cuts it if it overlaps too much there. A table that holds nothing
-  // but a range deletion cannot be cut, so that is tried once.
+  // Merges f into the level to, or first splits f if it overlaps too much data there. A table that contains
+  // only a range deletion cannot be split, so each split is attempted only once.
   Status Push(const SstFileMetaData& f, int level, int to) {
     uint64_t tables = 0, bytes = 0;
     for (const auto& below : Files(to)) {
@@ -64,7 +64,8 @@ class Piecewise {
     return Rewrite(f, large && cut_.emplace(f.smallestkey, f.largestkey).second ? level : to);
   }
 
-  // RocksDB adds the tables that f overlaps on its way, and does the work on this thread.
+  // Rewrites f into the level to. RocksDB adds the tables that f overlaps, and runs the compaction on this
+  // thread.
   Status Rewrite(const SstFileMetaData& f, int to) {
     std::vector<std::string> starts;
     if (to < Last()) {
@@ -78,7 +79,7 @@ class Piecewise {
   const uint64_t piece_bytes_;
   rocksdb::ColumnFamilyMetaData meta_;
   std::set<std::string> flushed_;                      // names of the tables in level 0 at the start
-  std::set<std::pair<std::string, std::string>> cut_;  // bounds of the tables that were cut
+  std::set<std::pair<std::string, std::string>> cut_;  // key bounds of the tables that have already been split
 };
 
 }  // namespace

@@ -1,12 +1,12 @@
-// Before version 8.7, RocksDB's merging iterator drops a whole level without an error if a read fails
-// while it steps into the next file, in either direction, or over a range deletion. The scan then
-// succeeds with records missing, or with older versions in their place.
+// Before version 8.7, RocksDB's merging iterator silently drops a whole level if a read fails while it moves
+// to the next file (in either direction) or over a range deletion. The scan then succeeds, but records are
+// missing or replaced by older versions.
 //
-// ReadOptions::ignore_range_deletions avoids that code, but the change feed, the indexes and the
-// locks are deleted by ranges. So the errors are taken where they arise, in two functions of RocksDB.
-// If it is linked statically, link_static.go has the linker route them through this file. A shared
-// library finds the definitions here before its own, unless it was linked to prefer these, which Works
-// detects. TestDamageIsRightOrLoud shows that the two suffice.
+// ReadOptions::ignore_range_deletions would avoid that code, but Arion uses range deletions for the change
+// feed, indexes and locks. This file therefore intercepts the errors at their source, in two RocksDB
+// functions. With static linking, link_static.go makes the linker route those calls through this file. A
+// shared library resolves them to the definitions here instead of its own, unless it was linked to prefer its
+// own symbols, which Works detects. TestDamageIsRightOrLoud verifies that these two functions are enough.
 #include "readwatch.h"
 
 #include <rocksdb/io_status.h>
@@ -16,9 +16,10 @@
 using rocksdb::IOStatus;
 using rocksdb::Status;
 
-// IOStatus BlockFetcher::ReadBlockContents() reads every block, checks it and decompresses it.
+// IOStatus BlockFetcher::ReadBlockContents() reads, verifies and decompresses every block.
 #define READ_BLOCK "_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv"
-// NewErrorInternalIterator<Slice>(const Status&, Arena*) stands in for a table that does not open.
+// NewErrorInternalIterator<Slice>(const Status&, Arena*) creates the placeholder iterator for a table that
+// fails to open.
 #define ERROR_ITERATOR \
   "_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE"
 
@@ -36,7 +37,8 @@ arion::ReadWatch::~ReadWatch() {}
 bool arion::ReadWatch::Works() { return true; }
 
 #ifdef ARION_STATIC
-// The linker's flags cannot depend on the version, so the two functions are wrapped here too.
+// The linker flags cannot depend on the RocksDB version, so the wrappers must exist even when they are not
+// needed.
 IOStatus WatchedReadBlock(void* fetcher) { return RealReadBlock(fetcher); }
 void* WatchedErrorIterator(const Status& s, void* arena) { return RealErrorIterator(s, arena); }
 #endif
@@ -61,7 +63,7 @@ void Note(const Status& s) {
 arion::ReadWatch::ReadWatch(Status* failed) { watched = failed; }
 arion::ReadWatch::~ReadWatch() { watched = nullptr; }
 
-// Reads a table in memory whose first block is damaged.
+// Tests the interception by reading an in-memory table whose first block is corrupt.
 bool arion::ReadWatch::Works() {
   const std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
   rocksdb::Options o;

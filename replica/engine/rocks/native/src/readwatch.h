@@ -1,4 +1,4 @@
-// Sees the read errors that RocksDB's iterators lose.
+// Detects the read errors that RocksDB's iterators fail to report.
 #ifndef ARION_ROCKS_READWATCH_H
 #define ARION_ROCKS_READWATCH_H
 
@@ -6,9 +6,9 @@
 
 namespace arion {
 
-// While a ReadWatch lives, the first failure of its thread to open a table or to read a block is
-// stored in *failed. What an iterator shows from then on may be incomplete or outdated, whatever
-// its status says. Every use of an iterator over a database needs one. They do not nest.
+// While a ReadWatch exists, its thread's first failure to open a table or read a block is stored in *failed.
+// After such a failure, an iterator's results may be incomplete or stale, even if its status is OK. Every use
+// of a database iterator must be covered by a ReadWatch. ReadWatches cannot be nested.
 class ReadWatch {
  public:
   explicit ReadWatch(rocksdb::Status* failed);
@@ -16,7 +16,7 @@ class ReadWatch {
   ReadWatch(const ReadWatch&) = delete;
   ReadWatch& operator=(const ReadWatch&) = delete;
 
-  // Whether failures are seen with the library as it is linked.
+  // Reports whether read failures are detected with the library as it is linked.
   static bool Works();
 };
 

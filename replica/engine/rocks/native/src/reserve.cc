@@ -1,5 +1,6 @@
-// RocksDB's own limit, that of SstFileManager, goes by the size of a compaction's input. It would refuse
-// the very compactions that free a full disk, whose input is mostly deleted. This one goes by the output.
+// RocksDB's own space limit, in SstFileManager, is based on the size of a compaction's input. It would reject
+// exactly the compactions that free up a full disk, because their input is mostly deleted data. The limit
+// here is based on the output instead.
 #include "reserve.h"
 
 #include <fcntl.h>
@@ -22,7 +23,8 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-// A file system is not told what a file is for. The listener is, on the same thread and just before.
+// The FileSystem interface is not told why a file is being created. The event listener is, on the same thread
+// and immediately before, so it passes the reason through this variable.
 thread_local bool compaction_creates = false;
 
 thread_local Merging* merging = nullptr;
@@ -35,16 +37,17 @@ class Listener final : public rocksdb::EventListener {
     compaction_creates = info.reason == rocksdb::TableFileCreationReason::kCompaction;
   }
 
-  // A compaction without room has changed nothing, and its output is deleted. If RocksDB kept the
-  // error, it would start no other one until there is room for a copy of the input. The same holds for one that
-  // cannot read: RocksDB would refuse all writes from then on, although the error may pass.
+  // Clears the error of a compaction that ran out of space. Such a compaction has changed nothing, and its
+  // output is deleted. If RocksDB kept the error, it would not start another compaction until there was space
+  // for a copy of the input. Read failures are cleared too, because RocksDB would otherwise reject all
+  // further writes even though the error may be transient.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* s) override {
     if (reason != rocksdb::BackgroundErrorReason::kCompaction) return;
     if (s->IsNoSpace() || IsReadFailure(*s)) *s = rocksdb::Status::OK();
   }
 };
 
-// The output of a compaction. RocksDB appends a megabyte at a time.
+// An output file of a compaction. RocksDB appends to it one megabyte at a time.
 class Output final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   Output(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, Reserve& reserve)
@@ -60,7 +63,8 @@ class Output final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
-  // A cancelled merge fails like one without room, which leaves the database at work.
+  // Waits for the rate limit, and reports whether data may be written. A cancelled merge fails with the same
+  // error as one that is out of space, so the database keeps running.
   bool Admit(const Slice& data) const {
     if (merging == nullptr) return Fits(data);
     constexpr auto kPoll = std::chrono::milliseconds(20);

@@ -1,4 +1,4 @@
-// Keeps compactions from filling the disk, and from taking all of its time.
+// Prevents compactions from filling the disk or using all of its bandwidth.
 #ifndef ARION_ROCKS_RESERVE_H
 #define ARION_ROCKS_RESERVE_H
 
@@ -16,23 +16,23 @@
 
 namespace arion {
 
-// Spaces the writes of all merges.
+// A rate limiter for the writes of all merges.
 class Pace {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Returns when so many bytes may be written.
+  // Reserves bandwidth for bytes, and returns the time at which they may be written.
   Clock::time_point Book(size_t bytes);
 
-  std::atomic<uint64_t> bytes_per_sec{0};  // 0: any
+  std::atomic<uint64_t> bytes_per_sec{0};  // 0 means unlimited
 
  private:
   std::mutex mu_;
   Clock::time_point free_;
 };
 
-// While one lives, the compaction that its thread runs keeps the pace, and fails once *cancel is set.
-// CompactFiles has no way to cancel before RocksDB 10.
+// While a Merging exists, the compaction on its thread is rate-limited, and fails once *cancel is set. This
+// is needed because CompactFiles cannot be cancelled before RocksDB 10.
 struct Merging {
   explicit Merging(const std::atomic<bool>* cancel);
   ~Merging();
@@ -42,25 +42,27 @@ struct Merging {
   uint64_t written = 0;
 };
 
-// Descriptors of deleted tables. They keep the space until Go has it freed in steps, by package reclaim.
+// Holds open file descriptors of deleted tables. They keep the disk space allocated until the Go package
+// reclaim frees it gradually.
 class DeletedTables {
  public:
   ~DeletedTables();
 
-  // Returns a descriptor for Add, or -1 if the space of the table is to come back at once.
+  // Opens a table that is about to be deleted, and returns a descriptor to pass to Add. Returns -1 if the
+  // table's space should be freed immediately.
   int Open(const std::string& path);
   void Add(int fd);
-  int Take();  // -1 if there is none
+  int Take();  // returns -1 if there is none
 
-  arion_reclaim limits = {};  // set before a database is opened
+  arion_reclaim limits = {};  // must be set before any database is opened
 
  private:
   std::mutex mu_;
   std::vector<int> fds_;
 };
 
-// Makes the writes of compactions fail as on a full disk once they would leave less than bytes free.
-// Flushes may use the reserve. A database needs both env and listener.
+// Makes compaction writes fail with a disk-full error if they would leave less than bytes free. Flushes may
+// use the reserved space. A database must be opened with both env and listener.
 struct Reserve {
   Reserve();
 

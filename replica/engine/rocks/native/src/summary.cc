@@ -1,5 +1,5 @@
-// The layout of a summary; lsm.Summary says what the fields mean. All numbers are varints, a text is
-// a length and its bytes, and a list is a count and its items.
+// The layout of a table summary; lsm.Summary explains the fields. All numbers are varints, a text is a length
+// followed by its bytes, and a list is a count followed by its items.
 //
 //   format, 1 │ records │ bytes │ bytes of deletes │ dense deletes
 //   list of   latest expiry │ bytes
@@ -26,11 +26,11 @@ using rocksdb::Status;
 constexpr uint64_t kSummaryFormat = 1;
 constexpr size_t kMaxSamples = 128;   // lsm.MaxSamples
 constexpr size_t kMaxLandmarks = 32;  // at least half of them are used
-constexpr size_t kLandmarkLen = 96;   // enough to tell whether a range of sort keys covers a record
+constexpr size_t kLandmarkLen = 96;   // enough to determine whether a range of sort keys covers a record
 constexpr size_t kMaxRanges = 256;
 constexpr int64_t kEpochUnix = 1451606400;  // record.EpochUnix
 
-// Part of the format, since samples of different tables are compared.
+// This hash function is part of the format, because samples from different tables are compared.
 uint32_t Hash(const Slice& key) {
   const auto mix = [](uint64_t h) {
     h *= 0x9e3779b97f4a7c15;
@@ -39,7 +39,7 @@ uint32_t Hash(const Slice& key) {
   uint64_t h = key.size();
   for (size_t at = 0; at < key.size(); at += 8) {
     uint64_t word = 0;
-    memcpy(&word, key.data() + at, std::min<size_t>(8, key.size() - at));  // little-endian, as our machines are
+    memcpy(&word, key.data() + at, std::min<size_t>(8, key.size() - at));  // assumes a little-endian CPU
     h = mix(h ^ word);
   }
   return static_cast<uint32_t>(mix(h));
@@ -104,8 +104,9 @@ class Collector final : public rocksdb::TablePropertiesCollector {
     uint64_t bytes = 0;
   };
 
-  // Buckets widen with their distance from now, four to each doubling. The time of day sets only their
-  // bounds: each tells the latest expiry that it holds.
+  // Adds an expiry to a histogram whose buckets grow wider with their distance from now, with four buckets
+  // per doubling. The wall clock determines only the bucket bounds; each bucket stores the latest expiry that
+  // it contains.
   void AddExpiry(uint32_t expiry, uint64_t size) {
     const auto ahead = static_cast<uint64_t>(std::max<int64_t>(expiry - now_, 0));
     const int shift = std::max(static_cast<int>(std::bit_width(ahead)) - 3, 3);
@@ -124,8 +125,9 @@ class Collector final : public rocksdb::TablePropertiesCollector {
     std::push_heap(samples_.begin(), samples_.end());
   }
 
-  // An entry is a landmark for each multiple of the step that its bytes reach. The size of the table is
-  // not known yet, so every second one is given up whenever there are too many.
+  // An entry becomes a landmark once for each multiple of step_ that the running byte total passes. The
+  // table's final size is not known yet, so whenever there are too many landmarks, every second one is
+  // dropped and step_ is doubled.
   void AddLandmark(const Slice& key, bool put, uint64_t size) {
     for (walked_ += size; landmarks_.size() * step_ < walked_;) {
       if (landmarks_.size() < kMaxLandmarks) {
@@ -138,7 +140,8 @@ class Collector final : public rocksdb::TablePropertiesCollector {
     }
   }
 
-  // They arrive in order. The change feed is deleted in many that adjoin.
+  // Records a range deletion, merging it with the previous one if they touch. Range deletions arrive in key
+  // order, and trimming the change feed produces many adjacent ones.
   void AddRange(const Slice& from, const Slice& to) {
     if (!ranges_.empty() && from.compare(ranges_.back().first) >= 0 && from.compare(ranges_.back().second) <= 0) {
       ranges_.back().second = std::max(ranges_.back().second, to.ToString());
@@ -162,7 +165,7 @@ class Collector final : public rocksdb::TablePropertiesCollector {
   const int64_t now_ = time(nullptr) - kEpochUnix;
   uint64_t records_ = 0, bytes_ = 0, delete_bytes_ = 0, dense_deletes_ = 0;
   std::map<uint64_t, Expiry> expiries_;
-  std::vector<std::pair<uint32_t, uint64_t>> samples_;  // a heap, with the greatest hash in front
+  std::vector<std::pair<uint32_t, uint64_t>> samples_;  // a max-heap ordered by hash
   std::vector<std::pair<std::string, uint32_t>> landmarks_;
   uint64_t walked_ = 0, step_ = 16;
   std::vector<std::pair<std::string, std::string>> ranges_;

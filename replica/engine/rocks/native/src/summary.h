@@ -1,4 +1,4 @@
-// The property of each table from which package lsm estimates garbage.
+// The table property from which package lsm estimates how much garbage a table contains.
 #ifndef ARION_ROCKS_SUMMARY_H
 #define ARION_ROCKS_SUMMARY_H
 

@@ -1,6 +1,7 @@
-// RocksDB has a read tier for the block cache, but it knows nothing of the page cache, and what it
-// reports for a miss differs between its versions and calls: an error, or an empty value. So the
-// refusal is made and noted here, below RocksDB.
+// This file implements memory-only reads in a file system layer below RocksDB. RocksDB has a read tier that
+// is restricted to the block cache, but it ignores the page cache, and depending on the version and the call
+// it reports a miss either as an error or as an empty value. Reads that need the disk are therefore rejected
+// and recorded here.
 #include "tablefile.h"
 
 #include <fcntl.h>
@@ -29,7 +30,7 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-thread_local MemoryOnly* memory_only = nullptr;  // of the thread, if that is on
+thread_local MemoryOnly* memory_only = nullptr;  // this thread's active MemoryOnly, if any
 
 constexpr size_t kLeastRefillBytes = 256 << 10;  // see compaction_readahead_size
 constexpr size_t kLongWalkBytes = 16 << 10;      // see Prefetch
@@ -41,8 +42,9 @@ struct Descriptor {
   const int fd;
 };
 
-// The descriptors of open tables. A fetch names its file by number only, and the table may be closed
-// before or while the fetch is awaited. If another table has the number by then, a read is wasted.
+// Tracks the file descriptors of open tables. A fetch identifies its file only by descriptor number, and the
+// table may be closed before or during the wait for the fetch. If another table has reused the number by
+// then, the only harm is a wasted read.
 class OpenTables {
  public:
   static OpenTables& All() {
@@ -56,7 +58,7 @@ class OpenTables {
   }
 
   void Remove(int fd) {
-    const auto last = Find(fd);  // closing a deleted table frees its blocks, which must not hold the lock
+    const auto last = Find(fd);  // closing a deleted table frees its blocks, so do that after releasing the lock
     const std::unique_lock lock(mu_);
     open_.erase(fd);
   }
@@ -72,7 +74,7 @@ class OpenTables {
   std::unordered_map<int, std::shared_ptr<Descriptor>> open_;
 };
 
-// The texts of failures begin so. IsReadFailure and readerror.go recognise them by that.
+// The prefixes of error messages. IsReadFailure and readerror.go match them to recognise read failures.
 constexpr char kReading[] = "While reading ", kOpening[] = "While opening ";
 
 IOStatus Failure(const char* doing, const std::string& path, int error) {
@@ -80,7 +82,7 @@ IOStatus Failure(const char* doing, const std::string& path, int error) {
   return error == ENOENT ? IOStatus::PathNotFound(what, strerror(error)) : IOStatus::IOError(what, strerror(error));
 }
 
-// Reads as much as the page cache holds from offset on. Where the system cannot, it fails.
+// Reads from offset for as long as the data is in the page cache. Fails on systems that do not support this.
 ssize_t ReadCached([[maybe_unused]] int fd, [[maybe_unused]] char* to, [[maybe_unused]] size_t n,
                    [[maybe_unused]] off_t offset) {
 #ifdef RWF_NOWAIT
@@ -92,14 +94,14 @@ ssize_t ReadCached([[maybe_unused]] int fd, [[maybe_unused]] char* to, [[maybe_u
 #endif
 }
 
-// Has the disk bring bytes into the page cache, and does not wait for them.
+// Starts reading a byte range into the page cache, without waiting.
 void ReadAhead([[maybe_unused]] int fd, [[maybe_unused]] uint64_t offset, [[maybe_unused]] size_t n) {
 #ifdef POSIX_FADV_WILLNEED
   posix_fadvise(fd, static_cast<off_t>(offset), static_cast<off_t>(n), POSIX_FADV_WILLNEED);
 #endif
 }
 
-// Since Linux 5.9 a read that ReadCached refuses has started the transfer.
+// Reports whether a failed ReadCached also starts the disk read, as it does since Linux 5.9.
 bool RefusalReadsAhead() {
   static const bool does = [] {
     utsname system;
@@ -126,7 +128,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         if (memory_only->Missed()) return memory_only->Miss();
         const ssize_t got = ReadCached(fd_, scratch + done, n - done, at);
         if (got < 0 && errno != EAGAIN) return memory_only->Miss();
-        // Linux 5.9 and 5.10 return 0 for what is not cached, so that is no proof of the end of the file.
+        // Linux 5.9 and 5.10 return 0 for uncached data, so 0 does not imply end of file.
         if (got <= 0) {
           if (!RefusalReadsAhead()) ReadAhead(fd_, at, n - done);
           return memory_only->Miss({offset + done, n - done, fd_});
@@ -135,7 +137,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         continue;
       }
       const ssize_t got = pread(fd_, scratch + done, n - done, at);
-      // RocksDB's buffer for reading ahead ends the process if it is left short in the middle of a table.
+      // RocksDB's read-ahead buffer aborts the process on a short read in the middle of a table.
       if (got == 0 && at < size_) return IOStatus::Corruption(path_, "the file has shrunk since it was opened");
       if (got == 0) break;
       if (got > 0) {
@@ -144,13 +146,14 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         return Failure(kReading, path_, errno);
       }
     }
-    // RocksDB refills the buffer of a merge's input only when it is empty, and would wait for the disk each time.
+    // RocksDB refills a merge's input buffer only when it is empty, and would wait for the disk each time, so
+    // read ahead.
     if (done >= kLeastRefillBytes && Merging::Current() != nullptr) ReadAhead(fd_, offset + done, done);
     *result = Slice(scratch, done);
     return IOStatus::OK();
   }
 
-  // The disk gets all requests before the first is waited for.
+  // Submits all reads to the disk before waiting for the first one.
   IOStatus MultiRead(rocksdb::FSReadRequest* reads, size_t n, const IOOptions& o, IODebugContext* dbg) override {
     for (size_t i = 0; i < n; i++) {
       rocksdb::FSReadRequest& r = reads[i];
@@ -168,15 +171,17 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   }
 
 #ifdef POSIX_FADV_WILLNEED
-  // An iterator that reads blocks in a row asks for twice as much each time. Once it is refused, it reads many
-  // blocks at once into a buffer, which saves most system calls of a long walk. Merges have a buffer already.
+  // An iterator that reads consecutive blocks doubles its prefetch size each time. Once a prefetch is
+  // refused, RocksDB switches to reading many blocks at once into its own buffer, which saves most of the
+  // system calls of a long scan. Merges already have such a buffer.
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions&, IODebugContext*) override {
     if (n >= kLongWalkBytes && Merging::Current() == nullptr) return IOStatus::NotSupported();
     if (memory_only == nullptr) ReadAhead(fd_, offset, n);
     return IOStatus::OK();
   }
 
-  // Gets share the descriptor with compactions, which have a buffer of their own to read ahead.
+  // Gets and compactions share the descriptor. Disabling kernel read-ahead does not hurt compactions, which
+  // have their own read-ahead buffer.
   void Hint(AccessPattern pattern) override {
     if (pattern == kRandom) posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
   }
@@ -185,7 +190,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
  private:
   const int fd_;
   const std::string path_;
-  const off_t size_;  // when it was opened
+  const off_t size_;  // file size at the time it was opened
 };
 
 class TableFileSystem final : public rocksdb::FileSystemWrapper {
@@ -242,7 +247,7 @@ int arion_finish_fetch(arion_fetch f, int wait) {
     const size_t n = std::min<uint64_t>(sizeof discarded, f.bytes - done);
     const auto at = static_cast<off_t>(f.offset + done);
     const ssize_t got = wait ? pread(file->fd, discarded, n, at) : arion::ReadCached(file->fd, discarded, n, at);
-    if (got <= 0) return 0;  // the lookup that follows reports errors
+    if (got <= 0) return 0;  // the subsequent lookup reports any error
     done += got;
   }
   return 1;
