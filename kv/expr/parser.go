@@ -72,7 +72,7 @@ func (p *parser) finish(next string) error {
 		p.expected(next)
 	}
 	if p.taken < len(p.args) {
-		p.failAt(p.pos, "parameter %d has no ?", p.taken+1)
+		p.failAt(p.pos, "parameter %d has no matching ?", p.taken+1)
 	}
 	return p.err
 }
@@ -149,7 +149,7 @@ func (p *parser) path() (out path) {
 	case word == "" && !p.atQuotedName():
 		p.expected(`a path, such as status, items[0].price or $value["first name"]`)
 	case isReserved(word):
-		p.failAt(start, "expected a path; a member with this reserved name is $value.%s", word)
+		p.failAt(start, "expected a path; this word is reserved, so write a member with this name as $value.%s", word)
 	default:
 		out.steps = []step{p.member()}
 	}
@@ -189,7 +189,7 @@ func (p *parser) member() step {
 	}
 	name := p.word()
 	if p.advance(len(name)); name == "" {
-		p.expected("the name of a member")
+		p.expected("a member name")
 	}
 	return step{name, byName}
 }
@@ -225,7 +225,7 @@ func (p *parser) constant() constant {
 	}
 	start, end := p.pos, checkValue(p.src, p.pos, MaxNesting)
 	if end < 0 || isDigit(at(p.src, end)) || leadingName(p.text[end:]) != "" {
-		p.expected("a value: a text in quotes, a number, other JSON or ?")
+		p.expected("a value: a quoted string, a number, other JSON or ?")
 		return constant{}
 	}
 	p.advance(end - start)
@@ -248,12 +248,12 @@ func (p *parser) quoted() (text []byte) {
 		default:
 			r, size := escapeAt(p.src, i)
 			if size == 0 {
-				p.failAt(i, `invalid escape; a backslash is written \\`)
+				p.failAt(i, `invalid escape; write a backslash as \\`)
 				return nil
 			}
 			text, i = utf8.AppendRune(text, r), i+size
 		}
 	}
-	p.failAt(p.pos, "the text has no closing quote")
+	p.failAt(p.pos, "the string has no closing quote")
 	return nil
 }

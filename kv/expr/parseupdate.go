@@ -29,7 +29,7 @@ func (p *parser) update() (*Update, error) {
 	for more := true; p.clause(&clause) || more; more = p.symbol(",") {
 		start := p.pos
 		if len(actions) == MaxTerms {
-			p.failAt(start, "an update can have %d actions", MaxTerms)
+			p.failAt(start, "an update can have at most %d actions", MaxTerms)
 		}
 		a := p.action(clause)
 		p.checkAt(start, a.check())
@@ -151,7 +151,7 @@ func (p *parser) document() []byte {
 	start := p.pos
 	c := p.constant()
 	if !utf8.Valid(c.source) {
-		p.failAt(start, "a text in JSON must be UTF-8")
+		p.failAt(start, "a JSON string must be valid UTF-8")
 	}
 	return c.appendText(make([]byte, 0, len(c.source)+2))
 }

@@ -155,11 +155,11 @@ func (p *path) equal(q *path) bool {
 func (p *path) check() error {
 	switch {
 	case len(p.steps) > MaxSteps:
-		return fmt.Errorf("a path can have %d steps", MaxSteps)
+		return fmt.Errorf("a path can have at most %d steps", MaxSteps)
 	case p.root != rootValue && len(p.steps) > 0:
 		return errors.New("a key has no members or elements")
 	case slices.ContainsFunc(p.steps, func(s step) bool { return !utf8.ValidString(s.name) }):
-		return errors.New("the name of a member must be UTF-8")
+		return errors.New("a member name must be valid UTF-8")
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func ParsePaths(texts ...string) (*Paths, error) {
 		return nil, nil
 	}
 	if len(texts) > MaxTerms {
-		return nil, fmt.Errorf("%d paths are more than the limit of %d", len(texts), MaxTerms)
+		return nil, fmt.Errorf("%d paths exceed the limit of %d", len(texts), MaxTerms)
 	}
 	list := make([]path, len(texts))
 	for i, text := range texts {

@@ -34,7 +34,7 @@ func (p *parser) atQuotedName() bool { return p.quotedNames && p.peek() == '"' }
 func adviceOnFunction(name string) string {
 	switch name {
 	case "lower", "upper":
-		return `nocase(a) = "text" compares without case`
+		return `use nocase(a) = "text" for a case-insensitive comparison`
 	case "len", "length", "char_length", "array_length", "cardinality":
 		return "size(a) counts elements, members or characters"
 	case "any":
@@ -42,7 +42,7 @@ func adviceOnFunction(name string) string {
 	case "count", "sum", "min", "max", "avg":
 		return fmt.Sprintf("%s is an aggregate, and cannot be used here", name)
 	}
-	return "there are exists, begins_with, ends_with, contains, size and nocase"
+	return "the available functions are exists, begins_with, ends_with, contains, size and nocase"
 }
 
 // isNull takes what follows "is". A missing field counts as null, but the elements of an empty array do not.
@@ -50,7 +50,7 @@ func (p *parser) isNull(left path) node {
 	start := p.pos
 	negated := p.keyword("not")
 	if !p.keyword("null") {
-		p.expected(`"null"; other values are compared with =`)
+		p.expected(`"null"; use = to compare with other values`)
 	}
 	switch {
 	case left.wildcards() == 0:
@@ -74,7 +74,7 @@ func (p *parser) like(left path) node {
 	start := p.pos
 	c := p.constant()
 	if c.kind != kindText {
-		p.failAt(start, "like needs a text")
+		p.failAt(start, "like needs a string")
 	}
 	var text []byte
 	var openStart, openEnd, escaped bool
@@ -84,7 +84,8 @@ func (p *parser) like(left path) node {
 			openStart = openStart || len(text) == 0
 			openEnd = len(text) > 0
 		case openEnd, !escaped && b == '_':
-			p.failAt(start, `like takes %% only at the ends, and _ only as \\_; use begins_with, ends_with and contains`)
+			p.failAt(start,
+				`like supports %% only at the start or end of the pattern, and _ only as \\_; use begins_with, ends_with and contains`)
 			return node{}
 		case !escaped && b == '\\':
 			escaped = true
@@ -118,6 +119,7 @@ func (p *parser) ownSum(target *path) []byte {
 	case own && p.symbol("-"):
 		return p.amount(-1)
 	}
-	p.failAt(start, "expected a value, such as a text in quotes; of calculations there are only n += 1 and n -= 1")
+	p.failAt(start,
+		"expected a value, such as a quoted string; the only arithmetic allowed is of the form n += 1 or n -= 1")
 	return nil
 }

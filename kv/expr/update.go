@@ -67,12 +67,12 @@ const (
 var faultTexts = [...]string{
 	NoFault:    "no fault",
 	NotJSON:    "the value is not JSON",
-	NoParent:   "a path leads through a field that is not the object or array that it needs",
+	NoParent:   "a parent field in a path is not the object or array that the path requires",
 	NotNumber:  "a field to increment is not a number",
 	NotArray:   "a field to append to is not an array",
 	OutOfRange: "an increment is out of range: " + errNumberRange.Error(),
-	Ambiguous:  "an object has a member of a path twice",
-	NoElements: "a field to add an element to, or to remove one from, is not an array",
+	Ambiguous:  "a member in a path occurs twice in its object",
+	NoElements: "a field to add an element to or remove an element from is not an array",
 }
 
 func (f Fault) String() string {
@@ -90,9 +90,9 @@ func (a *action) check() error {
 	}
 	switch {
 	case len(a.path.steps) == 0:
-		return errors.New("an update changes members and elements, not keys or the whole value")
+		return errors.New("an update can only change members and elements, not keys or the whole value")
 	case !a.path.plain():
-		return errors.New(`an update cannot have [*]; name an index, or write remove "text" from tags`)
+		return errors.New(`an update cannot use [*]; specify an index, or write remove "text" from tags`)
 	case a.verb.searches() && !valueAt(a.operand, 0, nil).kind.scalar():
 		return errors.New("arrays and objects cannot be compared; append them, or remove them by their index")
 	case a.verb.searches() && !numberOf(a.operand).inRange():
