@@ -90,7 +90,7 @@ func TestSyntaxErrors(t *testing.T) {
 		args   []any
 	}{
 		{``, 0, "expected a path", nil},
-		{`status = open`, 9, `write "open" for a text`, nil},
+		{`status = open`, 9, `write "open" for a string`, nil},
 		{`a = "x`, 4, "closing quote", nil},
 		{`a = "\q"`, 5, "escape", nil},
 		{`a = 01`, 4, "expected a value", nil},
