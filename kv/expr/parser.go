@@ -9,15 +9,15 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// parser has what the grammars share: words, paths and constants. It keeps its first error, and then acts as if the
-// text had ended.
+// parser implements the parts that the filter and update grammars share: words, paths and constants. It
+// records only the first error, and afterwards behaves as if it had reached the end of the text.
 type parser struct {
 	text  string
-	src   []byte // the same
-	pos   int    // never at a space
+	src   []byte // text as a byte slice
+	pos   int    // never points at whitespace
 	args  []any
-	taken int // of args
-	// field leads to the field that the next value meets, if any; see FieldParameter.
+	taken int // number of args consumed
+	// field is the path of the field that the next value is used with, if any; see FieldParameter.
 	field []step
 	tally tally
 	err   error
@@ -32,14 +32,14 @@ func newParser(text string, args []any) parser {
 	return p
 }
 
-// reserved words cannot start a path.
+// reserved lists the words that cannot be the first name of a path.
 var reserved = []string{"and", "or", "not", "in", "between", "true", "false", "null", "set", "remove", "append"}
 
 func isReserved(word string) bool {
 	return slices.ContainsFunc(reserved, func(r string) bool { return len(r) == len(word) && strings.EqualFold(r, word) })
 }
 
-// leadingName returns the name that a text begins with, if any.
+// leadingName returns the identifier at the start of text, or "" if there is none.
 func leadingName(text string) string {
 	for i, r := range text {
 		if r != '_' && !unicode15.IsLetter(r) && (i == 0 || !unicode15.IsDigit(r)) {
@@ -66,7 +66,8 @@ func (p *parser) checkAt(offset int, err error) {
 
 func (p *parser) expected(what string) { p.failAt(p.pos, "expected %s", what) }
 
-// finish returns the error of the whole text. next says what could have followed.
+// finish checks that all text and parameters were consumed, and returns the first error. next describes the
+// tokens that would have been valid at this point, for the error message.
 func (p *parser) finish(next string) error {
 	if p.pos < len(p.text) {
 		p.expected(next)
@@ -83,7 +84,7 @@ func (p *parser) peek() byte { return at(p.src, p.pos) }
 
 func (p *parser) word() string { return leadingName(p.text[p.pos:]) }
 
-// keyword takes a word in any case, if it is next.
+// keyword consumes the next word if it equals word, ignoring case, and reports whether it did.
 func (p *parser) keyword(word string) bool {
 	if p.peek()|0x20 != word[0] {
 		return false
@@ -92,7 +93,7 @@ func (p *parser) keyword(word string) bool {
 	return len(next) == len(word) && strings.EqualFold(next, word) && p.symbol(next)
 }
 
-// symbol takes a text, if it is next.
+// symbol consumes s if the remaining text starts with it, and reports whether it did.
 func (p *parser) symbol(s string) bool {
 	found := strings.HasPrefix(p.text[p.pos:], s)
 	if found {
@@ -107,7 +108,7 @@ func (p *parser) need(symbol string) {
 	}
 }
 
-// called returns the next word in lower case, if a parenthesis follows it.
+// called returns the next word in lower case if it is followed by an opening parenthesis, and "" otherwise.
 func (p *parser) called() string {
 	word := p.word()
 	if at(p.src, skipSpace(p.src, p.pos+len(word))) != '(' {
@@ -116,13 +117,13 @@ func (p *parser) called() string {
 	return strings.ToLower(word)
 }
 
-// enterCall takes the name of a function and its parenthesis.
+// enterCall consumes a function name and its opening parenthesis.
 func (p *parser) enterCall() {
 	p.advance(len(p.word()))
 	p.need("(")
 }
 
-// subject takes a path, or a function of a path.
+// subject parses a path, or a function applied to a path.
 func (p *parser) subject() path {
 	name := p.called()
 	if name == "" {
@@ -232,7 +233,7 @@ func (p *parser) constant() constant {
 	return jsonConstant(p.src[start:end])
 }
 
-// quoted takes a text in single or double quotes. It has the escapes of JSON, and also \' and \xff.
+// quoted parses a string in single or double quotes. It supports the JSON escapes, plus \' and \xff.
 func (p *parser) quoted() (text []byte) {
 	for i := p.pos + 1; i < len(p.src); {
 		switch c := p.src[i]; {

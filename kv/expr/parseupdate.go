@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// ParseUpdate parses an update. Parameters and errors are those of ParseFilter.
+// ParseUpdate parses an update. It handles parameters and errors like ParseFilter.
 //
 //	update = clause { [ "," ] clause }
 //	clause = "set" change { "," change }
@@ -17,7 +17,7 @@ import (
 //	       | path "=" path ( "+" | "-" ) value
 //	       | path "=" "if_not_exists" "(" path "," value ")"
 //
-// A "set" at the start may be left out.
+// A leading "set" may be omitted.
 func ParseUpdate(text string, args ...any) (*Update, error) {
 	p := newParser(text, args)
 	return p.update()
@@ -45,7 +45,7 @@ func (p *parser) update() (*Update, error) {
 	return &Update{actions: actions, encoded: slices.Clip(encoded), asWritten: asWritten}, nil
 }
 
-// clause takes the word that starts a clause, if it is next.
+// clause consumes a keyword that starts a clause and stores its verb in v. It reports whether it found one.
 func (p *parser) clause(v *verb) bool {
 	switch {
 	case p.keyword("set"):
@@ -62,7 +62,8 @@ func (p *parser) clause(v *verb) bool {
 	return true
 }
 
-// addClause takes the word "add" if it starts a clause. The word is not reserved, so it may also start a path.
+// addClause consumes the word "add" if it starts a clause. The word is not reserved, so it can also start a
+// path.
 func (p *parser) addClause() bool {
 	start := p.pos
 	if p.keyword("add") && p.atValue() {
@@ -72,7 +73,8 @@ func (p *parser) addClause() bool {
 	return false
 }
 
-// atValue reports whether a value is next. An array does not count, since it looks like the step of a path.
+// atValue reports whether the next token starts a value. An array does not count, because it cannot be
+// distinguished from a path subscript.
 func (p *parser) atValue() bool {
 	c := p.peek()
 	if c == '-' {
@@ -94,7 +96,7 @@ func (p *parser) action(clause verb) action {
 	return action{verb: verbRemove, path: p.path()}
 }
 
-// elementAction takes a value, a preposition and the path of an array.
+// elementAction parses a value, a preposition and the path of an array, as in `1 to tags`.
 func (p *parser) elementAction(v verb, preposition string) action {
 	p.field = nil
 	atValue := *p
@@ -103,7 +105,7 @@ func (p *parser) elementAction(v verb, preposition string) action {
 		p.expected(`"` + preposition + `"`)
 	}
 	a := action{verb: v, path: p.path()}
-	atValue.field = a.path.steps // the value is read again, since its form may depend on the path
+	atValue.field = a.path.steps // parse the value again, as its conversion may depend on the path
 	a.operand = atValue.document()
 	p.err = cmp.Or(atValue.err, p.err)
 	if p.err != nil {
@@ -112,7 +114,7 @@ func (p *parser) elementAction(v verb, preposition string) action {
 	return a
 }
 
-// change takes an action of the clause "set".
+// change parses one action of a "set" clause.
 func (p *parser) change() action {
 	a := action{verb: verbAdd, path: p.path()}
 	switch {
@@ -132,7 +134,7 @@ func (p *parser) change() action {
 	return a
 }
 
-// defaultOf takes a call of if_not_exists, and returns its value.
+// defaultOf parses a call to if_not_exists, and returns the default value.
 func (p *parser) defaultOf(target *path) []byte {
 	p.enterCall()
 	start := p.pos
@@ -146,7 +148,7 @@ func (p *parser) defaultOf(target *path) []byte {
 	return operand
 }
 
-// document takes a value, and returns it as JSON.
+// document parses a value, and returns it as JSON.
 func (p *parser) document() []byte {
 	start := p.pos
 	c := p.constant()

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// root is the part of a record where a path starts. The numbers are stored.
+// root is the part of a record at which a path starts. The values are stored on disk and must not change.
 type root uint8
 
 const (
@@ -25,7 +25,7 @@ type path struct {
 	function function
 }
 
-// step leads to an element of an array or, if its index is byName, to a member of an object.
+// A step of a path selects an array element or, if index is byName, an object member.
 type step struct {
 	name  string
 	index int
@@ -33,15 +33,16 @@ type step struct {
 
 const (
 	byName = -1
-	// These steps are only printed: as [?], and as a name in brackets.
+	// These indexes are only used for printing: hiddenIndex prints as [?], and byQuotedName as a quoted name in
+	// brackets.
 	hiddenIndex  = -2
 	byQuotedName = -3
-	// anyIndex is the step [*], which leads to every element.
+	// anyIndex is the index of the step [*], which selects every element.
 	anyIndex = maxIndex + 1
 	maxIndex = math.MaxInt32 - 1
 )
 
-// opening returns the bracket of the container that the step applies to.
+// opening returns the opening bracket of the container type that the step applies to.
 func (s step) opening() byte {
 	if s.index == byName {
 		return '{'
@@ -49,7 +50,8 @@ func (s step) opening() byte {
 	return '['
 }
 
-// find takes the step from the value at i; see findMember. Both results are -1 if the step does not apply to it.
+// find applies the step to the value at offset i; see findMember for the results. Both results are -1 if the
+// value is not the right kind of container.
 func (s step) find(doc []byte, i int) (entry, start int) {
 	switch {
 	case at(doc, i) != s.opening():
@@ -60,7 +62,7 @@ func (s step) find(doc []byte, i int) (entry, start int) {
 	return findElement(doc, skipSpace(doc, i+1), s.index)
 }
 
-// appendName appends what precedes the step's value in JSON.
+// appendName appends the quoted member name and a colon. It appends nothing for an array element.
 func (s step) appendName(dst []byte) []byte {
 	if s.index != byName {
 		return dst
@@ -68,7 +70,8 @@ func (s step) appendName(dst []byte) []byte {
 	return append(appendQuoted(dst, s.name), ':')
 }
 
-// read returns the path's value. doc is r.Value if that is taken to be JSON, and otherwise nil. buf is for valueAt.
+// read returns the value at the path. doc must be r.Value if the value is assumed to be JSON, and nil
+// otherwise. buf is scratch space for valueAt.
 func (p *path) read(r *Row, doc, buf []byte) value {
 	switch {
 	case r.Absent:
@@ -89,7 +92,7 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 	return p.function.applyAt(doc, i, buf)
 }
 
-// each hands the values of a path with [*] to yield, and reports whether yield has returned true for all.
+// each calls yield for each value of a path with [*]. It stops and returns false as soon as yield does.
 func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
 	return eachStart(doc, skipSpace(doc, 0), p.steps, func(i, limit int) bool {
 		v := p.function.applyAt(doc[:limit], i, buf)
@@ -97,8 +100,9 @@ func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
 	})
 }
 
-// eachStart is like path.each for the offsets to which steps lead from the value at i. Nothing may be read from
-// limit on. Otherwise, in a value that is not JSON, the search within each element could run through all later ones.
+// eachStart is like path.each, but yields the offsets of the values that steps select, starting from the
+// value at i. yield must not read at or beyond limit. Without that limit, in a value that is not valid JSON,
+// the search within each element could run through all later elements.
 func eachStart(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {
@@ -117,7 +121,7 @@ func eachStart(doc []byte, i int, steps []step, yield func(start, limit int) boo
 	return i < 0 || yield(i, len(doc))
 }
 
-// wildcards counts the steps [*].
+// wildcards returns the number of [*] steps.
 func (p *path) wildcards() (n int) {
 	for i := range p.steps {
 		if p.steps[i].index == anyIndex {
@@ -127,10 +131,11 @@ func (p *path) wildcards() (n int) {
 	return n
 }
 
-// plain reports whether the path names one place, and applies no function.
+// plain reports whether the path has neither a [*] step nor a function.
 func (p *path) plain() bool { return p.function == noFunction && p.wildcards() == 0 }
 
-// decodingPasses is the cost of looking at each element or character, where a plain path only skips them.
+// decodingPasses is the cost, in passes, of decoding every element or character. A plain path only skips over
+// them.
 const decodingPasses = 4
 
 // passes returns the cost of reading the path, in passes over the value.

@@ -6,15 +6,17 @@ import (
 	"slices"
 )
 
-// Paths is a list of paths: the fields that a read returns, or those of an index. nil is the empty list.
+// Paths is a list of paths, such as the fields that a read returns or the fields of an index. A nil Paths is
+// the empty list.
 type Paths struct {
 	list        []path
 	chosen      selection
-	multivalued int // paths with [*]
+	multivalued int // number of paths with [*]
 	encoded     []byte
 }
 
-// ParsePaths parses one path from each text. A mistake in one is a *SyntaxError. The result is nil if there are none.
+// ParsePaths parses each text as one path. An error in a path is a *SyntaxError. It returns nil if there are
+// no texts.
 func ParsePaths(texts ...string) (*Paths, error) {
 	if len(texts) == 0 {
 		return nil, nil
@@ -50,7 +52,7 @@ func newPaths(list []path, encoded []byte) *Paths {
 	return p
 }
 
-// Encoded returns the form that DecodePaths reads. The caller must not change it.
+// Encoded returns the encoding that DecodePaths accepts. The caller must not modify it.
 func (p *Paths) Encoded() []byte {
 	if p == nil {
 		return nil
@@ -66,7 +68,7 @@ func (p *Paths) Len() int {
 	return len(p.list)
 }
 
-// Strings returns the canonical spelling of each path, which ParsePaths accepts.
+// Strings returns the canonical text of each path, in a form that ParsePaths accepts.
 func (p *Paths) Strings() (texts []string) {
 	for i := range p.Len() {
 		texts = append(texts, string(p.list[i].appendText(nil)))
@@ -74,7 +76,7 @@ func (p *Paths) Strings() (texts []string) {
 	return texts
 }
 
-// Multivalued returns how many of the paths have the step [*].
+// Multivalued returns the number of paths that contain [*].
 func Multivalued(p *Paths) int {
 	if p == nil {
 		return 0
@@ -82,7 +84,7 @@ func Multivalued(p *Paths) int {
 	return p.multivalued
 }
 
-// FirstMultivalued returns the index of the first path with the step [*], or -1.
+// FirstMultivalued returns the index of the first path that contains [*], or -1 if there is none.
 func FirstMultivalued(p *Paths) int {
 	if p == nil {
 		return -1
@@ -90,7 +92,7 @@ func FirstMultivalued(p *Paths) int {
 	return slices.IndexFunc(p.list, func(one path) bool { return one.wildcards() > 0 })
 }
 
-// CostOf returns how many passes over a value it takes to read all paths.
+// CostOf returns the number of passes over a value that are needed to read all paths.
 func CostOf(p *Paths) (passes int) {
 	for i := range p.Len() {
 		passes += p.list[i].passes()
@@ -98,9 +100,10 @@ func CostOf(p *Paths) (passes int) {
 	return passes
 }
 
-// Project appends a document with only the chosen fields of a value, nested as they are there. Chosen elements of an array
-// move together. The document is {} if the value has none of the fields. With nil or $value, it appends the whole value.
-// Of a function it appends the field that the function reads.
+// Project appends a JSON document that contains only the fields of value that the paths select, with their
+// original nesting. Selected array elements are packed together without gaps. If value has none of the
+// fields, the document is {}. If p is nil or contains $value, the whole value is appended. For a path with a
+// function, the field that the function reads is appended.
 func (p *Paths) Project(dst, value []byte) []byte {
 	if p == nil || p.chosen.all {
 		return append(dst, value...)
@@ -113,11 +116,11 @@ func (p *Paths) Project(dst, value []byte) []byte {
 	return append(dst, "{}"...)
 }
 
-// selection is a tree of paths.
+// selection is a prefix tree of paths.
 type selection struct {
 	step
 	all   bool        // a path ends here
-	parts []selection // members in the order given, then elements by index
+	parts []selection // members in the order requested, then elements by index
 }
 
 func (s *selection) add(steps []step) {
@@ -133,7 +136,8 @@ func (s *selection) add(steps []step) {
 	slices.SortStableFunc(s.parts, func(a, b selection) int { return cmp.Compare(a.index, b.index) })
 }
 
-// project appends what is chosen of the value at i, if it has any of that.
+// project appends the selected parts of the value at offset i. found is false if the value contains none of
+// them.
 func (s *selection) project(dst, doc []byte, i int) (out []byte, found bool) {
 	if s.all {
 		return append(dst, doc[i:skipValue(doc, i)]...), true
@@ -159,8 +163,8 @@ func (s *selection) project(dst, doc []byte, i int) (out []byte, found bool) {
 	return append(dst, '}'), true
 }
 
-// projectElements appends what is chosen of each element of the array at i. An element that is also named by its index
-// is appended whole, which satisfies both paths.
+// projectElements appends the selected parts of each element of the array at offset i. An element that is
+// also selected by its index is appended in full, which satisfies both paths.
 func (s *selection) projectElements(dst, doc []byte, i int) []byte {
 	every := &s.parts[len(s.parts)-1]
 	dst = append(dst, '[')
@@ -177,7 +181,7 @@ func (s *selection) projectElements(dst, doc []byte, i int) []byte {
 	return closeArray(dst)
 }
 
-// closeArray ends an array in which a comma follows each element.
+// closeArray removes the trailing comma, if any, and appends the closing bracket of an array.
 func closeArray(dst []byte) []byte {
 	if dst[len(dst)-1] == ',' {
 		dst = dst[:len(dst)-1]

@@ -5,23 +5,23 @@ import (
 	"math/bits"
 )
 
-// The functions of this file find values in a document without checking it. On bytes that are not JSON their results
-// mean nothing, but stay within the document. They take and return offsets.
+// The functions in this file find values in a JSON document without validating it. They take and return byte
+// offsets. If the document is not valid JSON, the offsets are meaningless, but still within its bounds.
 
 const (
 	lowBits  = 0x0101010101010101
 	highBits = 0x8080808080808080
 )
 
-// special marks the quotes, backslashes and control characters among the first eight bytes, by their high bits. Only
-// the lowest mark is reliable, and the other bits mean nothing.
+// special sets the high bit of each of the first eight bytes of b that is a quote, a backslash or a control
+// character. Only the lowest high bit that is set is reliable, and all other bits are meaningless.
 func special(b []byte) uint64 {
 	word := binary.LittleEndian.Uint64(b)
-	// Flipping bit 1 turns the quote into 0x20, right after the control characters.
+	// Flipping bit 1 maps the quote to 0x20, directly after the control characters.
 	return (((word ^ 2*lowBits) - 0x21*lowBits) | ((word ^ '\\'*lowBits) - lowBits)) &^ word
 }
 
-// at returns the byte at i, or 0 beyond the end.
+// at returns the byte at offset i, or 0 if i is out of range.
 func at(doc []byte, i int) byte {
 	if uint(i) < uint(len(doc)) {
 		return doc[i]
@@ -36,9 +36,9 @@ func skipSpace(doc []byte, i int) int {
 	return i
 }
 
-// skipPlain finds the next quote, backslash or control character.
+// skipPlain returns the offset of the next quote, backslash or control character.
 func skipPlain(doc []byte, i int) int {
-	const stride = 32 // bytes that are tested at once in a text that has turned out to be long
+	const stride = 32 // bytes tested per iteration once a string has proved to be long
 	for long := i + stride/2; i+8 <= len(doc); {
 		if marks := special(doc[i:i+8:i+8]) & highBits; marks != 0 {
 			return i + bits.TrailingZeros64(marks)>>3
@@ -60,7 +60,8 @@ func skipPlain(doc []byte, i int) int {
 	return i
 }
 
-// closingQuote finds the end of the string that opens at i.
+// closingQuote returns the offset of the closing quote of the string that starts at i, and whether the string
+// contains escapes.
 func closingQuote(doc []byte, i int) (end int, escaped bool) {
 	for i = skipPlain(doc, i+1); i < len(doc); i = skipPlain(doc, i+2) {
 		if doc[i] == '"' {
@@ -71,7 +72,7 @@ func closingQuote(doc []byte, i int) (end int, escaped bool) {
 	return len(doc), escaped
 }
 
-// skipValue returns the end of the value that starts at i.
+// skipValue returns the offset just after the value that starts at i.
 func skipValue(doc []byte, i int) int {
 	switch at(doc, i) {
 	case '"':
@@ -102,16 +103,18 @@ func skipContainer(doc []byte, i int) int {
 	return len(doc)
 }
 
-// firstElement returns the start of the first element of the value at i, if that is an array and has one.
+// firstElement returns the offset of the first element of the array at i. found is false if the value is not
+// an array, or is empty.
 func firstElement(doc []byte, i int) (start int, found bool) {
 	start = skipSpace(doc, i+1)
 	return start, at(doc, i) == '[' && at(doc, start) != ']'
 }
 
-// nextEntry skips the value at i. It returns the start of the next member or element, or else the closing bracket.
+// nextEntry skips the value at i. It returns the offset of the next member or element. If there is none, it
+// returns the offset of the closing bracket, and more is false.
 func nextEntry(doc []byte, i int) (next int, more bool) { return entryAfter(doc, skipValue(doc, i)) }
 
-// entryAfter is nextEntry for the value that ends at i.
+// entryAfter is like nextEntry, but i is the end of the current value.
 func entryAfter(doc []byte, i int) (next int, more bool) {
 	i = skipSpace(doc, i)
 	if at(doc, i) != ',' {
@@ -120,8 +123,9 @@ func entryAfter(doc []byte, i int) (next int, more bool) {
 	return skipSpace(doc, i+1), true
 }
 
-// findMember searches an object from the member at i on. It returns the starts of the first member with a name and
-// of its value, or else the closing brace and -1.
+// findMember searches an object for the first member with the given name, starting at the member at offset i.
+// It returns the offsets of the member and of its value. If there is no such member, it returns the offset of
+// the closing brace and -1.
 func findMember(doc []byte, i int, name string) (entry, start int) {
 	for more := true; more && at(doc, i) == '"'; i, more = nextEntry(doc, start) {
 		end, escaped := closingQuote(doc, i)
@@ -136,7 +140,7 @@ func findMember(doc []byte, i int, name string) (entry, start int) {
 	return i, -1
 }
 
-// findElement is like findMember for the nth element from i on.
+// findElement is like findMember, but finds the nth array element, counting from the element at offset i.
 func findElement(doc []byte, i, n int) (entry, start int) {
 	for more := at(doc, i) != ']'; more; i, more = nextEntry(doc, i) {
 		if n == 0 {

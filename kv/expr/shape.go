@@ -2,10 +2,10 @@ package expr
 
 import "slices"
 
-// StepSet is a set of places in a path. Bit 0 stands for the first step, and there is a bit for each of MaxSteps.
+// StepSet is a bit set of step positions in a path. Bit 0 is the first step, and there are MaxSteps bits.
 type StepSet uint32
 
-// mark makes s the ParameterSteps of a new filter.
+// mark sets the ParameterSteps of a newly created filter to s, unless err is not nil.
 func (s StepSet) mark(f *Filter, err error) (*Filter, error) {
 	if err == nil {
 		f.parameterSteps = s
@@ -13,8 +13,9 @@ func (s StepSet) mark(f *Filter, err error) (*Filter, error) {
 	return f, err
 }
 
-// ParameterSteps returns the places at which any path of a parsed filter has a plain name in brackets, which may have
-// been a parameter, as in seen[?]. String keeps them, and the encoded form does not.
+// ParameterSteps returns the step positions at which any path of a parsed filter has a plain name in
+// brackets. Such a name may have come from a parameter, as in seen[?]. String preserves this information, but
+// the encoded form does not.
 func (f *Filter) ParameterSteps() StepSet {
 	if f == nil {
 		return 0
@@ -22,8 +23,9 @@ func (f *Filter) ParameterSteps() StepSet {
 	return f.parameterSteps
 }
 
-// ShapeWithout is Shape with [?] for the steps at the given places. Since not every client tells where its parameters
-// were, it also hides what can only be written in brackets: positions, and names such as an email address.
+// ShapeWithout is like Shape, but also prints [?] for the steps at the positions in hidden. Not every client
+// reports where its parameters were, so it also hides all steps that can only be written in brackets: array
+// indexes, and names such as an email address.
 func (f *Filter) ShapeWithout(hidden StepSet) string {
 	if f == nil {
 		return ""
@@ -37,7 +39,8 @@ func (f *Filter) ShapeWithout(hidden StepSet) string {
 	return (&Filter{top: top}).Shape()
 }
 
-// bracketed returns the tree whose text has the same ParameterSteps as f.
+// bracketed returns a copy of the filter's tree that prints its parameter steps in brackets, so that parsing
+// the text gives the same ParameterSteps.
 func (f *Filter) bracketed() *node {
 	return new(f.top.withSteps(func(place StepSet, s step) step {
 		if s.index == byName && f.parameterSteps&place != 0 {
@@ -47,7 +50,7 @@ func (f *Filter) bracketed() *node {
 	}))
 }
 
-// withSteps returns a copy of n in which replace has chosen every step.
+// withSteps returns a copy of n in which every step is replaced with the result of replace.
 func (n *node) withSteps(replace func(place StepSet, s step) step) node {
 	out := *n
 	out.path = n.path.withSteps(replace)

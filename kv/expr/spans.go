@@ -5,24 +5,25 @@ import (
 	"slices"
 )
 
-// MaxSpans bounds the spans of a Narrowing. One path alone stays below it, with at most two spans for each constant.
+// MaxSpans is the maximum number of spans in a Narrowing. A single path never reaches it, because each
+// constant produces at most two spans.
 const MaxSpans = 1024
 
-// Span is a range of keys. From is inclusive and To exclusive; a nil To is no end.
+// Span is the key range [From, To). A nil To means that there is no upper bound.
 type Span struct{ From, To []byte }
 
-// interval is a span of the keys of one path.
+// An interval is a Span of the keys for a single path.
 type interval struct {
 	Span
-	single bool // From is its only key, so the next path can narrow it further
+	single bool // From is the only key, so the next path can narrow it further
 }
 
-// bounds returns the sorted, disjoint intervals to which a node, or its negation, confines a path. ofTest gives those
-// of one test.
+// bounds returns the sorted, disjoint intervals to which n restricts the path p. If negated is set, it uses
+// the negation of n. ofTest returns the intervals for a single test.
 func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set []interval, narrowed bool) {
 	negated = negated != n.negated
 	if !n.op.joins() {
-		if negated || n.op == opNull || !n.path.equal(p) { // the first two hold for a missing path
+		if negated || n.op == opNull || !n.path.equal(p) { // negations and null tests match a missing path
 			return nil, false
 		}
 		return unite(ofTest(n)), true
@@ -35,7 +36,7 @@ func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set
 		case ok && (either || !narrowed):
 			set, narrowed = unite(append(set, part...)), true
 		case ok && p.wildcards() > 0:
-			// Two tests may hold for different elements, so only one of them can narrow.
+			// The two tests may be satisfied by different elements, so only one of them can be used.
 			if looseness(part) < looseness(set) {
 				set = part
 			}
@@ -46,7 +47,8 @@ func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set
 	return set, narrowed
 }
 
-// looseness ranks sets of index keys: single keys by their number, then ranges, then all keys.
+// looseness ranks a set of index keys from most to least selective: single keys by their number, then ranges,
+// then all keys.
 func looseness(set []interval) int {
 	switch {
 	case !slices.ContainsFunc(set, func(in interval) bool { return !in.single }):
@@ -62,21 +64,21 @@ const (
 	loosenessOfAll
 )
 
-// presentKeys holds the index keys of all values.
+// presentKeys is the span of the index keys of all values that are not missing.
 var presentKeys = Span{keysOf(kindNull).From, keysOf(kindObject).To}
 
-// unbounded reports whether the values that pass a test may lie anywhere in their order.
+// unbounded reports whether the values that satisfy a test can be anywhere in the sort order.
 func (n *node) unbounded() bool {
 	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.other != nil
 }
 
-// rawIntervals returns the texts that may pass a test.
+// rawIntervals returns the ranges of raw strings that may satisfy a test.
 func rawIntervals(n *node) (set []interval) {
 	if n.unbounded() {
 		return []interval{{}}
 	}
 	for _, c := range n.constants {
-		text := append([]byte{}, c.data...) // nil would be no end
+		text := append([]byte{}, c.data...) // nil would mean unbounded
 		same := Span{text, slices.Concat(text, []byte{0})}
 		if n.op == opBeginsWith {
 			same = WithPrefix(text)
@@ -86,7 +88,7 @@ func rawIntervals(n *node) (set []interval) {
 	return set
 }
 
-// indexIntervals returns the index keys of the values that may pass a test.
+// indexIntervals returns the ranges of index keys whose values may satisfy a test.
 func indexIntervals(n *node) (set []interval) {
 	if n.unbounded() {
 		return []interval{{Span: presentKeys}}
@@ -103,7 +105,7 @@ func indexIntervals(n *node) (set []interval) {
 		case n.op == opEqual || n.op == opIn:
 			v = value{kind: kindWhole, data: c.source}.as(kindNumber)
 		case len(intersect(rawIntervals(n), numerals)) > 0:
-			// The test reads $value as a text, but the index has some of those texts among the numbers.
+			// The test treats $value as a string, but the index stores strings that look like numbers as numbers.
 			set = append(set, interval{Span: keysOf(kindNumber)})
 		}
 		set = append(set, indexInterval(n.op, v))
@@ -111,14 +113,14 @@ func indexIntervals(n *node) (set []interval) {
 	return set
 }
 
-// numerals holds all texts that spell a number.
+// numerals is a range that contains every string that has the syntax of a number.
 var numerals = []interval{{Span: Span{[]byte{'-'}, []byte{'9' + 1}}}}
 
 func indexInterval(o op, v value) interval {
 	if o == opBeginsWith {
 		return interval{Span: WithPrefix(appendTextPrefix(nil, v.data))}
 	}
-	// Values on both sides of a long text may have its key.
+	// The key of a long string is truncated, so both smaller and larger values may have the same key.
 	switch cut := len(v.data) >= KeyCut; {
 	case cut && o == opLess:
 		o = opLessOrEqual
@@ -128,7 +130,8 @@ func indexInterval(o op, v value) interval {
 	return interval{beside(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
 }
 
-// beside returns the part of all that an operator selects, given the part that equals its operand.
+// beside returns the part of the span all that the comparison o selects. same is the part that is equal to
+// the operand.
 func beside(o op, same, all Span) Span {
 	switch o {
 	case opLess:
@@ -145,7 +148,7 @@ func beside(o op, same, all Span) Span {
 
 func keysOf(k kind) Span { return WithPrefix([]byte{byte(k)}) }
 
-// WithPrefix returns the keys that begin with a prefix.
+// WithPrefix returns the span of all keys that start with prefix.
 func WithPrefix(prefix []byte) Span {
 	for i, c := range slices.Backward(prefix) {
 		if c != 0xff {
@@ -155,7 +158,7 @@ func WithPrefix(prefix []byte) Span {
 	return Span{From: prefix}
 }
 
-// And returns the intersection.
+// And returns the intersection of s and t.
 func (s Span) And(t Span) Span {
 	if bytes.Compare(t.From, s.From) > 0 {
 		s.From = t.From
@@ -166,20 +169,20 @@ func (s Span) And(t Span) Span {
 	return s
 }
 
-// Within reports whether the bounds of s lie within those of t.
+// Within reports whether the bounds of s are within the bounds of t.
 func (s Span) Within(t Span) bool { return bytes.Compare(s.From, t.From) >= 0 && !s.outlasts(t) }
 
 // Has reports whether a key is in the span.
 func (s Span) Has(key []byte) bool { return bytes.Compare(s.From, key) <= 0 && s.endsAfter(key) }
 
-// Empty reports that no key can be in the span.
+// Empty reports whether the span contains no keys.
 func (s Span) Empty() bool { return !s.endsAfter(s.From) }
 
 func (s Span) endsAfter(key []byte) bool { return s.To == nil || bytes.Compare(key, s.To) < 0 }
 
 func (s Span) outlasts(t Span) bool { return t.To != nil && s.endsAfter(t.To) }
 
-// unite sorts intervals in place, joins those that overlap, and drops empty ones.
+// unite sorts intervals in place, merges those that overlap, and removes empty ones.
 func unite(set []interval) []interval {
 	slices.SortFunc(set, func(a, b interval) int { return bytes.Compare(a.From, b.From) })
 	out := set[:0]
@@ -200,7 +203,8 @@ func unite(set []interval) []interval {
 	return out
 }
 
-// intersect relies on keys being prefix-free: no interval ends within a single key.
+// intersect returns the intersection of two sorted sets of intervals. It relies on keys being prefix-free, so
+// that no interval ends in the middle of a single key.
 func intersect(a, b []interval) (out []interval) {
 	for len(a) > 0 && len(b) > 0 {
 		if a[0].outlasts(b[0].Span) {

@@ -2,23 +2,24 @@ package expr
 
 import "fmt"
 
-// This file translates habits from SQL into the language's own tests and actions.
+// This file translates common SQL syntax into the tests and actions of the expression language.
 
-// ParseSQLFilter is ParseFilter, except that a path may have names in double quotes, as in "unit price" > 5.
+// ParseSQLFilter is like ParseFilter, but allows double-quoted names in a path, as in "unit price" > 5.
 func ParseSQLFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
 	p.quotedNames = true
 	return p.filter()
 }
 
-// ParseSQLUpdate is ParseUpdate with the paths of ParseSQLFilter.
+// ParseSQLUpdate is like ParseUpdate, but allows double-quoted names in a path.
 func ParseSQLUpdate(text string, args ...any) (*Update, error) {
 	p := newParser(text, args)
 	p.quotedNames = true
 	return p.update()
 }
 
-// CanonicalSQLPath reads a path that may have names in double quotes, and returns its spelling for ParsePaths.
+// CanonicalSQLPath parses a path that may contain double-quoted names, and returns it in the syntax that
+// ParsePaths accepts.
 func CanonicalSQLPath(text string) (string, error) {
 	p := newParser(text, nil)
 	p.quotedNames = true
@@ -45,7 +46,8 @@ func adviceOnFunction(name string) string {
 	return "the available functions are exists, begins_with, ends_with, contains, size and nocase"
 }
 
-// isNull takes what follows "is". A missing field counts as null, but the elements of an empty array do not.
+// isNull parses the rest of a test after "is". A missing field counts as null, but an empty array has no null
+// element.
 func (p *parser) isNull(left path) node {
 	start := p.pos
 	negated := p.keyword("not")
@@ -69,7 +71,7 @@ func (p *parser) isNull(left path) node {
 	return n
 }
 
-// like takes a pattern that has % only at its ends.
+// like parses a LIKE pattern, which may only have % at its start and end.
 func (p *parser) like(left path) node {
 	start := p.pos
 	c := p.constant()
@@ -108,7 +110,7 @@ func (p *parser) like(left path) node {
 	return p.test(start, o, left, textConstant(text))
 }
 
-// ownSum takes the right side of "n = n + 1", and returns the amount.
+// ownSum parses the right-hand side of "n = n + 1", and returns the amount to add.
 func (p *parser) ownSum(target *path) []byte {
 	start := p.pos
 	source := p.path()

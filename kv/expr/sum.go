@@ -6,26 +6,30 @@ import (
 )
 
 const (
-	// maxSumPlaces bounds the places of any sum on each side of the point, with room for 2^64 terms.
+	// maxSumPlaces is the maximum number of digits on either side of the decimal point in a sum. It is large
+	// enough for 2^64 terms.
 	maxSumPlaces = MaxExponent + MaxDigits
-	// meanDecimals is the least number of decimals, and of significant digits, to which a mean is rounded.
+	// meanDecimals is the minimum number of decimal places, and of significant digits, to which a mean is
+	// rounded.
 	meanDecimals = 16
 )
 
-// Sum adds numbers exactly, so the result does not depend on their order. The zero Sum is 0. It must not be copied.
+// Sum adds numbers with exact arithmetic, so the result does not depend on the order of the terms. The zero
+// value is 0. A Sum must not be copied.
 type Sum struct {
-	// large + small is the sum times 10^decimals. Most terms need only small.
+	// large + small equals the sum times 10^decimals. Most terms only need to update small.
 	large    big.Int
 	small    int64
 	decimals int
 }
 
-// Add adds a value, if it is a number within MaxDigits and MaxExponent, and reports whether it is.
+// Add adds x if it is a number within MaxDigits and MaxExponent, and reports whether it did.
 func (s *Sum) Add(x Value) bool {
 	return x.IsNumber() && (s.addSmall(&x.v) || (x.v.inRange() && s.Merge(x)))
 }
 
-// addSmall adds a number if that takes no further decimals and only machine words, and reports whether it has.
+// addSmall is the fast path of Add. It adds v if that needs only int64 arithmetic and no additional decimal
+// places, and reports whether it did.
 func (s *Sum) addSmall(v *value) bool {
 	places := int(v.exponent) + 1 + s.decimals
 	if places > maxFixedDigits || v.exponent < -MaxExponent || !s.hasRoom() {
@@ -45,17 +49,17 @@ func (s *Sum) addSmall(v *value) bool {
 	return true
 }
 
-// hasRoom reports whether small can take another term of maxFixedDigits.
+// hasRoom reports whether another term of maxFixedDigits digits can be added to small without overflow.
 func (s *Sum) hasRoom() bool { return max(s.small, -s.small) <= 1<<62 }
 
-// scaled moves all of the sum into large, and returns that.
+// scaled moves small into large, and returns large.
 func (s *Sum) scaled() *big.Int {
 	s.large.Add(&s.large, big.NewInt(s.small))
 	s.small = 0
 	return &s.large
 }
 
-// Merge adds the Value of another Sum, and reports whether x can be one.
+// Merge adds x, which is the Value of another Sum. It returns false if x cannot be the value of a Sum.
 func (s *Sum) Merge(x Value) bool {
 	decimals := -x.v.lastPlace()
 	if !x.IsNumber() || x.v.exponent > maxSumPlaces || decimals > maxSumPlaces {
@@ -72,13 +76,13 @@ func (s *Sum) Merge(x Value) bool {
 	return true
 }
 
-// Len returns about how many bytes the encoded sum takes.
+// Len returns the approximate size of the encoded sum in bytes.
 func (s *Sum) Len() int { return max(s.large.BitLen(), bits.Len64(uint64(max(s.small, -s.small)))) / 3 }
 
 // Value returns the sum.
 func (s *Sum) Value() Value { return Value{unscaled(s.scaled(), s.decimals)} }
 
-// Mean returns the sum divided by a positive count. Halves are rounded away from zero.
+// Mean returns the sum divided by count, which must be positive. It rounds half away from zero.
 func (s *Sum) Mean(count int64) Value {
 	divisor := powerOfTen(s.decimals)
 	mean := new(big.Rat).SetFrac(s.scaled(), divisor.Mul(divisor, big.NewInt(count)))

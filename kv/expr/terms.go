@@ -1,23 +1,25 @@
 package expr
 
-// Term describes one test of a filter, for tools that look for mistakes in it.
+// Term describes one test of a filter, for tools that check filters for likely mistakes.
 type Term struct {
-	// Path is the field that is tested, in its canonical spelling and without a function.
+	// Path is the canonical path of the tested field, without any function.
 	Path string
-	// Negated says that the test stands under an odd number of negations.
+	// Negated is true if the test is inside an odd number of negations.
 	Negated bool
-	// IfMissing says that a missing field satisfies the test, with its negations.
+	// IfMissing is true if a missing field satisfies the test, taking its negations into account.
 	IfMissing bool
-	// Comparisons are the test's comparisons of the plain field with texts.
+	// Comparisons lists the test's comparisons of the field with strings. It is empty if a function is applied
+	// to the field.
 	Comparisons []Comparison
-	// Operands have the JSON of the test's values, other than null, if the field must have their type to match.
+	// Operands holds the JSON of the test's non-null values. It is only set if the field must have the same
+	// type as those values to match.
 	Operands [][]byte
 }
 
-// Comparison is one of the operators =, <, <=, > and >=, with the text on its right.
+// Comparison is an operator (=, <, <=, > or >=) and its right-hand string operand.
 type Comparison struct{ Operator, Text string }
 
-// Terms lists the tests of the filter. A test of two paths has a term for each.
+// Terms returns the tests of the filter. A test that compares two paths produces one term per path.
 func (f *Filter) Terms() []Term {
 	if f == nil {
 		return nil
@@ -76,7 +78,7 @@ func (n *node) typedOperands() (all [][]byte) {
 	return all
 }
 
-// Targets returns the canonical spelling of each path that the update changes.
+// Targets returns the canonical text of each path that the update changes.
 func (u *Update) Targets() (paths []string) {
 	for i := range u.actions {
 		paths = append(paths, string(u.actions[i].path.appendPlace(nil)))
@@ -84,7 +86,7 @@ func (u *Update) Targets() (paths []string) {
 	return paths
 }
 
-// MemberPath returns the canonical spelling of a member of the value at a path.
+// MemberPath returns the canonical path of the member called name within the value at the path parent.
 func MemberPath(parent, name string) string {
 	member := path{steps: []step{{name, byName}}}
 	if parent == rootNames[rootValue] {

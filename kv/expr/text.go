@@ -8,16 +8,17 @@ import (
 	"unicode/utf8"
 )
 
-// The short escapes of JSON, and what they stand for.
+// The letters of JSON's single-character escapes, and the bytes that they represent.
 const (
 	escapeLetters = `"\/bfnrt`
 	escapedBytes  = "\"\\/\b\f\n\r\t"
 )
 
-// textBuffer lets a short text be unescaped without an allocation.
+// textBuffer is scratch space for unescaping a short string without allocating.
 type textBuffer [256]byte
 
-// escapeAt decodes the escape of JSON at i. Its size is 0 if there is none. Half a surrogate pair stands for U+FFFD.
+// escapeAt decodes the JSON escape sequence at offset i. size is 0 if there is no valid escape. An unpaired
+// surrogate represents U+FFFD.
 func escapeAt(b []byte, i int) (r rune, size int) {
 	if at(b, i) != '\\' {
 		return 0, 0
@@ -37,7 +38,8 @@ func escapeAt(b []byte, i int) (r rune, size int) {
 	return r, 6
 }
 
-// hexEscapeAt returns the number that follows a prefix at i, in two or four digits, or else -1.
+// hexEscapeAt parses prefix followed by two or four hex digits at offset i. It returns the number, or -1 if
+// the input does not match.
 func hexEscapeAt(b []byte, i int, prefix string, digits int) rune {
 	if i = checkWord(b, i, prefix); i < 0 || i+digits > len(b) {
 		return -1
@@ -49,7 +51,7 @@ func hexEscapeAt(b []byte, i int, prefix string, digits int) rune {
 	return rune(n[0])<<8 | rune(n[1])
 }
 
-// unescape appends the text that raw, the inside of a JSON string, stands for.
+// unescape appends the unescaped form of raw, which is a JSON string without its quotes.
 func unescape(dst, raw []byte) []byte {
 	for i := 0; ; {
 		end := skipPlain(raw, i)
@@ -67,7 +69,8 @@ func unescapesTo(raw []byte, text string) bool {
 	return string(unescape(buf[:0], raw)) == text
 }
 
-// appendQuoted appends a text as expressions spell it, which is JSON if the text is UTF-8.
+// appendQuoted appends text as a string literal of the expression language. The literal is valid JSON if text
+// is valid UTF-8.
 func appendQuoted(dst []byte, text string) []byte {
 	dst = append(dst, '"')
 	for len(text) > 0 {

@@ -8,14 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// Update changes fields of a JSON value.
+// Update is a list of actions that change fields of a JSON value.
 type Update struct {
 	actions   []action
 	encoded   []byte
 	asWritten []byte
 }
 
-// verb is what an action does. The numbers are stored.
+// verb is the type of an action. The values are stored on disk and must not change.
 type verb uint8
 
 const (
@@ -23,13 +23,13 @@ const (
 	verbRemove
 	verbAdd
 	verbAppend
-	verbInclude // appends an element unless the array has it
-	verbExclude // removes the elements with a value
-	verbDefault // sets a field that is missing
+	verbInclude // appends an element unless the array already contains it
+	verbExclude // removes all elements equal to a value
+	verbDefault // sets a field only if it is missing
 	endOfVerbs
 )
 
-// verbFormats take the path and the operand.
+// verbFormats holds the format string for each verb. The arguments are the path and the operand.
 var verbFormats = [endOfVerbs]string{
 	verbSet:     "set %s = %s",
 	verbRemove:  "remove %s%s",
@@ -49,10 +49,11 @@ type action struct {
 	operand []byte // JSON; empty for verbRemove
 }
 
-// Fault is why an update does not apply to a value. The numbers are stored.
+// Fault is the reason why an update cannot be applied to a value. The numbers are stored on disk and must not
+// change.
 type Fault uint8
 
-// The faults.
+// The values of Fault.
 const (
 	NoFault Fault = iota
 	NotJSON
@@ -82,7 +83,8 @@ func (f Fault) String() string {
 	return fmt.Sprintf("fault %d", f)
 }
 
-// check is for the parser and the decoder alike. An action that passes turns JSON into JSON.
+// check validates an action. Both the parser and the decoder use it. A valid action always turns valid JSON
+// into valid JSON.
 func (a *action) check() error {
 	levels := MaxNesting - len(a.path.steps)
 	if a.verb == verbAppend {
@@ -115,10 +117,10 @@ func (a *action) check() error {
 	return nil
 }
 
-// Encoded returns the form that DecodeUpdate reads. The caller must not change it.
+// Encoded returns the encoding that DecodeUpdate accepts. The caller must not modify it.
 func (u *Update) Encoded() []byte { return u.encoded }
 
-// Cost returns how many passes over a value Apply takes at worst.
+// Cost returns the maximum number of passes that Apply makes over a value.
 func (u *Update) Cost() int {
 	passes := 1
 	for i := range u.actions {
@@ -130,7 +132,8 @@ func (u *Update) Cost() int {
 	return passes
 }
 
-// Idempotent reports whether applying the update twice is certain to have the effect of applying it once.
+// Idempotent reports whether applying the update twice is guaranteed to have the same effect as applying it
+// once.
 func (u *Update) Idempotent() bool {
 	return !slices.ContainsFunc(u.actions, func(a action) bool {
 		byIndex := slices.ContainsFunc(a.path.steps, func(s step) bool { return s.index != byName })
@@ -138,8 +141,8 @@ func (u *Update) Idempotent() bool {
 	})
 }
 
-// ShiftedRemoval reports whether an action names an element by an index that an earlier removal has shifted, as the
-// second action of "remove l[1], l[2]" does.
+// ShiftedRemoval reports whether an action uses an array index that an earlier removal has shifted, like the
+// second action of "remove l[1], l[2]".
 func (u *Update) ShiftedRemoval() bool {
 	for i, earlier := range u.actions {
 		last := len(earlier.path.steps) - 1
@@ -157,7 +160,7 @@ func (u *Update) ShiftedRemoval() bool {
 	return false
 }
 
-// String returns a text that parses to an equivalent update, with the parameters filled in.
+// String returns source text that parses to an equivalent update, with the parameters substituted.
 func (u *Update) String() string {
 	texts := make([][]byte, len(u.actions))
 	for i, a := range u.actions {
@@ -166,8 +169,9 @@ func (u *Update) String() string {
 	return string(bytes.Join(texts, []byte(", ")))
 }
 
-// Apply returns a copy of a row's value after the actions, each of which sees the result of those before it. All other
-// bytes stay as they are. An absent row starts as {}.
+// Apply applies the actions in order to a copy of the row's value, and returns the copy. Each action sees the
+// result of the previous ones. Bytes that no action touches are preserved exactly. An absent row is treated
+// as {}.
 func (u *Update) Apply(r Row) ([]byte, Fault) {
 	if r.Absent {
 		r.Value = []byte("{}")
@@ -185,7 +189,8 @@ func (u *Update) Apply(r Row) ([]byte, Fault) {
 	return doc, NoFault
 }
 
-// apply changes doc in place. A null counts as a missing field, since that is how programs write an empty map or list.
+// apply applies the action to doc in place. It treats null as a missing field, because programs often encode
+// an empty map or list as null.
 func (a *action) apply(doc []byte) ([]byte, Fault) {
 	entry, start := 0, skipSpace(doc, 0)
 	for n, s := range a.path.steps {
@@ -213,8 +218,8 @@ func (a *action) apply(doc []byte) ([]byte, Fault) {
 	return a.change(doc, start)
 }
 
-// repeats reports whether the member whose value is at start occurs again. Most readers would then overlook a change
-// of the first.
+// repeats reports whether the member whose value is at start occurs again later in the object. Most JSON
+// parsers use the last occurrence, and would ignore a change to the first.
 func (s step) repeats(doc []byte, start int) bool {
 	if s.index != byName {
 		return false
@@ -224,7 +229,7 @@ func (s step) repeats(doc []byte, start int) bool {
 	return again >= 0
 }
 
-// create appends what the action makes of a missing field, within the objects that lead to it.
+// create appends the value that the action gives to a missing field, nested in one new object per step.
 func (a *action) create(dst []byte, steps []step) ([]byte, Fault) {
 	for _, s := range steps {
 		if s.index != byName {
@@ -243,7 +248,7 @@ func (a *action) create(dst []byte, steps []step) ([]byte, Fault) {
 	return dst, NoFault
 }
 
-// change applies the action to the value at start.
+// change applies the action to the existing value at offset start.
 func (a *action) change(doc []byte, start int) ([]byte, Fault) {
 	var buf [64]byte
 	switch {
@@ -274,7 +279,8 @@ func (a *action) change(doc []byte, start int) ([]byte, Fault) {
 	return replaceValue(doc, start, sum), NoFault
 }
 
-// includeElement appends an element to the array at start, unless it has an equal one.
+// includeElement appends element to the array at offset start, unless the array already contains an equal
+// element.
 func includeElement(doc []byte, start int, element []byte) []byte {
 	var m matcher
 	if m.hasElement(doc[start:], noFunction, valueAt(element, 0, nil)) {
@@ -283,7 +289,8 @@ func includeElement(doc []byte, start int, element []byte) []byte {
 	return addEntry(doc, skipValue(doc, start)-1, element)
 }
 
-// excludeElements removes all equal elements from the array at start. It writes the array anew, in one pass.
+// excludeElements removes all elements equal to element from the array at offset start. It rebuilds the array
+// in a single pass.
 func excludeElements(doc []byte, start int, element []byte) []byte {
 	var buf textBuffer
 	unwanted := valueAt(element, 0, nil)
@@ -305,7 +312,8 @@ func replaceValue(doc []byte, start int, fresh []byte) []byte {
 	return slices.Replace(doc, start, skipValue(doc, start), fresh...)
 }
 
-// addEntry adds a last member or element before a closing bracket.
+// addEntry inserts a member or element at the end of the object or array whose closing bracket is at offset
+// closing.
 func addEntry(doc []byte, closing int, entry []byte) []byte {
 	i := lastBefore(doc, closing)
 	if doc[i] != '{' && doc[i] != '[' {
@@ -315,7 +323,7 @@ func addEntry(doc []byte, closing int, entry []byte) []byte {
 	return slices.Insert(doc, i+1, entry...)
 }
 
-// removeEntry removes a member or element whose value is at start, with one comma next to it.
+// removeEntry removes the member or element whose value is at offset start, together with one adjacent comma.
 func removeEntry(doc []byte, entry, start int) []byte {
 	if next, more := nextEntry(doc, start); more {
 		return slices.Delete(doc, entry, next)
@@ -326,5 +334,5 @@ func removeEntry(doc []byte, entry, start int) []byte {
 	return slices.Delete(doc, entry, skipValue(doc, start))
 }
 
-// lastBefore finds the last byte before i that is not a space.
+// lastBefore returns the offset of the last non-whitespace byte before i.
 func lastBefore(doc []byte, i int) int { return len(bytes.TrimRight(doc[:i], " \t\r\n")) - 1 }

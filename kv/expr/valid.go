@@ -1,13 +1,14 @@
 package expr
 
-// isJSON reports whether doc is one value of RFC 8259, with at most so many levels of arrays and objects. Strings need
-// not be UTF-8.
+// isJSON reports whether doc is a single JSON value according to RFC 8259, with arrays and objects nested at
+// most levels deep. Strings do not have to be valid UTF-8.
 func isJSON(doc []byte, levels int) bool {
 	end := checkValue(doc, skipSpace(doc, 0), levels)
 	return end >= 0 && skipSpace(doc, end) == len(doc)
 }
 
-// checkValue returns the end of the value that starts at i, or -1 if it is malformed. So do the functions below.
+// checkValue validates the value that starts at offset i. It returns the offset after the value, or -1 if the
+// value is malformed. The other check functions in this file return the same.
 func checkValue(doc []byte, i, levels int) int {
 	switch at(doc, i) {
 	case '"':
@@ -27,7 +28,8 @@ func checkValue(doc []byte, i, levels int) int {
 	return checkNumber(doc, i)
 }
 
-// checkObject also returns where the value of the first member with a name starts, or -1.
+// checkObject validates an object like checkValue. It also returns the offset of the value of the first
+// member with the given name, or -1 if there is none.
 func checkObject(doc []byte, i, levels int, name string) (end, start int) {
 	if levels <= 0 {
 		return -1, -1
@@ -39,7 +41,8 @@ func checkObject(doc []byte, i, levels int, name string) (end, start int) {
 	}
 	for at(doc, i) == '"' {
 		var wanted bool
-		if quote := skipPlain(doc, i+1); at(doc, quote) == '"' && at(doc, quote+1) == ':' { // the usual spelling
+		// fast path: no escapes or whitespace
+		if quote := skipPlain(doc, i+1); at(doc, quote) == '"' && at(doc, quote+1) == ':' {
 			wanted = string(doc[i+1:quote]) == name
 			i = skipSpace(doc, quote+2)
 		} else {
@@ -90,7 +93,7 @@ func checkArray(doc []byte, i, levels int) int {
 	}
 }
 
-// checkName takes all that precedes the value of a member.
+// checkName validates a member name and its colon, and returns the offset of the member's value.
 func checkName(doc []byte, i int) int {
 	if at(doc, i) != '"' {
 		return -1

@@ -5,7 +5,8 @@ import (
 	"cmp"
 )
 
-// kind is the type of a value. The numbers up to kindObject are stored, in constants and index keys.
+// kind is the type of a value. The numbers up to kindObject are stored in encoded constants and index keys,
+// and must not change.
 type kind uint8
 
 const (
@@ -17,24 +18,26 @@ const (
 	kindText
 	kindArray
 	kindObject
-	// kindWhole is $value, which takes the kind of what it is compared with; see as.
+	// kindWhole is the kind of $value, which is converted to the kind of the value that it is compared with;
+	// see value.as.
 	kindWhole
 )
 
-// words are the kinds that have only one value.
+// words holds the JSON literal of each kind that has only one possible value.
 var words = [kindWhole + 1]string{kindNull: "null", kindFalse: "false", kindTrue: "true"}
 
-// value is what a path leads to. It aliases the record.
+// value is the result of evaluating a path. It shares memory with the record.
 type value struct {
-	// data is the bytes of a text; the significant digits of a number, which may have a point among them; or, for an
-	// array or object, the rest of the document.
+	// data depends on the kind. For a string, it is the string's bytes. For a number, it is the significant
+	// digits, possibly with a decimal point among them. For an array or object, it is the rest of the document.
 	data     []byte
-	exponent int32 // the power of ten of a number's first digit
-	sign     int8  // of a number: -1, 0 or 1
+	exponent int32 // the decimal exponent of a number's first digit
+	sign     int8  // the sign of a number: -1, 0 or 1
 	kind     kind
 }
 
-// valueAt reads the value that starts at i, which is missing if i is -1. A text with escapes is appended to buf.
+// valueAt parses the value at offset i. If i is -1, the value is missing. A string that contains escapes is
+// unescaped into buf.
 func valueAt(doc []byte, i int, buf []byte) value {
 	switch at(doc, i) {
 	case 0:
@@ -61,8 +64,8 @@ func valueAt(doc []byte, i int, buf []byte) value {
 
 func textOf(b []byte) value { return value{kind: kindText, data: b} }
 
-// as reads $value as a number, true, false or null if that is wanted and it is spelled so, and otherwise as a text.
-// Other values stay as they are.
+// as converts $value to the wanted kind if that kind is a number, true, false or null, and the value has the
+// matching syntax. Otherwise it converts $value to a string. Values other than $value are returned unchanged.
 func (v value) as(wanted kind) value {
 	if v.kind != kindWhole {
 		return v
@@ -82,7 +85,7 @@ func (k kind) scalar() bool { return kindNull <= k && k <= kindText }
 
 func (k kind) ordered() bool { return k == kindNumber || k == kindText }
 
-// compare orders scalars, first by their kinds.
+// compare compares two scalars, first by kind and then by value.
 func compare(a, b value) int {
 	switch {
 	case a.kind != b.kind:
@@ -95,15 +98,15 @@ func compare(a, b value) int {
 
 func equal(a, b value) bool { return a.kind.scalar() && compare(a, b) == 0 }
 
-// constant is a value that an expression spells out, or takes from a parameter.
+// A constant is a literal in an expression, or the value of a parameter.
 type constant struct {
 	value
-	source []byte // the bytes of a text, or the JSON of anything else
+	source []byte // the bytes of a string, or the JSON of any other value
 }
 
 func textConstant(text []byte) constant { return constant{textOf(text), text} }
 
-// jsonConstant takes valid JSON without space around it.
+// jsonConstant returns the constant for source, which must be valid JSON without surrounding whitespace.
 func jsonConstant(source []byte) constant {
 	v := valueAt(source, 0, nil)
 	if v.kind == kindText {
