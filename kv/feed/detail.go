@@ -11,19 +11,20 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Details are old values and expiries. Shards write them from release level 9 on, if the table asks for them, and give
-// them only to consumers that ask too. A detail has no flags and changes no other item, so a batch without its details
-// has the bytes that it would have in any other table.
+// Details are feed items that carry old values and expiry events. Shards write them from release level 9
+// onwards if the table enables them, and send them only to consumers that request them. A detail has no flags
+// and does not affect any other item, so removing the details from a batch gives exactly the bytes that a
+// table without details would write.
 //
 //	┌────┬───────────────────┐
 //	│ 10 │ value, string     │                 the old value of the next change
 //	│ 11 │ key, string       │ expire u32 BE   an expiry
-//	│ 12 │ uvarint, a string │                 so many changes are left out here; never stored
-//	│ 13 │ an empty string   │                 the next change replaces a record, whatever its flags say
+//	│ 12 │ uvarint, a string │                 the number of changes omitted here; never stored
+//	│ 13 │ an empty string   │                 the next change replaces a record, regardless of its flags
 //	└────┴───────────────────┘
 const (
 	oldValue Kind = 10
-	// Expired says that a record has reached the end of its TTL.
+	// Expired reports that a record has reached the end of its TTL.
 	Expired Kind = 11
 	gap     Kind = 12
 	renewal Kind = 13
@@ -31,13 +32,15 @@ const (
 
 func (k Kind) isDetail() bool { return k >= oldValue }
 
-// Replaces gives the next change an old value, or none for nil. The bytes must stay unchanged until then.
+// Replaces sets the old value for the next change. nil means that there is none. The caller must not modify
+// old until that change has been added.
 func (w *Writer) Replaces(old []byte) { w.old = old }
 
-// Renews notes that the next change replaces a record whose TTL is over, but whose expiry is not reported.
+// Renews records that the next change replaces a record whose TTL has passed, but whose expiry has not been
+// reported.
 func (w *Writer) Renews() { w.bare(renewal, nil) }
 
-// Expired notes that a record has expired at a second since key.EpochUnix.
+// Expired records that a record expired at the given time, in seconds since key.EpochUnix.
 func (w *Writer) Expired(key []byte, expire uint32) {
 	w.flushOld()
 	w.bare(Expired, key)
@@ -51,14 +54,15 @@ func (w *Writer) flushOld() {
 	}
 }
 
-// bare adds an item without flags.
+// bare adds an item that has no flags.
 func (w *Writer) bare(k Kind, s []byte) {
 	w.buf = append(w.buf, byte(k))
 	w.string(s)
 }
 
-// afterExpiry corrects a change that follows the expiry of a key, or of nil. Its flags go by whole seconds, and so may
-// say that the record still existed. It returns the argument for the next change.
+// afterExpiry corrects c.Existed if c directly follows the expiry of the same key. The flag is based on whole
+// seconds, so it may wrongly report that the record still existed. expired is the key that the previous item
+// expired, or nil. The result is the value of expired to pass for the next change.
 func (c *Change) afterExpiry(expired []byte) []byte {
 	if c.Kind == Expired {
 		return c.Key
@@ -75,7 +79,8 @@ func (c *Change) readGap() bool {
 	return width > 0 && n <= math.MaxInt32
 }
 
-// WithoutDetails returns a copy of a batch without its details, or nil if it has nothing else. Errors wrap ErrMalformed.
+// WithoutDetails returns a copy of a batch without its details, or nil if the batch contains nothing else.
+// Errors wrap ErrMalformed.
 func WithoutDetails(batch []byte) ([]byte, error) {
 	if len(batch) < stampLen {
 		return nil, fmt.Errorf("%w: %d bytes", ErrMalformed, len(batch))
@@ -98,7 +103,8 @@ func WithoutDetails(batch []byte) ([]byte, error) {
 	return out, nil
 }
 
-// HasDetails reports whether a page has a detail or a gap, in front of anything malformed. No duplicate may be sent one.
+// HasDetails reports whether a page contains a detail or a gap before the first malformed item, if any. Such
+// a page must not be sent to the target of a duplication.
 func HasDetails(page []byte) bool {
 	return errors.Is(EachBatch(page, func(_ uint64, batch []byte) (err error) {
 		for items := batch[min(stampLen, len(batch)):]; len(items) > 0; {
@@ -111,7 +117,7 @@ func HasDetails(page []byte) bool {
 	}), errFound)
 }
 
-// Concerns returns the slots of the records that a change is about.
+// Concerns returns the slots of the records that a change affects.
 func (c *Change) Concerns() key.Slots {
 	if c.Kind == Drop || c.Kind == Wipe || len(c.Key) < key.SlotLen {
 		return c.Slots
@@ -120,12 +126,13 @@ func (c *Change) Concerns() key.Slots {
 	return key.Slots{From: slot, To: slot + 1}
 }
 
-// Select is Filter for a reader that knows gaps. The changes keep their places; see Change.Skipped.
+// Select is like Filter, for readers that support gap items. The remaining changes keep their positions
+// within their batch; see Change.Skipped.
 func Select(page []byte, pass func(*Change) bool) ([]byte, error) {
 	return filterPage(page, &Writer{keepsPlaces: true}, pass)
 }
 
-// Within is Select for the changes of some slots.
+// Within is like Select, and keeps the changes that affect the given slots.
 func Within(page []byte, slots key.Slots) ([]byte, error) {
 	return Select(page, func(c *Change) bool {
 		s := c.Concerns()
@@ -133,8 +140,9 @@ func Within(page []byte, slots key.Slots) ([]byte, error) {
 	})
 }
 
-// ID names a change, given its stored key and, for a drop or a wipe, its slots. Position and place would not do:
-// the halves of a split count their versions alike, and copied records have no place.
+// ID returns a unique identifier for a change, based on its position, its stored key and, for a drop or a
+// wipe, its slots. The position and the place within the batch alone are not unique: both halves of a split
+// shard use the same version numbers, and copied records have no place.
 func ID(at Position, place int, stored []byte, slots key.Slots) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", slots.From, slots.To, stored))
 	return fmt.Sprintf("%x-%x-%x-%x", at.History, at.Version, place, digest[:8])

@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// exactPut is the stored kind of a Put with a Change.Exact, which shards write from release level 2 on.
-// Earlier readers reject it, so it is removed like the marks; see Unmarked.
+// exactPut is the stored kind of a Put that has a Change.Exact. Shards write it from release level 2 onwards.
+// Older readers reject it, so it is stripped for them along with the marks; see Unmarked.
 //
 //	┌──────────┬─────────────┬───────────────┬───────────────┬───────────────┬───────────────┐
 //	│ flags u8 │ key, string │ own ms u64 BE │ key ms u64 BE │ expire u32 BE │ value, string │
@@ -17,7 +17,7 @@ const exactPut Kind = 6
 
 const exactLen = 16
 
-// PutExact is Put for a record that may have an exact expiry.
+// PutExact is like Put, for a record that may have an exact (millisecond) expiry.
 func (w *Writer) PutExact(key, value []byte, expire uint32, exact object.Expiry, existed bool) (place int) {
 	if exact == (object.Expiry{}) {
 		return w.Put(key, value, expire, existed)

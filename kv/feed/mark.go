@@ -7,36 +7,39 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Marks record the steps of transactions over several records, so that a restore can tell which of
-// them are complete. Shards write them from release level 1 on. Readers of level 0 reject a batch
-// with marks, so a shard removes them for whoever has not asked for them.
+// Marks are feed items that record the steps of multi-record transactions, so that a restore can determine
+// which transactions are complete. Shards write them from release level 1 onwards. Readers at level 0 reject
+// a batch that contains marks, so a shard strips them unless the reader requests them.
 //
 //	┌──────────┬─────────────┬─────────┬───────────┬─────────────────┬────────────────┐
 //	│ flags u8 │ key, string │ step u8 │ id u64 BE │ deadline u32 BE │ records u32 BE │
 //	└──────────┴─────────────┴─────────┴───────────┴─────────────────┴────────────────┘
 
-// Step is what a transaction did. The numbers are on disk.
+// Step is the transaction step that a mark records. The values are stored on disk and must not change.
 type Step uint8
 
-// The steps.
+// The values of Step.
 const (
-	// Locked says that the transaction has locked the record.
+	// Locked means that the transaction has locked the record.
 	Locked Step = iota + 1
-	// RolledForward says that its write has taken effect. Its changes follow, up to the next mark
-	// or the end of the atomic write. In a table of model records, the key stands for its whole hash key.
+	// RolledForward means that the transaction's write to the record has taken effect. Its changes follow, up
+	// to the next mark or the end of the atomic write. In a table of the records model, the mark's key
+	// represents the whole hash key.
 	RolledForward
-	// RolledBack says that it has given up the lock.
+	// RolledBack means that the transaction has released the lock without writing.
 	RolledBack
-	// Committed says that it is decided. The key is that of its monitor.
+	// Committed means that the transaction has committed. The mark's key is the key of the transaction's
+	// monitor.
 	Committed
 )
 
-// Txn is the part that a change or a mark has in a transaction. It is zero for a plain change.
+// Txn identifies the transaction and the step that a change or a mark belongs to. It is zero for a change
+// outside a transaction.
 type Txn struct {
 	ID   uint64
 	Step Step
-	// Deadline is the last second, since key.EpochUnix, in which any shard grants the transaction a
-	// lock or commits it.
+	// Deadline is the last second, counted from key.EpochUnix, in which any shard will grant the transaction a
+	// lock or commit it.
 	Deadline uint32
 	// Records is the number of records that a committed transaction may have locked. See also txn.Partly.
 	Records uint32
@@ -44,7 +47,7 @@ type Txn struct {
 
 const markLen = 1 + 8 + 4 + 4
 
-// Mark notes a step of a transaction on a record or monitor.
+// Mark adds a mark for one step of a transaction on a record or a monitor.
 func (w *Writer) Mark(key []byte, t Txn) {
 	w.change(Mark, key, false)
 	w.buf = binary.BigEndian.AppendUint64(append(w.buf, byte(t.Step)), t.ID)
@@ -60,7 +63,7 @@ func (c *Change) readMark(b []byte) (rest []byte, ok bool) {
 	return b[markLen:], Locked <= c.Txn.Step && c.Txn.Step <= Committed
 }
 
-// Marks calls visit for each mark of a batch. Errors are those of Read.
+// Marks calls visit for each mark in a batch. It returns the same errors as Read.
 func Marks(batch []byte, visit func(key []byte, t Txn) error) error {
 	return readItems(batch, true, func(c *Change) error {
 		if c.Kind != Mark {
@@ -72,13 +75,13 @@ func Marks(batch []byte, visit func(key []byte, t Txn) error) error {
 
 var errFound = errors.New("found")
 
-// HasMarks reports whether a batch has a mark, in front of any malformed change.
+// HasMarks reports whether a batch contains a mark before the first malformed change, if any.
 func HasMarks(batch []byte) bool {
 	return errors.Is(Marks(batch, func([]byte, Txn) error { return errFound }), errFound)
 }
 
-// Unmarked returns a batch without its marks, receipts and exact expiries: the same bytes if it has none, and nil if
-// it has nothing else. Errors wrap ErrMalformed.
+// Unmarked returns a batch without its marks, receipts and exact expiries. It returns batch itself if there
+// are none, and nil if nothing else remains. Errors wrap ErrMalformed.
 func Unmarked(batch []byte) ([]byte, error) {
 	beyondPlain := func(c *Change) error {
 		if c.Kind.aboutTransaction() || c.Exact != (object.Expiry{}) {

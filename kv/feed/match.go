@@ -5,11 +5,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Matching is Select for the changes of model records that pass f.
+// Matching is like Select, and keeps the changes that match f. It is for tables of the records model.
 //
-// A put is judged by its new value, and a delete or an expiry by its old one. If that is not known, the change passes
-// unless its keys rule it out. Wipes always pass. With departures, a put that replaces a record also passes if a
-// delete of that record would.
+// A put is tested against its new value, and a delete or an expiry against the old value. If the old value is
+// unknown, the change is kept unless its keys cannot match. Wipes are always kept. If departures is set, a
+// put that replaces a record is also kept if a delete of that record would be kept.
 func Matching(page []byte, f *expr.Filter, departures bool) ([]byte, error) {
 	return Select(page, func(c *Change) bool {
 		_, hashKey, sortKey, err := key.DecodeStored(c.Key)
@@ -27,7 +27,7 @@ func Matching(page []byte, f *expr.Filter, departures bool) ([]byte, error) {
 	})
 }
 
-// Departs reports whether a change that Matching has passed is a put whose new value fails f.
+// Departs reports whether c, a change that Matching kept, is a put whose new value no longer matches f.
 func Departs(c *Change, f *expr.Filter) bool {
 	_, hashKey, sortKey, err := key.DecodeStored(c.Key)
 	return c.Kind == Put && err == nil && !f.Match(expr.Row{HashKey: hashKey, SortKey: sortKey, Value: c.Value})

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 )
 
-// A note says that a rule begins or ends by which many records of a hash key are changed at once; see package
-// replica/deferred. The changes of the single records follow in later batches, so only a restore to a moment
-// in between and the sender of a duplication need the note.
-// Shards write notes from release level 4 on, and give them to no consumer.
+// A note is a feed item that records the start or the end of a rule, which changes many records of a hash key
+// at once; see package replica/deferred. The changes to the individual records follow in later batches. The
+// note is therefore only needed by a restore to a time in between, and by the sender of a duplication. Shards
+// write notes from release level 4 onwards, and never send them to consumers.
 //
-// A note is the first item of its batch, and has the encoded rule in the place of a key.
+// A note is the first item of its batch. It holds the encoded rule in place of a key.
 const (
 	ruleBegins Kind = 7
 	ruleEnds   Kind = 8
@@ -18,7 +18,7 @@ const (
 
 func (k Kind) isNote() bool { return k == ruleBegins || k == ruleEnds }
 
-// Note adds a note to a batch that is still empty.
+// Note adds a note. The batch must still be empty.
 func (w *Writer) Note(rule []byte, begins bool) {
 	if begins {
 		w.change(ruleBegins, rule, false)
@@ -27,7 +27,7 @@ func (w *Writer) Note(rule []byte, begins bool) {
 	}
 }
 
-// NoteOf returns the rule in the note of a batch, or nil if it has none.
+// NoteOf returns the rule in a batch's note, or nil if the batch has no note.
 func NoteOf(batch []byte) (rule []byte, begins bool) {
 	rule, _ = cutNote(batch)
 	return rule, rule != nil && Kind(batch[stampLen]&kindMask) == ruleBegins
@@ -40,7 +40,8 @@ func cutNote(batch []byte) (rule, rest []byte) {
 	return rule, rest
 }
 
-// WithoutNote returns a batch without its note: the same bytes if it has none, and nil if it has nothing else.
+// WithoutNote returns a batch without its note. It returns batch itself if there is no note, and nil if
+// nothing else remains.
 func WithoutNote(batch []byte) []byte {
 	switch rule, rest := cutNote(batch); {
 	case rule == nil:
@@ -52,9 +53,10 @@ func WithoutNote(batch []byte) []byte {
 	}
 }
 
-// Localised is for consumers who do not rank changes. The changes that follow a rule have its time, and for that an
-// origin: the table itself and a version up to their batch's. Localised returns such a batch with 0 as the table of these
-// origins, and any other as it is. Errors wrap ErrMalformed.
+// Localised prepares a batch for consumers that do not resolve conflicts between changes. A change that
+// results from a rule carries the rule's timestamp, which requires an origin. That origin is the table
+// itself, with a version no higher than the batch's. Localised sets the table of such origins to 0, and
+// leaves other batches unchanged. Errors wrap ErrMalformed.
 func Localised(batch []byte, table, version uint64) ([]byte, error) {
 	if !bytes.Contains(batch, binary.BigEndian.AppendUint64(make([]byte, 0, 8), table)) {
 		return batch, nil

@@ -2,17 +2,18 @@ package feed
 
 import "errors"
 
-// Point is a position that may lie within a version: behind all changes up to Version, and behind those of the next
-// version up to Place.
+// Point is a position in the feed that may be in the middle of a version. It is after all changes up to
+// Version, and after the first Place changes of the next version.
 type Point struct {
 	Version uint64
 	Place   int
 }
 
-// Piece is a part of a page that is too large for one reply.
+// Piece is one part of a page, for when the whole page is too large for a single reply.
 type Piece struct {
 	Page []byte
-	// More says that changes were cut off. They begin behind End, at the time StampMS.
+	// More is true if the page has further changes. They start after End, and the first has the timestamp
+	// StampMS.
 	More    bool
 	End     Point
 	StampMS uint64
@@ -20,8 +21,8 @@ type Piece struct {
 
 var errPieceFull = errors.New("the piece is full")
 
-// CutPiece returns the changes of a page behind a point, as many as fit about maxBytes, but at least one. They keep
-// their places. Errors wrap ErrMalformed.
+// CutPiece returns the changes in page that follow the point after. It returns as many as fit in about
+// maxBytes, and at least one. The changes keep their positions within their batch. Errors wrap ErrMalformed.
 func CutPiece(page []byte, after Point, maxBytes int) (p Piece, _ error) {
 	w := Writer{keepsPlaces: true}
 	err := EachBatch(page, func(version uint64, batch []byte) error {

@@ -2,24 +2,26 @@ package feed
 
 import "errors"
 
-// Receipt is no change, but the outcome of a transaction that has an id. It has the layout of a put: Key is a slot and
-// the digest of the id, and Value is that outcome; see kv.DecodeReceipt. Read passes over it, and only archives and
-// duplicates are given it. Shards write receipts from release level 8 on.
+// Receipt is a feed item that holds the outcome of a transaction with an ID, not a change. It has the same
+// layout as a put: Key is a slot followed by the digest of the ID, and Value is the outcome (see
+// kv.DecodeReceipt). Read skips receipts, and only archives and duplications receive them. Shards write
+// receipts from release level 8 onwards.
 const Receipt Kind = 9
 
-// aboutTransaction reports whether an item is of a kind that most readers pass over.
+// aboutTransaction reports whether k is a mark or a receipt, which most readers skip.
 func (k Kind) aboutTransaction() bool { return k == Mark || k == Receipt }
 
-// Receipt adds a receipt that is kept until a second since key.EpochUnix.
+// Receipt adds a receipt that is retained until expire, in seconds since key.EpochUnix.
 func (w *Writer) Receipt(name, value []byte, expire uint32) {
 	w.change(Receipt, name, false)
 	w.expiringValue(value, expire)
 }
 
-// Vouch says of the mark of a commit, which must be the last item, that the batch has its receipt if there is one.
+// Vouch flags the last item, which must be the mark of a commit. The flag guarantees that if the transaction
+// has a receipt, the receipt is in this batch.
 func (w *Writer) Vouch() { w.Existed(w.last) }
 
-// Receipts calls visit for each receipt of a batch. Errors are those that Read gives.
+// Receipts calls visit for each receipt in a batch. It returns the same errors as Read.
 func Receipts(batch []byte, visit func(*Change) error) error {
 	return readItems(batch, true, func(c *Change) error {
 		if c.Kind != Receipt {
@@ -29,7 +31,8 @@ func Receipts(batch []byte, visit func(*Change) error) error {
 	})
 }
 
-// MayLackReceipts reports whether a batch has a commit from before shards wrote receipts to their feeds.
+// MayLackReceipts reports whether a batch contains a commit that was written before shards started to add
+// receipts to their feeds.
 func MayLackReceipts(batch []byte) bool {
 	return errors.Is(readItems(batch, true, func(c *Change) error {
 		if c.Kind == Mark && c.Txn.Step == Committed && !c.Existed {
