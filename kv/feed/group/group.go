@@ -63,7 +63,8 @@ type Env struct {
 func load(stored []byte) (*state, error) {
 	var s state
 	if err := json.Unmarshal(stored, &s); err != nil || s.Format != format || s.Ranges.Check() != nil {
-		return nil, fmt.Errorf("%w: the stored group is damaged or has an unknown format (%d); delete it", kv.ErrInvalid, s.Format)
+		return nil, fmt.Errorf("%w: the stored group is damaged or has an unknown format (%d); delete the group",
+			kv.ErrInvalid, s.Format)
 	}
 	if s.Workers == nil {
 		s.Workers = map[string]member{}
@@ -125,7 +126,8 @@ func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error)
 		}
 	}
 	if next, err = json.Marshal(s); len(next) > maxStateBytes || len(s.Ranges) > maxRanges {
-		return nil, r, fmt.Errorf("%w: the group %s would have over %d bytes or %d ranges", kv.ErrInvalid, q.Group, maxStateBytes, maxRanges)
+		return nil, r, fmt.Errorf("%w: the group %s would exceed the limit of %d bytes or %d ranges", kv.ErrInvalid,
+			q.Group, maxStateBytes, maxRanges)
 	}
 	return next, r, err
 }
@@ -147,7 +149,7 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 	s.expelLapsed(q.Worker, nowMS)
 	_, known := s.Workers[q.Worker]
 	if !known && q.Do == Claim && len(s.Workers) >= MaxWorkers {
-		return r, fmt.Errorf("%w: the group %s has %d workers already", kv.ErrInvalid, q.Group, MaxWorkers)
+		return r, fmt.Errorf("%w: the group %s already has the maximum of %d workers", kv.ErrInvalid, q.Group, MaxWorkers)
 	}
 	caughtUp := false
 	if known && q.Epoch == s.Epoch {
