@@ -1,5 +1,6 @@
-// Package group has the rules of consumer groups, whose workers share the slots of a table's change feed. They are
-// functions of a group's stored state, a request and the time. See docs/design/0017-changes-and-backups.md.
+// Package group implements the logic of consumer groups, in which several workers divide the slots of a
+// table's change feed among themselves. The logic consists of pure functions of the group's stored state, a
+// request and the time. See docs/design/0017-changes-and-backups.md.
 package group
 
 import (
@@ -14,14 +15,16 @@ import (
 )
 
 const (
-	// Lease is for how long a worker keeps its share after a request.
+	// Lease is how long a worker keeps its slots after its last request.
 	Lease = 10 * time.Second
-	// Heartbeat is how often a worker commits. A dead worker's share moves within its lease and a few of these.
+	// Heartbeat is the interval at which a worker commits. A dead worker's slots are reassigned within Lease
+	// plus a few heartbeats.
 	Heartbeat = time.Second
-	// MaxWorkers bounds the workers of a group, whose commits take turns.
+	// MaxWorkers is the maximum number of workers in a group. It is limited because their commits are
+	// serialised.
 	MaxWorkers = 64
 
-	// These bound what each commit writes.
+	// Limits on the size of the state, which every commit rewrites.
 	maxFailureRunes = 500
 	maxOwnerBytes   = 256
 	maxStateBytes   = 1 << 20
@@ -29,22 +32,22 @@ const (
 	format = 1
 )
 
-// state is a group as it is stored, in JSON.
+// state is the stored state of a group, encoded as JSON.
 type state struct {
 	Format int `json:"format"`
-	// Epoch changes with each reset, so that no progress from before it counts.
+	// Epoch changes on every reset, which invalidates progress reported from before the reset.
 	Epoch   uint64            `json:"epoch"`
 	User    string            `json:"user,omitempty"` // see Caller.scope
 	Ranges  Ranges            `json:"ranges"`
 	Workers map[string]member `json:"workers,omitempty"`
-	// Owner, unless it is empty, is the only user whose workers may join. It needs release.GroupOwners.
+	// Owner, if not empty, is the only user whose workers may join. It requires release.GroupOwners.
 	Owner string `json:"owner,omitempty"`
 
-	// An earlier release drops the following members, which does no harm.
+	// Older releases drop the following fields when they rewrite the state, which is harmless.
 	Creator string `json:"creator,omitempty"`
-	Fenced  int    `json:"fenced,omitempty"` // commits that were refused in this epoch
+	Fenced  int    `json:"fenced,omitempty"` // number of commits rejected in this epoch
 	Lost    bool   `json:"lost,omitempty"`   // a worker has reported lost changes in this epoch
-	// LeftWith is the failure with which a worker has left, if that was the last request of any worker.
+	// LeftWith is the error that a worker reported when it left. Any later request from a worker clears it.
 	LeftWith string `json:"left_with,omitempty"`
 	pace
 }
@@ -54,7 +57,7 @@ type member struct {
 	Failure string `json:"failure,omitempty"`
 }
 
-// Env is what the outcome of a request depends on beside the group.
+// Env holds the inputs, other than the group's state, that the outcome of a request depends on.
 type Env struct {
 	NowMS uint64
 	Caller
@@ -72,8 +75,8 @@ func load(stored []byte) (*state, error) {
 	return &s, nil
 }
 
-// expelLapsed expels the workers whose leases have ended, except one. A worker that comes back late thus keeps its
-// share, unless another has made a request meanwhile.
+// expelLapsed removes the workers whose leases have expired, other than the worker named except. A worker
+// that returns late therefore keeps its slots, unless another worker has made a request in the meantime.
 func (s *state) expelLapsed(except string, nowMS uint64) {
 	for name, m := range s.Workers {
 		if name != except && m.silentFor(uint64(Lease.Milliseconds()), nowMS) {
@@ -82,7 +85,7 @@ func (s *state) expelLapsed(except string, nowMS uint64) {
 	}
 }
 
-// newState returns the group that a request would create.
+// newState returns the initial state of the group that q creates.
 func newState(q *Request, env Env) *state {
 	s := &state{Format: format, Creator: env.Name}
 	if env.Partial {
@@ -95,7 +98,8 @@ func newState(q *Request, env Env) *state {
 	return s
 }
 
-// Apply carries out a checked request other than List, and returns what is to be stored. An absent group has no bytes.
+// Apply executes a validated request other than List, and returns the new state to store. An empty state
+// means that the group does not exist.
 func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error) {
 	var s *state
 	switch {
@@ -103,7 +107,7 @@ func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error)
 		return nil, Reply{Missing: true}, nil
 	case len(stored) == 0:
 		s = newState(q, env)
-	case q.Do == Delete && env.Manages: // also if it is damaged
+	case q.Do == Delete && env.Manages: // even if the stored state is damaged
 		return nil, r, nil
 	default:
 		if s, err = load(stored); err != nil {
@@ -144,7 +148,7 @@ func (s *state) begin(at Ranges, nowMS uint64) {
 	s.Ranges = at.edit(key.AllSlots, func(r *Range, _ bool) { r.UntilMS = nowMS })
 }
 
-// serve carries out the request of a worker.
+// serve executes a request from a worker.
 func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 	s.expelLapsed(q.Worker, nowMS)
 	_, known := s.Workers[q.Worker]
@@ -192,13 +196,15 @@ func (s *state) owns(worker string, rs Ranges) bool {
 	})
 }
 
-// due returns the slots that a worker is to have: an equal part, in the order of names.
+// due returns the slots that a worker should own. The slots are divided equally among the workers, in name
+// order.
 func (s *state) due(worker string) key.Slots {
 	i, n := slices.Index(slices.Sorted(maps.Keys(s.Workers)), worker), len(s.Workers)
 	return key.Slots{From: uint32(i * key.SlotCount / n), To: uint32((i + 1) * key.SlotCount / n)}
 }
 
-// assign returns the ranges in which a worker has all that is free of some slots, and no others.
+// assign returns the group's ranges after giving the worker all unowned ranges within slots, and releasing
+// its ranges outside slots. moved reports whether any ownership changed.
 func (s *state) assign(worker string, slots key.Slots) (rs Ranges, moved bool) {
 	rs = s.Ranges.edit(slots, func(r *Range, inside bool) {
 		switch {
