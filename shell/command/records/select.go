@@ -17,7 +17,7 @@ import (
 )
 
 const selectHelp = selectForm + `
-  FIELDS is * or a list of paths, count(*), and count, sum, min, max or avg of a path, each with an optional "as NAME".
+  FIELDS is *, or paths, count(*) and count, sum, min, max or avg of a path, each with an optional "as NAME".
   Like query with --scan, it uses an index if possible, and otherwise scans the whole table.
   Joins, subqueries, unions, computed values, having and offset are not supported. See help query for filters.
   Put a name that contains spaces in double quotes. On a command line, put the statement in single quotes.`
