@@ -309,7 +309,8 @@ const lateArchive = time.Minute
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
+			d.find(Warning, "node "+n.Addr, "changes are not being archived, so a restore would miss the latest writes",
+				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
 				"check the node's log, and check that the location in changes.archive has a backup, is mounted on the node "+
 					"and accepts writes")
 		}
@@ -384,7 +385,7 @@ func (d *doctor) metaCalls() {
 		ever := metrics.SlowerThan(limit, metrics.Set{}, n.Metrics, calls, "name", frame.RPCArionSync)
 		if 2*lately.Count > lately.Of && ever.Count >= fewSlow {
 			d.find(Warning, "node "+n.Addr, "its calls to the meta servers are slow",
-				fmt.Sprintf("of its calls, %s during the check; %.0f since it started", lately, ever.Count),
+				fmt.Sprintf("calls during the check: %s; %.0f were slow since it started", lately, ever.Count),
 				"server_stat -t meta-server")
 		}
 	}
@@ -416,7 +417,7 @@ func (d *doctor) logSyncs() {
 		slow := metrics.SlowerThan(slowFsync, before, s.Metrics, syncMetric)
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
 			d.find(Warning, subject, "its disk syncs are slow, which delays every write",
-				fmt.Sprintf("of its syncs, %s during the check", slow),
+				fmt.Sprintf("syncs during the check: %s", slow),
 				"check the disk; arion bench --sync-dir measures its latency")
 		}
 	}

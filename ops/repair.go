@@ -43,7 +43,7 @@ func (d *doctor) lacksNode(t *Table, p Placement) bool {
 // adviceOnRepair returns the next step for a table whose shards are missing replicas.
 func (d *doctor) adviceOnRepair(t *Table) string {
 	if slices.ContainsFunc(t.Places, func(p Placement) bool { return d.lacksNode(t, p) }) {
-		return "cluster status; add a replica server, or see to the nodes that are full, down or drained"
+		return "cluster status; add a replica server, or fix the nodes that are full, down or drained"
 	}
 	return "cluster status"
 }
@@ -77,12 +77,13 @@ func (d *doctor) repairsWithoutRoom() {
 		if len(waiting[n]) == 0 {
 			continue
 		}
-		evidence := fmt.Sprintf("%d %% is free, and repair leaves %d %% alone, so %s needs at least %d MB more; used by %s",
+		evidence := fmt.Sprintf(
+			"%d %% is free, and repair keeps %d %% in reserve, so %s needs at least %d MB more; the space is used by %s",
 			100*n.Free/n.Capacity, RoomPercent, n.Advertised(), (needed[n]+1<<20-1)>>20, describeUses(d.usage(n)))
 		if len(fragile[n]) > 0 {
-			evidence += ". Only one replica of " + some(fragile[n]) + " is sound, so pause the writers if you can"
+			evidence += ". Only one replica of " + some(fragile[n]) + " is healthy, so pause writes if you can"
 		}
-		d.find(Warning, "node "+n.Addr, "repair waits for disk space on it: "+some(waiting[n]), evidence,
+		d.find(Warning, "node "+n.Addr, "repair is waiting for disk space on this node: "+some(waiting[n]), evidence,
 			"node disk "+n.Advertised()+"; "+d.adviceOnRoom(n))
 	}
 }
@@ -126,6 +127,6 @@ func (d *doctor) adviceOnRoom(n *Node) string {
 	if !helps || len(stopped) > 0 || len(d.withoutWorkingReplica()) > 0 || n.Metrics.Sum(disputedMetric) > 0 {
 		return "free space on it, or add a disk: node add_disk " + n.Advertised() + " DIRECTORY"
 	}
-	return "trash of shards that are proven sound goes by itself; if this finding stays, and you need nothing " +
-		"from the trash: remote_command -l " + n.Advertised() + " replica.empty-trash yes"
+	return "trashed replicas are deleted automatically once their shard is verified; if this finding persists, and " +
+		"you need nothing from the trash: remote_command -l " + n.Advertised() + " replica.empty-trash yes"
 }

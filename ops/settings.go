@@ -9,9 +9,10 @@ import (
 
 const (
 	// unequalTimers is what follows if the settings from which raft's timeouts are made differ.
-	unequalTimers = "failover is as slow as the slowest, and a server of release 0.3.2 or earlier may answer reads with outdated data"
+	unequalTimers = "failover is only as fast as on the slowest server, and a server of release 0.3.2 or earlier may " +
+		"serve stale reads"
 	// unequalPolicy is the same for settings that only the leading meta server uses.
-	unequalPolicy = "the value in force changes with the meta leader"
+	unequalPolicy = "the effective value changes when the meta leader changes"
 )
 
 // sharedSetting is a setting that should be equal on all servers of a role.
@@ -25,9 +26,10 @@ type sharedSetting struct {
 var sharedSettings = []sharedSetting{
 	{"raft.tick", true, true, Warning, unequalTimers},
 	{"raft.election_ticks", true, true, Warning, unequalTimers},
-	{"raft.heartbeat_ticks", true, true, Warning, "a follower may take a healthy leader for dead"},
-	{"raft.sync_interval", true, false, Warning, "writes are only as durable as on the server that syncs least"},
-	{"replica.read_consistency", true, false, Note, "how a read is confirmed depends on which server leads"},
+	{"raft.heartbeat_ticks", true, true, Warning, "a follower may wrongly consider a healthy leader dead"},
+	{"raft.sync_interval", true, false, Warning, "writes are only as durable as on the server that syncs least often"},
+	{"replica.read_consistency", true, false, Note,
+		"the consistency check for reads depends on which server is the leader"},
 	{"meta.suspect_after", false, true, Note, unequalPolicy},
 	{"meta.replace_after", false, true, Note, unequalPolicy},
 	{"meta.drop_reserve", false, true, Note, unequalPolicy},
@@ -66,6 +68,7 @@ func (d *doctor) compareSetting(s sharedSetting, role string, servers []*Server)
 	for _, value := range slices.Sorted(maps.Keys(having)) {
 		values = append(values, value+" on "+some(having[value]))
 	}
-	d.find(s.severity, "cluster", fmt.Sprintf("the %s servers differ in the setting %s", role, s.name), strings.Join(values, "; ")+". So "+s.effect,
-		"give all of them the same value, and restart the changed ones one at a time")
+	d.find(s.severity, "cluster", fmt.Sprintf("the %s servers have different values for the setting %s", role, s.name),
+		strings.Join(values, "; ")+". So "+s.effect,
+		"give all of them the same value, and restart the changed servers one at a time")
 }

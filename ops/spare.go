@@ -169,7 +169,7 @@ func votersOf(wanted int, leader *arion.ReplicaReport, reports []placedReport) (
 		case r.State != arion.ReplicaState_SERVING:
 			v.Trouble = fmt.Sprintf("the replica on %s is %s", r.node, strings.ToLower(r.State.String()))
 		case leader == nil || r.LeaderReplicaID == 0:
-			v.Trouble = fmt.Sprintf("the replica on %s knows no leader", r.node)
+			v.Trouble = fmt.Sprintf("the replica on %s has no known leader", r.node)
 		case r.AppliedIndex < leader.AppliedIndex:
 			v.Trouble = fmt.Sprintf("the replica on %s is catching up: %s", r.node, Lag{Entries: leader.AppliedIndex - r.AppliedIndex})
 		default:
@@ -178,7 +178,7 @@ func votersOf(wanted int, leader *arion.ReplicaReport, reports []placedReport) (
 		voters = append(voters, v)
 	}
 	for len(voters) < wanted {
-		voters = append(voters, Voter{ID: -int64(len(voters)) - 1, Trouble: "a server does not answer"})
+		voters = append(voters, Voter{ID: -int64(len(voters)) - 1, Trouble: "a server does not respond"})
 	}
 	return voters
 }

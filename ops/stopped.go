@@ -27,7 +27,7 @@ func (d *doctor) withFailures(s Stuck) string {
 
 // adviceOnFailures returns the next step for a shard whose reason ends with Reopens.
 func (d *doctor) adviceOnFailures(s Stuck) string {
-	const check = "check the disks of the failed replicas; if their data is lost for good"
+	const check = "check the disks of the failed replicas; if their data is permanently lost"
 	serves := func(r *arion.ReplicaReport) bool {
 		return r.TableID == s.Table && r.Shard == s.Shard && (r.State == arion.ReplicaState_SERVING || isRunning(r))
 	}

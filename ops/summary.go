@@ -32,7 +32,7 @@ func Summary(now *Cluster, found []Finding) string {
 	if worst[0].Severity == Critical {
 		return "Act now: " + text + "." + availability(now, worst)
 	}
-	return "Requests are served, but look at this: " + text + "."
+	return "Requests are being served, but this needs attention: " + text + "."
 }
 
 // availability returns a sentence, with a leading blank, on whether the data can be used. It is empty

@@ -41,7 +41,7 @@ func (d *doctor) overdueTasks() {
 }
 
 func (t OverdueTask) evidence() string {
-	text := "no attempt has ended"
+	text := "no attempt has finished"
 	if t.LastFailure.After(t.LastSuccess) {
 		text = t.LastError
 	}

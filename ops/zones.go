@@ -84,14 +84,15 @@ func (d *doctor) cutLinks() {
 			stranded += held.Leaders
 		}
 	}
-	severity, evidence := Warning, "no shard is known to be led at either end"
+	severity, evidence := Warning, "neither zone is known to have shard leaders"
 	if stranded > 0 {
-		severity, evidence = Critical, "clients at one end cannot reach the leaders at the other: "+plural.Count(stranded, "shard")
+		severity, evidence = Critical, "clients in one zone cannot reach the leaders in the other: "+
+			plural.Count(stranded, "shard")
 	}
 	for _, l := range d.now.Topology.Links {
 		if l.Cut {
 			d.find(severity, "cluster", l.describeCut(), evidence,
-				"repair the network; the servers at both ends run, so do not replace them")
+				"repair the network; the servers in both zones are running, so do not replace them")
 		}
 	}
 }
@@ -102,7 +103,8 @@ func (d *doctor) zones() {
 	for _, zone := range slices.Sorted(maps.Keys(all)) {
 		if all[zone] > 0 {
 			d.find(Warning, "zone "+zone, "its loss would leave shards without a majority", plural.Count(all[zone], "shard"),
-				"node list; shard list; repair spreads the replicas once three zones have nodes in service with room")
+				"node list; shard list; repair spreads the replicas once three zones have nodes that are in service and have "+
+					"free space")
 		}
 	}
 	exists := func(zone string) bool {
@@ -111,7 +113,8 @@ func (d *doctor) zones() {
 	}
 	for _, t := range d.now.Tables {
 		if all != nil && len(t.LeaderZones) > 0 && !slices.ContainsFunc(t.LeaderZones, exists) {
-			d.find(Note, "table "+t.Name, "no node is in a zone that it prefers for its leaders", strings.Join(t.LeaderZones, ", "), "change its placement.leader_zones")
+			d.find(Note, "table "+t.Name, "none of its preferred leader zones has a node", strings.Join(t.LeaderZones, ", "),
+				"change its placement.leader_zones")
 		}
 	}
 }
@@ -120,11 +123,13 @@ func (d *doctor) zones() {
 func (d *doctor) hampered() {
 	for _, n := range d.now.Topology.Nodes {
 		if n.SlowTrip > 0 {
-			d.find(Warning, "node "+n.Addr, "its network is slow, so other nodes take over as leaders",
-				fmt.Sprintf("a round trip to its nearest peer takes %v", n.SlowTrip.Round(time.Millisecond)), "look at the network of its machine")
+			d.find(Warning, "node "+n.Addr, "its network is slow, so leadership is being moved to other nodes",
+				fmt.Sprintf("a round trip to its nearest peer takes %v", n.SlowTrip.Round(time.Millisecond)),
+				"check the network of its machine")
 		}
 		if n.Utilisation > 0 {
-			d.find(Note, "node "+n.Addr, "it has been short of processors for over a minute", fmt.Sprintf("%.0f %% are in use", 100*n.Utilisation),
+			d.find(Note, "node "+n.Addr, "it has been short of CPU for over a minute",
+				fmt.Sprintf("CPU utilisation is %.0f %%", 100*n.Utilisation),
 				"cluster plan; if nothing is left to move, run hot_queries and hot_keys, or add nodes")
 		}
 	}
