@@ -7,27 +7,29 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// RoomPercent is how much of its disks must be free for a node to receive another replica.
+// RoomPercent is the percentage of a node's disk space that must be free for the node to receive another
+// replica.
 const RoomPercent = 10
 
-// The meta servers' words for a repair that has nowhere to put a replica.
+// The phrases with which the meta servers report that a repair has no node on which to put a replica. Clients
+// match them, so they must not change.
 const (
 	NoNode      = "no node can take another one"
 	NoSpareNode = "no other node can take its place"
 )
 
-// TrashCommand lets the meta leader list a replica server's trash, and delete single replicas from it.
+// TrashCommand lets the meta leader list a replica server's trash, and delete individual replicas from it.
 const TrashCommand = "replica.trash"
 
 // CancelChecksumCommand stops the reads that replica.checksum has started on a replica server.
 const CancelChecksumCommand = "replica.cancel-checksum"
 
-// TrashDeleted is the answer of TrashCommand when it has deleted a replica.
+// TrashDeleted is the reply to TrashCommand when a replica was deleted.
 const TrashDeleted = "deleted"
 
-// TrashedReplica is an entry in the list of TrashCommand.
+// TrashedReplica is an entry in the list that TrashCommand returns.
 type TrashedReplica struct {
-	Name      string `json:"name"` // of its directory, without the age
+	Name      string `json:"name"` // name of its directory, without the age
 	TableID   int32  `json:"table_id"`
 	Shard     int32  `json:"shard"`
 	Group     int64  `json:"group"`
@@ -48,7 +50,7 @@ func (d *doctor) adviceOnRepair(t *Table) string {
 	return "cluster status"
 }
 
-// repairsWithoutRoom reports the nodes on which a repair could go on if they had more free space.
+// repairsWithoutRoom reports the nodes on which a repair could proceed if they had more free disk space.
 func (d *doctor) repairsWithoutRoom() {
 	waiting := map[*Node][]string{}
 	needed := map[*Node]int64{}
@@ -88,7 +90,8 @@ func (d *doctor) repairsWithoutRoom() {
 	}
 }
 
-// hasOneSoundReplica reports whether a shard has broken replicas, and only one other that serves.
+// hasOneSoundReplica reports whether a shard has at least one broken replica and exactly one healthy, serving
+// replica.
 func hasOneSoundReplica(reports []placedReport) bool {
 	sound, broken := 0, 0
 	for _, r := range reports {
@@ -101,8 +104,8 @@ func hasOneSoundReplica(reports []placedReport) bool {
 	return sound == 1 && broken > 0
 }
 
-// missingRoom returns how many bytes a node lacks for a replica of the shard with these reports. If it has a broken
-// one, the replacement must fit beside that.
+// missingRoom returns how many more free bytes a node needs to take a replica of the shard with these
+// reports. If the node has a broken replica of the shard, the replacement must fit alongside it.
 func missingRoom(n *Node, reports []placedReport) int64 {
 	if !n.Alive || n.Capacity == 0 {
 		return 0
@@ -119,7 +122,8 @@ func missingRoom(n *Node, reports []placedReport) int64 {
 	return max(0, n.Capacity*RoomPercent/100+size-n.Free)
 }
 
-// adviceOnRoom advises emptying the trash only if that helps, and no shard is known to depend on it.
+// adviceOnRoom returns advice for a node that has too little space for a repair. It suggests emptying the
+// trash only if that would free enough space and no shard is known to depend on the trash.
 func (d *doctor) adviceOnRoom(n *Node) string {
 	trash := int64(n.Metrics.Sum("arion_replica_trash_bytes"))
 	helps := trash > 0 && 100*(n.Free+trash) >= RoomPercent*n.Capacity

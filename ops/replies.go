@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// This file has the replies to the meta servers' listings, which package metacmd declares. A reply may gain
-// fields. Its Text must not change, because scripts and clients of earlier releases parse it.
+// This file defines the replies to the meta servers' listing commands, which package metacmd declares. Fields
+// may be added to a reply. The output of its Text method must not change, because scripts and clients of
+// earlier releases parse it.
 
 // NodeList is the reply to node.list.
 type NodeList []NodeEntry
 
-// NodeEntry is a replica server as the catalog has it.
+// NodeEntry describes a replica server as recorded in the catalog.
 type NodeEntry struct {
 	Addr     string `json:"address"`
 	ID       string `json:"id"` // in hexadecimal
@@ -25,7 +26,7 @@ type NodeEntry struct {
 	Replicas int    `json:"replicas"`
 	Leaders  int    `json:"leaders"`
 	Copies   int    `json:"copies"`   // replicas that are being copied to or from it
-	AwaySec  *int64 `json:"away_sec"` // for how long it has been silent; nil if it is not away
+	AwaySec  *int64 `json:"away_sec"` // how long it has been unresponsive; nil if it is not
 }
 
 // Text returns the text form of the reply.
@@ -51,8 +52,8 @@ type Drain struct {
 	Leaders  int    `json:"leaders"`
 	Replicas int    `json:"replicas"`
 	Copies   int    `json:"copies"`
-	Stuck    int    `json:"stuck"`    // leaders or replicas that should leave, but have nowhere to go
-	Needed   int    `json:"needed"`   // shards that cannot spare the node yet
+	Stuck    int    `json:"stuck"`    // leaders or replicas that should move but have no target
+	Needed   int    `json:"needed"`   // shards that still need the node for a quorum
 	Progress string `json:"progress"` // moving, stuck, relieved or drained; active if the node is in service
 }
 
@@ -96,17 +97,18 @@ func (l ShardList) Text() string {
 
 // RepairStatus is the reply to repair.status.
 type RepairStatus struct {
-	Unhealthy int      `json:"unhealthy"` // counts all such shards; Repairs may have only the first
-	Level     string   `json:"level"`     // of the cluster
-	Refused   int      `json:"refused"`   // replica servers that do not accept the catalog
+	Unhealthy int      `json:"unhealthy"` // total number of unhealthy shards; Repairs may be truncated
+	Level     string   `json:"level"`     // the meta level
+	Refused   int      `json:"refused"`   // replica servers that the meta servers refuse
 	Repairs   []Repair `json:"repairs"`
 }
 
-// Repair is a shard that lacks a replica or a leader, and what is done about it.
+// Repair describes a shard that is missing a replica or a leader, and the state of its repair.
 type Repair struct {
 	Shard string `json:"shard"`
 	Text  string `json:"text"`
-	// Code is empty in the text form, and from meta servers before release 1.2.
+	// Code classifies the problem. It is empty in the text form, and in replies from meta servers before
+	// release 1.2.
 	Code TroubleCode `json:"code,omitempty"`
 }
 
@@ -136,11 +138,11 @@ func (s RepairStatus) Text() string {
 
 // BalancePlan is the reply to balance.plan.
 type BalancePlan struct {
-	Imbalance Imbalance `json:"imbalance"` // counts all moves; Moves may have only the first of each kind
+	Imbalance Imbalance `json:"imbalance"` // total number of moves; Moves may be truncated
 	Moves     []Move    `json:"moves"`
 }
 
-// Move is a step of balancing.
+// Move is one planned move of a replica or a leader.
 type Move struct {
 	What  string `json:"what"` // replica or leader
 	Shard string `json:"shard"`
@@ -166,13 +168,14 @@ func (p BalancePlan) Text() string {
 // MetaList is the reply to meta.list.
 type MetaList []MetaEntry
 
-// MetaEntry is a present or former member of the meta servers' group.
+// MetaEntry describes a current or former member of the meta group.
 type MetaEntry struct {
 	Addr      string `json:"address"`
 	ReplicaID uint64 `json:"replica"`
 	NodeID    string `json:"node"`  // in hexadecimal
 	State     string `json:"state"` // joining, voting, leaving or removed
-	Role      string `json:"role"`  // leader, follower, or what keeps it from working; empty if it is joining or removed
+	// leader, follower, or a description of its problem; empty if it is joining or removed
+	Role string `json:"role"`
 }
 
 // Text returns the text form of the reply.
@@ -187,14 +190,14 @@ func (l MetaList) Text() string {
 // VersionList is the reply to upgrade.status.
 type VersionList []Version
 
-// Version is the release that a server runs.
+// Version describes the release that a server runs.
 type Version struct {
 	Addr         string `json:"address"`
 	Role         string `json:"role"` // meta or replica
 	Alive        bool   `json:"alive"`
 	Release      string `json:"version"`       // empty if it is not known
 	KnownLevel   int    `json:"knows_level"`   // the highest release level that it supports; 0 if Release is empty
-	ClusterLevel int    `json:"cluster_level"` // the release level in force
+	ClusterLevel int    `json:"cluster_level"` // the cluster's current release level
 }
 
 // Text returns the text form of the reply.
@@ -210,10 +213,10 @@ func (l VersionList) Text() string {
 	return Aligned(rows)
 }
 
-// SettingList is the reply to setting.
+// SettingList is the reply to the setting command.
 type SettingList []Setting
 
-// Setting is a setting of the whole cluster, with the value in force.
+// Setting is a cluster-wide setting with its effective value.
 type Setting struct {
 	Name    string `json:"name"`
 	Value   string `json:"value"`
@@ -232,10 +235,10 @@ func (l SettingList) Text() string {
 // ClockList is the reply to clock.list.
 type ClockList struct {
 	Clocks []Clock `json:"clocks"`
-	TooFew bool    `json:"too_few"` // there are not enough clocks to outvote a wrong one
+	TooFew bool    `json:"too_few"` // too few clocks to outvote an incorrect one
 }
 
-// Clock says how far the clock of a server is ahead of the cluster's time.
+// Clock is the offset by which a server's clock is ahead of the cluster's time.
 type Clock struct {
 	Addr    string `json:"address"`
 	AheadMS int64  `json:"ahead_ms"`
@@ -256,12 +259,12 @@ func (l ClockList) Text() string {
 
 // Identity is the reply to whoami.
 type Identity struct {
-	Checked bool   `json:"asked"` // access control is on
+	Checked bool   `json:"asked"` // whether access control is enabled
 	Node    bool   `json:"node"`  // the caller is a server of the cluster
 	User    string `json:"user"`
 }
 
-// Aligned writes rows in columns, with at least two blanks between them.
+// Aligned formats rows as aligned columns, separated by at least two spaces.
 func Aligned(rows [][]any) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -272,7 +275,7 @@ func Aligned(rows [][]any) string {
 		}
 		_, _ = fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}
-	_ = w.Flush() // a strings.Builder takes everything
+	_ = w.Flush() // writing to a strings.Builder cannot fail
 	return b.String()
 }
 

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// unequalTimers is what follows if the settings from which raft's timeouts are made differ.
+	// unequalTimers describes the effect of differences in the settings from which raft's timeouts are derived.
 	unequalTimers = "failover is only as fast as on the slowest server, and a server of release 0.3.2 or earlier may " +
 		"serve stale reads"
-	// unequalPolicy is the same for settings that only the leading meta server uses.
+	// unequalPolicy describes the effect of differences in settings that only the meta leader uses.
 	unequalPolicy = "the effective value changes when the meta leader changes"
 )
 
@@ -38,7 +38,8 @@ var sharedSettings = []sharedSetting{
 	{"tls.mode", true, true, Note, "some servers accept connections that others refuse"},
 }
 
-// settings reports the sharedSettings that differ within a role. Servers that have not told theirs are left out.
+// settings reports the sharedSettings that differ between servers of the same role. Servers that have not
+// reported their settings are ignored.
 func (d *doctor) settings() {
 	var nodes []*Server
 	for _, n := range d.now.Nodes {

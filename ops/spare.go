@@ -11,15 +11,15 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// MetaGroup is the Group.Name of the meta servers' own group.
+// MetaGroup is the Group.Name of the meta servers' own raft group.
 const MetaGroup = "meta"
 
-// leastRedundant is the size of the smallest group that keeps a majority without one of its voters.
+// leastRedundant is the size of the smallest group that keeps its quorum when one voter fails.
 const leastRedundant = 3
 
-// Group is a raft group, as far as its majority is concerned: a shard, or the meta servers. Its methods
-// are the one rule for whether a replica can be spared. Only voters that have caught up count, since a
-// write cannot commit with the help of a replica that lacks the entries before it.
+// Group describes the voters of a raft group, either a shard or the meta servers, for quorum calculations.
+// Its methods are the single place that decides whether a group can spare a replica. Only voters that have
+// caught up count, since a replica cannot help to commit a write while it lacks the preceding entries.
 type Group struct {
 	Name   string // such as users.3, or MetaGroup
 	Wanted int    // the number of voters that it should have
@@ -30,11 +30,11 @@ type Group struct {
 type Voter struct {
 	ID       int64
 	CaughtUp bool
-	Node     string // its address, if that is known
+	Node     string // its address, if known
 	Trouble  string // why it has not caught up, as a clause
 }
 
-// others counts the voters besides one replica, and those of them that have caught up.
+// others returns the number of voters other than replicaID, and how many of them have caught up.
 func (g Group) others(replicaID int64) (all, caughtUp int) {
 	for _, v := range g.Voters {
 		if v.ID == replicaID {
@@ -47,29 +47,30 @@ func (g Group) others(replicaID int64) (all, caughtUp int) {
 	return all, caughtUp
 }
 
-// CanRemove reports whether the group would go on committing if the replica were no longer a member.
+// CanRemove reports whether the group could keep committing if the replica were removed from its membership.
 func (g Group) CanRemove(replicaID int64) bool {
 	all, caughtUp := g.others(replicaID)
 	return 2*caughtUp > all
 }
 
-// CanStop reports whether the group would go on committing while the replica, still a member, is down.
+// CanStop reports whether the group could keep committing while the replica is down but still a member.
 func (g Group) CanStop(replicaID int64) bool {
 	_, caughtUp := g.others(replicaID)
 	return 2*caughtUp > len(g.Voters)
 }
 
-// Need says that a group cannot commit without a server.
+// Need records that a raft group would lose its quorum without a particular server.
 type Need struct {
 	Group string `json:"group"`
 	Node  string `json:"node"`
 	Why   string `json:"why"`
-	// Always is set if the group is meant to be so small that it can never spare a replica. Waiting
-	// does not help then.
+	// Always is set if the group is configured to be so small that it can never spare a replica. Waiting does
+	// not help in that case.
 	Always bool `json:"always"`
 }
 
-// Needs lists the voters that cannot be stopped now, among those whose address is known.
+// Needs lists the voters that cannot be stopped now without losing the quorum. Voters with an unknown address
+// are skipped.
 func (g Group) Needs() (needs []Need) {
 	for _, v := range g.Voters {
 		if v.Node == "" || g.CanStop(v.ID) {
@@ -91,7 +92,7 @@ func (g Group) Needs() (needs []Need) {
 	return needs
 }
 
-// Blocking returns the first of needs that waiting may end, or nil if there is none.
+// Blocking returns the first entry of needs that may be resolved by waiting, or nil if there is none.
 func Blocking(needs []Need) *Need {
 	if at := slices.IndexFunc(needs, func(n Need) bool { return !n.Always }); at >= 0 {
 		return &needs[at]
@@ -99,7 +100,7 @@ func Blocking(needs []Need) *Need {
 	return nil
 }
 
-// String says what a server has to wait for.
+// String explains why the server cannot be stopped yet.
 func (n Need) String() string {
 	group := "shard " + n.Group
 	if n.Group == MetaGroup {
@@ -108,13 +109,13 @@ func (n Need) String() string {
 	return fmt.Sprintf("%s cannot spare %s: %s", group, n.Node, n.Why)
 }
 
-// placedReport is a report with the server that made it.
+// placedReport is a replica's report together with the address of the server that sent it.
 type placedReport struct {
 	*arion.ReplicaReport
 	node string
 }
 
-// reportsOf collects the reports of the replicas of a table, by shard.
+// reportsOf collects the reports of a table's replicas, keyed by shard.
 func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
 	shards := map[int32][]placedReport{}
 	for _, n := range nodes {
@@ -127,10 +128,10 @@ func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
 	return shards
 }
 
-// GroupsOf judges the shards of a table from two rounds of reports, which may be the same. It serves
-// where no meta leader keeps track of the replicas: for the meta servers themselves, which report as
-// table 0, and under meta servers that do not know node.needed. A replica has caught up if it now has
-// what its leader had applied before.
+// GroupsOf derives the Group of each shard of a table from two rounds of reports, which may be identical. A
+// replica has caught up if it now has everything that its leader had applied in the earlier round. GroupsOf
+// is used where no meta leader tracks the replicas: for the meta servers themselves, which report as table 0,
+// and with meta servers that do not support node.needed.
 func GroupsOf(t Table, before, now []*Node) (groups []Group) {
 	earlier, present := reportsOf(t.ID, before), reportsOf(t.ID, now)
 	for _, shard := range slices.Sorted(maps.Keys(present)) {
@@ -144,7 +145,7 @@ func GroupsOf(t Table, before, now []*Node) (groups []Group) {
 	return groups
 }
 
-// leaderOf returns the report of the leader of the highest term, or nil.
+// leaderOf returns the report of the leader with the highest term, or nil.
 func leaderOf(reports []placedReport) (leader *arion.ReplicaReport) {
 	for _, r := range reports {
 		if leads(r.ReplicaReport) && (leader == nil || r.Term > leader.Term) {
@@ -154,8 +155,9 @@ func leaderOf(reports []placedReport) (leader *arion.ReplicaReport) {
 	return leader
 }
 
-// votersOf compares the replicas with their leader, which may be nil. Voters that have not answered get
-// negative ids. If the leader does not list the members, the group is taken to have the wanted size.
+// votersOf builds the list of voters by comparing the replicas' reports with that of their leader, which may
+// be nil. Voters that have not responded get negative ids. If the leader does not list the members, the group
+// is assumed to have the wanted size.
 func votersOf(wanted int, leader *arion.ReplicaReport, reports []placedReport) (voters []Voter) {
 	if leader != nil && len(leader.Members) > 0 {
 		voting := slices.DeleteFunc(slices.Clone(leader.Members), func(m *arion.ReplicaMember) bool { return !m.Voting })

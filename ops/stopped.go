@@ -7,11 +7,12 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// Reopens ends the reason of a shard that has no leader because replicas have failed on nodes that are running.
+// Reopens is the suffix of the reason given for a shard that has no leader because replicas have failed on
+// running nodes.
 const Reopens = "a replica that has stopped at an I/O error opens again by itself when its files can be read"
 
-// withFailures returns the reason of a leaderless shard with the errors of its failed replicas. Meta servers of earlier
-// releases leave those out.
+// withFailures returns the reason why a shard has no leader, with the errors of its failed replicas appended.
+// Meta servers of earlier releases omit those errors.
 func (d *doctor) withFailures(s Stuck) string {
 	parts := []string{s.Reason}
 	for _, n := range d.now.Nodes {

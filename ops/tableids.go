@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// tableIDs reports the tables that some of Pegasus's clients cannot address. A container of release 1.0.0 mostly
-// began with such ids. Ids only grow, so the records have to move to a new cluster.
+// tableIDs reports the tables whose ids are too large for some Pegasus clients. Most containers of release
+// 1.0.0 started with such ids. Table ids only increase, so the records have to be moved to a new cluster.
 func (d *doctor) tableIDs() {
 	for _, t := range d.now.Tables {
 		id, limit := max(t.ID, t.RouteID), frame.MaxTableID(int32(t.Partitions))

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// OverdueTask is recurring work of a server that keeps failing or does not run.
+// OverdueTask describes a server's recurring background task that keeps failing or is not running.
 type OverdueTask struct {
 	Task        string    `json:"task"`
 	Subject     string    `json:"subject"`      // such as "shard 2.7"; empty for the whole server
-	LastSuccess time.Time `json:"last_success"` // zero if there was none since the server took up the task
+	LastSuccess time.Time `json:"last_success"` // zero if it has not succeeded since the server started the task
 	LastFailure time.Time `json:"last_failure"`
 	LastError   string    `json:"last_error"`
 	Effect      string    `json:"effect"`
 	Advice      string    `json:"advice"`
 }
 
-// overdueTasks reports each kind of overdue task once for each server, with the evidence of the first few.
+// overdueTasks reports each kind of overdue task once per server, with details of the first few instances.
 func (d *doctor) overdueTasks() {
 	const shown = 3
 	for subject, s := range d.now.servers() {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Unexamined is something that a snapshot lacks, because the question for it has failed.
+// Unexamined describes information that is missing from a snapshot because the request for it failed.
 type Unexamined struct {
 	What string // such as "backup plans"
 	Why  string
 }
 
-// unexamined says which checks had nothing to go by, so that their silence is not taken for health.
+// unexamined reports the checks that could not run for lack of data, so that the absence of findings is not
+// mistaken for good health.
 func (d *doctor) unexamined() {
 	reasons := map[string][]string{}
 	for _, u := range d.now.Unexamined {

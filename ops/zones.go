@@ -12,37 +12,38 @@ import (
 
 // Topology is the reply to zone.status.
 type Topology struct {
-	// Indispensable has every zone, with the number of shards that would have no majority without it.
+	// Indispensable maps every zone to the number of shards that would lose their quorum if the zone failed.
 	Indispensable map[string]int  `json:"indispensable"`
 	Links         []ZoneLink      `json:"links"`
-	Nodes         []NodeCondition `json:"nodes"` // only those of which there is something to say
+	Nodes         []NodeCondition `json:"nodes"` // only nodes that have a problem
 }
 
-// ZoneLink is the network between two zones, as their replica servers measure it.
+// ZoneLink describes the network link between two zones, as measured by their replica servers.
 type ZoneLink struct {
 	Zones [2]string     `json:"zones"`
-	Trip  time.Duration `json:"trip_ns"` // the shortest round trip; 0 = not known
-	Cut   bool          `json:"cut"`     // nothing crosses it, although a third zone reaches both ends
+	Trip  time.Duration `json:"trip_ns"` // the shortest round-trip time; 0 if unknown
+	Cut   bool          `json:"cut"`     // no probe crosses it, although a third zone reaches both ends
 }
 
-// NodeCondition is what hampers a replica server that runs.
+// NodeCondition describes the network or CPU problems of a running replica server.
 type NodeCondition struct {
 	Addr        string        `json:"address"`
 	CutOff      bool          `json:"cut_off"`      // it is at the end of a cut link
-	SlowTrip    time.Duration `json:"slow_trip_ns"` // to its nearest peer, if that is far more than is usual
-	Utilisation float64       `json:"utilisation"`  // of its processors, if it has been high for LastingStrain
+	SlowTrip    time.Duration `json:"slow_trip_ns"` // round-trip time to its nearest peer, if far above normal
+	Utilisation float64       `json:"utilisation"`  // CPU utilisation, if it has been high for LastingStrain
 }
 
-// LastingStrain is how long a node must have been short of processors for that to be reported.
+// LastingStrain is how long a node must have been short of CPU before this is reported.
 const LastingStrain = time.Minute
 
-// These end the reason why a shard has no known leader, if it needs no recovery.
+// Suffixes of the reason given for a shard that has no known leader but needs no recovery. Clients match
+// them, so they must not change.
 const (
 	MayServe = "a majority of its nodes runs, so it may be serving beyond a cut link"
 	Electing = "that is a majority, an election is under way"
 )
 
-// Hazards describes the links that are cut, and the zones that the cluster could not lose.
+// Hazards describes the links that are cut, and the zones whose failure would leave shards without a quorum.
 func (t *Topology) Hazards() (all []string) {
 	for _, l := range t.Links {
 		if l.Cut {
@@ -76,7 +77,8 @@ func (t *Topology) longestTrip() (trip time.Duration) {
 	return trip
 }
 
-// cutLinks reports zones that do not reach each other. That is critical while shards are led in either.
+// cutLinks reports pairs of zones that cannot reach each other. The finding is critical while either zone has
+// shard leaders.
 func (d *doctor) cutLinks() {
 	stranded := 0
 	for addr, held := range HeldBy(d.now.Tables) {
@@ -97,7 +99,8 @@ func (d *doctor) cutLinks() {
 	}
 }
 
-// zones reports the zones that the cluster could not lose, and preferred zones that do not exist.
+// zones reports the zones whose failure would leave shards without a quorum, and preferred leader zones that
+// do not exist.
 func (d *doctor) zones() {
 	all := d.now.Topology.Indispensable
 	for _, zone := range slices.Sorted(maps.Keys(all)) {
@@ -119,7 +122,7 @@ func (d *doctor) zones() {
 	}
 }
 
-// hampered reports nodes with a slow network, and those that are short of processors.
+// hampered reports nodes that have a slow network or are short of CPU.
 func (d *doctor) hampered() {
 	for _, n := range d.now.Topology.Nodes {
 		if n.SlowTrip > 0 {
