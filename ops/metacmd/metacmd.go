@@ -1,8 +1,8 @@
-// Package metacmd declares the commands of the meta servers: for each its name, the rights that it
-// requires, whether it may be repeated, and the type of its reply. Package meta/commands serves these
-// declarations, and package client/admin calls them.
+// Package metacmd declares the commands of the meta servers. Each declaration gives the command's name, the
+// rights that it requires, whether it may be retried, and the type of its reply. Package meta/commands
+// implements these commands, and package client/admin calls them.
 //
-// A reply travels as a string, in one of two forms. The text form is for people, scripts and clients of
+// A reply is sent as a string, in one of two forms. The text form is for people, scripts and clients of
 // earlier releases. The typed form is JSON, which a client requests with TypedField.
 package metacmd
 
@@ -17,12 +17,12 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// TypedField is the id of a boolean Thrift field with which a client requests the typed form. It follows
-// fault.AskField, in front of the request's own fields. Servers that do not know the field skip it.
+// TypedField is the id of a boolean Thrift field with which a client requests the typed form. It is written
+// after fault.AskField and before the request's own fields. Servers that do not support the field skip it.
 const TypedField = 32002
 
-// typedMark begins a reply in the typed form. It is the record separator of JSON text sequences (RFC 7464),
-// with which no text form begins.
+// typedMark is the prefix of a reply in the typed form. It is the record separator of JSON text sequences
+// (RFC 7464), which never starts a reply in the text form.
 const typedMark = "\x1e"
 
 // Unlimited is the Spec.Max of a command that takes, or ignores, any number of arguments.
@@ -30,26 +30,27 @@ const Unlimited = math.MaxInt
 
 // Spec is the part of a command's declaration that does not depend on the type of its reply.
 type Spec struct {
-	Name, Args, Help string // as the command help prints them
+	Name, Args, Help string // as printed by the help command
 	Min, Max         int    // bounds on the number of arguments
-	// Rights are required on the cluster as a whole. A command that requires only acl.List must change
-	// nothing, whatever its arguments.
+	// Rights are the rights required on the whole cluster. A command that requires only acl.List must not
+	// change anything, whatever its arguments.
 	Rights acl.Rights
 	// Once forbids sending the command again when its outcome is unknown.
 	Once bool
-	// Tables is the number of leading arguments that name tables. Unless it is 0, Rights on each of them suffice.
+	// Tables is the number of leading arguments that are table names. If it is not 0, it is enough to have
+	// Rights on each of those tables.
 	Tables int
 }
 
 // Command is a command whose reply is a T.
 type Command[T any] struct {
 	Spec
-	render func(T) string          // writes the text form; nil if the text form is the JSON of T
-	parse  func(string) (T, error) // reads the text form; nil if render is nil
-	exact  bool                    // the text form loses nothing, so it serves as the typed form too
+	render func(T) string          // formats the text form; nil if the text form is the JSON of T
+	parse  func(string) (T, error) // parses the text form; nil if render is nil
+	exact  bool                    // the text form is lossless, so it also serves as the typed form
 }
 
-// Encode returns a reply as it is sent: in the typed form if the client requested it, and otherwise as text.
+// Encode encodes a reply for sending: in the typed form if the client requested it, and otherwise as text.
 func (c Command[T]) Encode(reply T, typed bool) (string, error) {
 	typed = typed && !c.exact
 	if !typed && c.render != nil {
@@ -62,8 +63,8 @@ func (c Command[T]) Encode(reply T, typed bool) (string, error) {
 	return string(encoded), err
 }
 
-// Decode reads a reply in either form. A client that requests the typed form still gets text if the
-// server that it called, or the leader behind that server, is of an earlier release.
+// Decode parses a reply in either form. A client that requests the typed form still gets text if the server
+// that it called, or the leader to which that server forwarded the call, runs an earlier release.
 func (c Command[T]) Decode(sent string) (reply T, err error) {
 	encoded, typed := strings.CutPrefix(sent, typedMark)
 	if !typed && c.parse != nil {
@@ -75,20 +76,21 @@ func (c Command[T]) Decode(sent string) (reply T, err error) {
 	return reply, nil
 }
 
-// declared has the commands that the leader carries out, by name. It does not change after initialization.
+// declared contains the commands that the leader executes, keyed by name. It does not change after
+// initialisation.
 var declared = map[string]Spec{}
 
-// Names lists the commands that the leader carries out, in alphabetical order.
+// Names lists the commands that the leader executes, in alphabetical order.
 func Names() []string { return slices.Sorted(maps.Keys(declared)) }
 
-// Repeatable reports whether the command with this name may be sent again when its outcome is unknown.
-// Undeclared commands concern only the server that is called, and may be.
+// Repeatable reports whether the named command may be sent again when its outcome is unknown. Undeclared
+// commands affect only the server that is called, and are always repeatable.
 func Repeatable(name string) bool { return !declared[name].Once }
 
 // ArgsOf returns the synopsis of a command's arguments.
 func ArgsOf(name string) string { return declared[name].Args }
 
-// OnlyReads reports whether the command with this name is known to change nothing, whatever its arguments.
+// OnlyReads reports whether the named command is known to be read-only, whatever its arguments.
 func OnlyReads(name string) bool {
 	switch name {
 	case TableSwapPlan.Name, AccessShow.Name, BackupList.Name, BackupPlace.Name, BackupCheck.Name, BackupScan.Name:
@@ -102,16 +104,17 @@ func declare[T any](c Command[T]) Command[T] {
 	return c
 }
 
-// document declares a command whose text form is JSON. New commands that return data are declared so.
+// document declares a command whose text form is JSON. Use it for new commands that return data.
 func document[T any](s Spec) Command[T] { return declare(Command[T]{Spec: s, exact: true}) }
 
-// message declares a command whose reply is a string that clients pass on unread, usually a sentence for people.
+// message declares a command whose reply is a string that clients pass on without parsing it, usually a
+// sentence for the user.
 func message(s Spec) Command[string] {
 	same := func(text string) string { return text }
 	return declare(Command[string]{Spec: s, render: same, parse: infallible(same)})
 }
 
-// listing declares a command whose text form has columns. parse is from ops/legacy.go.
+// listing declares a command whose text form is a table. parse is the matching parser from ops/legacy.go.
 func listing[T interface{ Text() string }](s Spec, parse func(string) T) Command[T] {
 	return declare(Command[T]{Spec: s, render: T.Text, parse: infallible(parse)})
 }
