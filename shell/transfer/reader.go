@@ -113,9 +113,10 @@ func (o *Options) named() bool {
 func (o *Options) check() error {
 	switch {
 	case o.Spread && (o.SortKey+o.Value != "" || o.Document):
-		return errors.New("--spread makes sort keys and values of all other columns; leave out --sort_key_column, --value_column and --document")
+		return errors.New("--spread stores every other column as a sort key and value; leave out --sort_key_column, " +
+			"--value_column and --document")
 	case o.Document && o.Value != "":
-		return errors.New("--document makes the value of the whole row; leave out --value_column")
+		return errors.New("--document stores the whole row as the value; leave out --value_column")
 	case o.KeyPrefix != "" && o.HashKey != "":
 		return errors.New("--generate_keys makes the keys; leave out the flag that names their column")
 	case o.Literal && o.Escapes:
