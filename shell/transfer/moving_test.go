@@ -58,7 +58,8 @@ func TestOtherDumpsAreNamed(t *testing.T) {
 			with(byID, func(o *Options) { o.FileName = "a.tar.gz" }), "refused: " + errTar.Error(), "",
 		},
 		{"mongodump", "\x05\x00\x00\x00\x00", with(byID, func(o *Options) { o.FileName = "users.bson.gz" }), "refused: " + errMongoDump.Error(), ""},
-		{"commands of Redis", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", Options{}, "refused: the file is an append-only file…", ""},
+		{"commands of Redis", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", Options{},
+			"refused: the file is a Redis append-only file…", ""},
 		{"a comment", "-- people\nid,v\n1,2\n", byID, "1/v=2", "above the header"},
 	})
 }
