@@ -14,98 +14,110 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Reader reads records, which the caller may keep. After a *Malformed error the next call continues
-// with the following record. io.EOF is the regular end, and any other error is final. A Reader that
-// holds temporary files is also an io.Closer.
+// Reader reads records from a file. The caller may keep the records. After a *Malformed error, the next call
+// continues with the following record. Next returns io.EOF at the end of the file, and any other error is
+// fatal. A Reader that uses temporary files also implements io.Closer.
 type Reader interface {
 	Next() (Record, error)
-	// Line is where the latest record begins. In a binary file it is the record's number.
+	// Line returns the line on which the last record read starts. For a binary file it returns the record's
+	// number.
 	Line() int64
-	// Warnings says what has been left out, changed or guessed so far.
+	// Warnings reports what has been omitted, changed or guessed so far.
 	Warnings() []string
 }
 
-// Options say how a file is read. The zero value reads what export writes for the model records.
-// Messages name an option by its flag.
+// Options controls how a file is read. The zero value reads the files that export writes for the records
+// model. Error messages refer to each option by its command-line flag.
 type Options struct {
 	Model setting.Model
-	// TTLOffset is added to this machine's time when a TTL becomes an expiry time.
+	// TTLOffset is added to the local clock when a TTL is converted to an expiry time.
 	TTLOffset time.Duration
-	// FileName helps to find the format if none is given.
+	// FileName is used to detect the format if none is given.
 	FileName string
-	// Encoding is as textfile.NewReader takes it.
+	// Encoding is the text encoding, in the form that textfile.NewReader accepts.
 	Encoding string
-	// Delimiter separates the cells of CSV; 0 = detected.
+	// Delimiter is the CSV cell separator. If it is 0, the separator is detected.
 	Delimiter byte
-	// Padded drops the spaces around cells if the header has them, as is done when the delimiter is detected.
+	// Padded removes the spaces around cells if the header has such spaces. This is always done when the
+	// delimiter is detected.
 	Padded bool
-	// Literal takes the cells of CSV as they stand, and Escapes undoes the escapes that export
-	// writes. With neither, the file decides; see escapes.go.
+	// Literal reads CSV cells without decoding escapes, and Escapes decodes the escapes that export writes. If
+	// neither is set, the choice is based on the file's content; see escapes.go.
 	Literal, Escapes bool
-	// ColumnNames are the names of the columns of a file without a header. Header says that the file
-	// has one, even if it looks like data; ColumnNames then replace it.
+	// ColumnNames gives the column names for a file without a header. Header means that the file has a header,
+	// even if it looks like data. If both are set, ColumnNames replaces the file's header.
 	ColumnNames []string
 	Header      bool
-	// HeaderLine is the line of the header, counted from 1; 0 = detected. It implies Header.
+	// HeaderLine is the line number of the header, counted from 1, or 0 to detect it. A non-zero value implies
+	// Header.
 	HeaderLine int64
-	// StoredFields, unless nil, names the fields of the table's documents. It is called if the header is ambiguous.
+	// StoredFields, if not nil, returns the field names of the documents already in the table. It is called to
+	// resolve an ambiguous header.
 	StoredFields func() []string
-	// Null is the text of a cell without quotes that stands for NULL; nil = there is none.
+	// Null, if not nil, is the text of an unquoted cell that represents NULL.
 	Null *string
-	// AlsoNull has further such texts.
+	// AlsoNull lists additional strings that represent NULL.
 	AlsoNull []string
-	// SkipEmpty leaves out empty cells and empty strings.
+	// SkipEmpty omits empty cells and empty strings.
 	SkipEmpty bool
-	// ShortRows accepts rows of CSV that lack their last cells, which then count as empty.
+	// ShortRows accepts CSV rows with missing trailing cells, and treats those cells as empty.
 	ShortRows bool
-	// Plain keeps the type wrappers of DynamoDB and MongoDB in JSON as they stand.
+	// Plain disables the conversion of DynamoDB and MongoDB type wrappers in JSON.
 	Plain bool
-	// Sheet names the sheet of a workbook; empty = the first visible one.
+	// Sheet is the name of the workbook sheet to read. If it is empty, the first visible sheet is read.
 	Sheet string
-	// Database is the one to read of an RDB file; nil = 0, and others are rejected.
+	// Database selects the database to read from an RDB file. If it is nil, database 0 is read and the other
+	// databases are reported as rejects.
 	Database *int
-	// ItemTimes is shared by the files of one import; nil = this file stands alone.
+	// ItemTimes is shared by all the files of one import. If it is nil, the file is treated on its own.
 	ItemTimes *ItemTimes
 
-	// The columns, or members of JSON objects, that make up a record. Empty names are those that
-	// export writes. HashKey is also the key of the other models.
+	// The names of the columns, or JSON members, that make up a record. An empty name selects the name that
+	// export uses. HashKey also names the key column for the other data models.
 	HashKey, SortKey, Value string
-	// KeyChosen says that the import has chosen HashKey among the columns, so that it does not identify the header.
+	// KeyChosen is true if HashKey was chosen by the import rather than by the user. HashKey is then not used
+	// to identify the header.
 	KeyChosen bool
-	// Spread makes a record of every other column: the column's name is the sort key, the cell the
-	// value.
+	// Spread creates one record for each non-key column, with the column's name as the sort key and the cell as
+	// the value.
 	Spread bool
 	// Document stores the whole row as the value, in the form of a JSON object.
 	Document bool
-	// Types are the types of a document's fields. Survey, unless nil, sees the cells whose type is not given.
+	// Types specifies the types of a document's fields. Survey, if not nil, observes the cells whose type is
+	// not specified.
 	Types  Types
 	Survey *TypeSurvey
-	// KeyPrefix, unless empty, makes each row's hash key of this text and the row's number.
+	// KeyPrefix, if not empty, generates each row's hash key from this prefix and the row's number.
 	KeyPrefix string
-	// Ignore lists columns that are left out.
+	// Ignore lists the columns to omit.
 	Ignore []string
 
-	// ExpiresColumn and TTLColumn hold a time and a duration. TTL is for records that have neither.
+	// ExpiresColumn and TTLColumn name the columns that contain an expiry time and a time to live. TTL applies
+	// to records that have neither.
 	ExpiresColumn, TTLColumn string
 	TTL                      time.Duration
-	// Zone is that of times that name none; nil = UTC.
+	// Zone is the time zone for times that do not specify one. nil means UTC.
 	Zone *time.Location
 	// DateOrder is "dmy" or "mdy", for dates such as 01/02/2031.
 	DateOrder string
-	// CenturyStart is the first of the hundred years that a year of two digits can mean; 0 = such years are refused.
+	// CenturyStart is the first year of the 100-year range in which two-digit years are interpreted. If it is
+	// 0, two-digit years are rejected.
 	CenturyStart int
 
-	// Set is that of all records of the model bins, and SetColumn holds that of each.
+	// For the bins model, Set is the set of all imported records, and SetColumn names the column that contains
+	// each record's set.
 	Set, SetColumn string
-	// KeyType is "string" or "int"; empty = as JSON has it, and string for CSV.
+	// KeyType is the type of the keys, "string" or "int". If it is empty, JSON keys keep their JSON type and
+	// CSV keys are strings.
 	KeyType string
-	// Text lists columns of CSV whose cells are strings even if they look like numbers.
+	// Text lists the CSV columns whose cells are stored as strings even if they look like numbers.
 	Text []string
-	// DecimalComma reads 12,5 and not 12.5 as a number.
+	// DecimalComma makes the comma the decimal separator, so that 12,5 is a number and 12.5 is not.
 	DecimalComma bool
 }
 
-// named reports whether the user has named the columns, so that export's names have no meaning.
+// named reports whether the options specify their own column mapping, in which case export's column names
+// have no special meaning.
 func (o *Options) named() bool {
 	return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value+o.KeyPrefix != ""
 }
@@ -131,7 +143,8 @@ func (o *Options) check() error {
 	return nil
 }
 
-// refuseCellFlags returns an error if a flag for the cells of CSV is given for a file of another kind.
+// refuseCellFlags returns an error if any flag that applies only to CSV files and workbooks is set. kind
+// describes the actual file, for the message.
 func (o *Options) refuseCellFlags(kind string) error {
 	if len(o.ColumnNames) > 0 || o.Null != nil {
 		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
@@ -142,7 +155,8 @@ func (o *Options) refuseCellFlags(kind string) error {
 	return nil
 }
 
-// NewReader reads a file from its beginning. An empty format is found from the content and the name.
+// NewReader returns a Reader for r, which must be at the start of the file. If f is empty, the format is
+// detected from the file's content and name.
 func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -183,21 +197,21 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	return t, err
 }
 
-// jsonStart begins every export in JSON. Earlier releases wrote JSON under all endings but .csv,
-// .bin and .arion in lower case, so it counts for more than an ending.
+// jsonStart is the prefix of every JSON export. It takes precedence over the file extension, because earlier
+// releases wrote JSON for every extension except lower-case .csv, .bin and .arion.
 const jsonStart = `{"`
 
 func isBinary(in *bufio.Reader, name string) bool {
 	return textfile.HasPrefix(in, binaryMagic) || FormatOf(name) == Binary && !textfile.HasPrefix(in, jsonStart)
 }
 
-// detectFormat tells CSV from JSON by the ending of the name and by the first line.
+// detectFormat chooses between CSV and JSON, based on the file extension and the first line.
 func detectFormat(text *textfile.Reader, o *Options) Format {
 	first, err := text.Piece()
 	for err == nil && !first.More && (len(bytes.TrimSpace(first.Text)) == 0 || textfile.IsFence(first.Text)) {
 		first, err = text.Piece()
 	}
-	if err != nil { // the next read repeats it
+	if err != nil { // the next read will return the error again
 		return JSONL
 	}
 	text.Unread(first)
@@ -216,25 +230,27 @@ func detectFormat(text *textfile.Reader, o *Options) Format {
 	return JSONL
 }
 
-// rows is a parser of CSV or JSON.
+// rows is a parser that returns the rows of a file, such as CSV or JSON.
 type rows interface {
-	// next returns a row that is valid until the next call, or an error as Reader.Next does.
+	// next returns the next row, which is valid until the following call. Its errors are the same as those of
+	// Reader.Next.
 	next() (*row, error)
-	// atEnd returns an error if the file, which has ended without any row, is not to pass for empty.
+	// atEnd is called if the file ends without any rows. It returns an error if the file should not be accepted
+	// as empty.
 	atEnd() error
 }
 
-// textReader makes records of the rows of a file.
+// textReader converts the rows of a file to records.
 type textReader struct {
 	*mapper
-	text    *textfile.Reader // nil for a file that is no text
+	text    *textfile.Reader // nil for binary formats
 	rows    rows
 	line    int64
-	pending []Record // of the latest row
+	pending []Record // records of the last row read
 	taken   int
-	mapped  int64 // rows
+	mapped  int64 // number of rows converted
 	any     bool  // a record or a malformed row has been returned
-	parsed  bool  // the columns of a row are known
+	parsed  bool  // at least one row has been parsed, so its columns are known
 }
 
 func (t *textReader) Next() (Record, error) {
@@ -247,7 +263,7 @@ func (t *textReader) Next() (Record, error) {
 	return t.pending[t.taken-1], nil
 }
 
-// fill maps the next row. If one of its cells is malformed, the row yields no record at all.
+// fill reads the next row and converts it to records. If any cell is malformed, the row yields no records.
 func (t *textReader) fill() error {
 	t.pending, t.taken = t.pending[:0], 0
 	r, err := t.rows.next()
@@ -281,14 +297,16 @@ func (t *textReader) fill() error {
 	return malformed(r.line, r.text, err)
 }
 
-// noteColumns marks the named columns that a row has, since its mapping may fail before it takes them.
+// noteColumns marks each column named by a flag as seen if the row contains it. This is done before mapping,
+// which may fail before it reaches the column.
 func (t *textReader) noteColumns(r *row) {
 	for _, w := range t.given {
 		w.seen = w.seen || slices.ContainsFunc(r.cells, func(c cell) bool { return c.folded == w.folded }) || r.atPath(w.name) != nil
 	}
 }
 
-// noteColumnsIn is noteColumns for a row that cannot be parsed, and may have any column that it mentions.
+// noteColumnsIn is like noteColumns, for a row that could not be parsed. It treats a column as present if its
+// name occurs anywhere in text.
 func (t *textReader) noteColumnsIn(text string) {
 	for _, w := range t.given {
 		w.seen = w.seen || strings.Contains(fold(text), w.folded)

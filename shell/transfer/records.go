@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// errNoKey refuses rows without any key. A hash key alone may be empty.
+// errNoKey is the error for a row in which both keys are empty. An empty hash key with a non-empty sort key
+// is allowed.
 var errNoKey error = missingKeyError{errors.New("it has no hash key")}
 
-// plainRecords maps a row for the model records.
+// plainRecords converts a row to records for a table with the records model.
 func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
 	record, err := m.keysOf(r)
 	if err != nil {
@@ -26,8 +27,9 @@ func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
 	return append(out, record), m.checkUnused(r, "hash_key, sort_key, value, expires and ttl_seconds")
 }
 
-// keysOf returns a record with the keys of a row. Only export's own forms can make both empty: hex:
-// in CSV, one row below its header, and JSON with its names.
+// keysOf returns a record with the row's hash key and sort key. Both keys may be empty only in the forms that
+// export writes: a CSV cell with the text hex:, a single row below export's header, or JSON with export's
+// field names.
 func (m *mapper) keysOf(r *row) (record Record, err error) {
 	var blank bool
 	if record.HashKey, blank, err = m.readKey(r, m.key); err != nil {
@@ -48,7 +50,7 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 	return record, nil
 }
 
-// spread makes a record of each cell other than the hash key and the expiry.
+// spread creates one record for each cell other than the hash key and the expiry.
 func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err error) {
 	before, skipped := len(out), false
 	for i := range r.cells {
@@ -78,7 +80,7 @@ func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err er
 	return out, nil
 }
 
-// skipsNull reports whether a member is null, which no table can store.
+// skipsNull reports whether c is null, which cannot be stored, and adds a warning if so.
 func (m *mapper) skipsNull(r *row, c *cell) bool {
 	if !r.isNull(c) {
 		return false

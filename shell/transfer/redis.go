@@ -16,22 +16,22 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// This file finds the servers of a running Redis, Valkey or Kvrocks and connects to them. redisscan.go reads
-// their keys. Nothing is ever written to them.
+// This file discovers and connects to the servers of a running Redis, Valkey or Kvrocks deployment.
+// redisscan.go reads their keys. Nothing is ever written to these servers.
 
-// RedisSource is a server or a cluster, and how to get in.
+// RedisSource describes a Redis server or cluster to copy from, and how to connect to it.
 type RedisSource struct {
-	Address        string // of any server
-	User, Password string // an empty password means no login
+	Address        string // address of any one server
+	User, Password string // an empty password disables authentication
 	TLS            *tls.Config
 	Database       int
-	Match          string        // a pattern of SCAN; empty = all keys
-	TypesOnly      bool          // keys are read without their records
-	Timeout        time.Duration // of each reply
-	ClockAhead     time.Duration // how far the target's clock is ahead of this machine's
+	Match          string        // a SCAN pattern; empty matches all keys
+	TypesOnly      bool          // read only the names and types of keys, not their values
+	Timeout        time.Duration // timeout for each reply
+	ClockAhead     time.Duration // how far the target cluster's clock is ahead of the local clock
 }
 
-// Now returns the target's time, from which the TTLs of the source are counted.
+// Now returns the current time on the target cluster. The source's TTLs are added to it to get expiry times.
 func (s *RedisSource) Now() time.Time { return time.Now().Add(s.ClockAhead) }
 
 func (s *RedisSource) dial(ctx context.Context, address string) (redis.Conn, error) {
@@ -43,7 +43,7 @@ func (s *RedisSource) dial(ctx context.Context, address string) (redis.Conn, err
 
 const clusterSlots = 16384
 
-// Servers returns the addresses of the primaries of a cluster, or that of a single server.
+// Servers returns the addresses of a cluster's primaries, or just s.Address for a standalone server.
 func (s *RedisSource) Servers(ctx context.Context) ([]string, error) {
 	seed, err := s.Open(ctx, s.Address)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *RedisSource) Servers(ctx context.Context) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("CLUSTER SLOTS: %w", err)
 		}
-		seedHost, _, _ := net.SplitHostPort(s.Address) // it has been dialled
+		seedHost, _, _ := net.SplitHostPort(s.Address) // valid, because it has already been dialled
 		servers, covered = append(servers, net.JoinHostPort(cmp.Or(host, seedHost), strconv.Itoa(port))), covered+last-first+1
 	}
 	if covered != clusterSlots {
@@ -83,20 +83,21 @@ func (s *RedisSource) Servers(ctx context.Context) ([]string, error) {
 	return slices.Compact(servers), nil
 }
 
-// isReply reports whether err is the answer of a server, and not a failure of the connection.
+// isReply reports whether err is an error reply from the server, as opposed to a connection failure.
 func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
 
-// RedisServer reads the keys of one server. It belongs to one goroutine.
+// RedisServer reads the keys of one Redis server. It is not safe for concurrent use.
 type RedisServer struct {
 	source *RedisSource
-	// conn carries the pipeline of a page, and second the commands that are sent while that is being received.
+	// conn carries the pipelined commands for a page of keys. second carries the commands that are sent while
+	// those replies are still being read.
 	conn, second redis.Conn
 	unwatch      func() bool
 	info         string
-	fieldExpiry  bool // the server has HPTTL
+	fieldExpiry  bool // the server supports HPTTL
 }
 
-// Open connects to a server. The end of ctx interrupts every later call.
+// Open connects to the server at address. Cancelling ctx interrupts all later calls on the connection.
 func (s *RedisSource) Open(ctx context.Context, address string) (_ *RedisServer, err error) {
 	r := &RedisServer{source: s}
 	if r.conn, err = s.dial(ctx, address); err != nil {
@@ -120,7 +121,8 @@ func (r *RedisServer) probe() (err error) {
 	if r.infoField("redis_mode") == "sentinel" || r.infoField("server_mode") == "sentinel" {
 		return errors.New("it is a sentinel; give the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns")
 	}
-	// Without arguments the command reads nothing, and the reply says whether it exists.
+	// Probe for HPTTL. Without arguments it reads nothing, and the error reply shows whether the command
+	// exists.
 	if _, err = r.conn.Do("HPTTL"); !isReply(err) {
 		return err
 	}
@@ -133,7 +135,7 @@ func isUnknownCommand(err error) bool {
 }
 
 func (r *RedisServer) hangUp() {
-	_, _ = r.conn.Close(), r.second.Close() // nothing was written that could be lost
+	_, _ = r.conn.Close(), r.second.Close() // the connections only read, so nothing can be lost
 }
 
 // Close closes the connections.
@@ -142,17 +144,20 @@ func (r *RedisServer) Close() {
 	r.hangUp()
 }
 
-// infoField returns a field of INFO, or "" if the server lacks it or does not show it.
+// infoField returns a field of the server's INFO reply, or "" if the field is missing or INFO is not
+// permitted.
 func (r *RedisServer) infoField(name string) string {
 	_, rest, _ := strings.Cut(r.info, "\n"+name+":")
 	value, _, _ := strings.Cut(rest, "\n")
 	return strings.TrimSpace(value)
 }
 
-// RunID differs after every restart of the server, which makes its cursors invalid. It is empty if unknown.
+// RunID returns the server's run_id, or "" if it is unknown. The ID changes at every restart, which also
+// invalidates scan cursors.
 func (r *RedisServer) RunID() string { return r.infoField("run_id") }
 
-// CheckIntact returns an error if the server may lack keys that nobody has deleted. runID is its RunID from earlier.
+// CheckIntact returns an error if the server may have lost keys, because it has restarted or is a replica
+// disconnected from its primary. runID is the value that RunID returned earlier.
 func (r *RedisServer) CheckIntact(runID string) error {
 	switch {
 	case r.RunID() != runID:
@@ -165,7 +170,8 @@ func (r *RedisServer) CheckIntact(runID string) error {
 
 var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 
-// Keys returns how many keys each database had when the server was opened, as far as it tells.
+// Keys returns the number of keys in each database at the time of Open. It is empty if the server does not
+// report them.
 func (r *RedisServer) Keys() map[int]int64 {
 	keys := map[int]int64{}
 	for _, found := range keyspaceLine.FindAllStringSubmatch(r.info, -1) {

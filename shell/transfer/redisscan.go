@@ -11,40 +11,43 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// RedisKey is a key as it was read, or a part of a large hash.
+// RedisKey is a key read from Redis with its content, or one part of a large hash.
 type RedisKey struct {
 	Name    []byte
 	Type    string
-	Expires time.Time // zero = never
-	Records []Record  // none unless it is a string or a hash
-	// Fault is why Arion cannot store it. It then has no records.
+	Expires time.Time // zero if the key does not expire
+	Records []Record  // empty unless the key is a string or a hash
+	// Fault, if not nil, is the reason why Arion cannot store the key. Records is then empty.
 	Fault error
-	// rest is the cursor of the further fields of a hash, or "" if there are none.
+	// rest is the HSCAN cursor for the remaining fields of a hash, or "" if there are none.
 	rest string
 }
 
-// IsCopied reports whether the key has a type that Arion has, and no fault.
+// IsCopied reports whether the key can be copied: it is a string or a hash, and has no Fault.
 func (k *RedisKey) IsCopied() bool { return (k.Type == "string" || k.Type == "hash") && k.Fault == nil }
 
-// leave gives the key a fault.
+// leave marks the key as not copied because of fault, and discards its records.
 func (k *RedisKey) leave(fault error) { k.Fault, k.Records, k.rest = fault, nil, "" }
 
-// IsWhole reports whether no further fields follow; see RedisServer.NextFields.
+// IsWhole reports whether all of the key's fields have been read. If not, RedisServer.NextFields returns
+// more.
 func (k *RedisKey) IsWhole() bool { return k.rest == "" }
 
-// RedisStart is the cursor with which a scan begins, and which it returns at its end.
+// RedisStart is the cursor that starts a scan. The scan returns the same value when it is complete.
 const RedisStart = "0"
 
 const (
-	// redisPageKeys is how many keys, or fields of a hash, are asked for at once. It is small enough not to
-	// hold up the other clients of the source.
+	// redisPageKeys is the number of keys, or hash fields, requested at a time. It is small enough not to delay
+	// the source's other clients.
 	redisPageKeys = 500
-	// redisPageBytes is the size of the values from which the keys of a page are passed on in several calls.
+	// redisPageBytes is the total size of values above which a page's keys are split across several calls to
+	// visit.
 	redisPageBytes = 4 << 20
 )
 
-// Page reads the keys at a cursor, passes them to visit in one or more calls, and returns the next cursor. Like
-// SCAN, it finds every key that exists throughout a scan, and may find some twice.
+// Page reads one page of keys at cursor, passes them to visit in one or more calls, and returns the next
+// cursor. Like SCAN, a full scan returns every key that exists for its whole duration, and may return some
+// keys twice.
 func (r *RedisServer) Page(cursor string, visit func([]RedisKey) error) (next string, err error) {
 	args := []any{cursor, "COUNT", redisPageKeys}
 	if r.source.Match != "" {
@@ -63,7 +66,7 @@ func (r *RedisServer) Page(cursor string, visit func([]RedisKey) error) (next st
 	}
 	for _, k := range keys {
 		switch k.Type {
-		case "string": // one byte more than any table takes, and no more
+		case "string": // read at most one byte more than the largest allowed value
 			err = cmp.Or(err, r.conn.Send("GETRANGE", k.Name, 0, maxCell), r.conn.Send("EXISTS", k.Name))
 		case "hash":
 			err = cmp.Or(err, r.conn.Send("HSCAN", k.Name, RedisStart, "COUNT", redisPageKeys))
@@ -92,7 +95,7 @@ func scanReply(reply any, err error) (cursor string, items [][]byte, _ error) {
 	return cursor, items, err
 }
 
-// describe returns the keys that still exist, with their types and expiry times.
+// describe fetches the types and expiry times of the named keys. It omits keys that no longer exist.
 func (r *RedisServer) describe(names [][]byte) (keys []RedisKey, err error) {
 	for _, name := range names {
 		err = cmp.Or(err, r.conn.Send("TYPE", name), r.conn.Send("PTTL", name))
@@ -113,8 +116,8 @@ func (r *RedisServer) describe(names [][]byte) (keys []RedisKey, err error) {
 	return keys, nil
 }
 
-// Lacks returns the names under which the server has neither a string nor a hash, and those that belong to another
-// server of its cluster.
+// Lacks checks the named keys on the server. lacked lists the keys that are missing or are neither strings
+// nor hashes. elsewhere lists the keys that belong to another server of the cluster.
 func (r *RedisServer) Lacks(names [][]byte) (lacked, elsewhere [][]byte, err error) {
 	for _, name := range names {
 		err = cmp.Or(err, r.conn.Send("TYPE", name))
@@ -137,14 +140,16 @@ func (r *RedisServer) Lacks(names [][]byte) (lacked, elsewhere [][]byte, err err
 	return lacked, elsewhere, nil
 }
 
-// redisMissing is the TTL of a key or field that does not exist. A permanent one has -1.
+// redisMissing is the TTL that Redis returns for a key or field that does not exist. It returns -1 for one
+// that never expires.
 const redisMissing = -2
 
 func (r *RedisServer) expiryIn(ms int64) time.Time {
 	if ms < 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(r.source.Now().UnixMilli() + min(ms, 1000*year10000)) // a Duration would overflow
+	// add milliseconds directly, because a Duration could overflow
+	return time.UnixMilli(r.source.Now().UnixMilli() + min(ms, 1000*year10000))
 }
 
 func keyError(name []byte, err error) error {
@@ -154,12 +159,13 @@ func keyError(name []byte, err error) error {
 	return fmt.Errorf("the key %.60q: %w", name, err)
 }
 
-// isReplaced reports whether a key has got another type since it was described.
+// isReplaced reports whether err means that the key's type has changed since describe read it.
 func isReplaced(err error) bool { return isReply(err) && strings.Contains(err.Error(), "WRONGTYPE") }
 
-// receive reads the values of the first keys, and returns those that still exist and the keys that are yet to be read.
+// receive reads the pipelined values of the first keys, up to about redisPageBytes. It returns the keys that
+// it has read and that still exist, and the keys that remain to be read.
 func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error) {
-	var pairs [][][]byte // for each of read, the names and values of its fields
+	var pairs [][][]byte // alternating field names and values, for each key in read
 	for size := 0; len(keys) > 0 && size < redisPageBytes; keys = keys[1:] {
 		k, exists := keys[0], true
 		var fields [][]byte
@@ -190,7 +196,8 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 	return read, keys, r.addFields(read, pairs)
 }
 
-// findEmptyField leaves a large hash that has a field with an empty name, before any part of it is copied.
+// findEmptyField marks a large hash as not copied if it has a field with an empty name. The check is made
+// before any part of the hash is copied.
 func (r *RedisServer) findEmptyField(k *RedisKey) error {
 	found, err := redis.Bool(r.second.Do("HEXISTS", k.Name, ""))
 	if found {
@@ -207,7 +214,7 @@ func (k *RedisKey) add(field, value []byte, expires time.Time) {
 	}
 }
 
-// takePage notes the cursor of a reply of HSCAN, and returns its names and values.
+// takePage saves the cursor from an HSCAN reply, and returns the reply's alternating field names and values.
 func (k *RedisKey) takePage(reply any, err error) (pairs [][]byte, _ error) {
 	if k.rest, pairs, err = scanReply(reply, err); k.rest == RedisStart {
 		k.rest = ""
@@ -215,7 +222,8 @@ func (k *RedisKey) takePage(reply any, err error) (pairs [][]byte, _ error) {
 	return pairs[:len(pairs)&^1], err
 }
 
-// addFields makes records of the names and values in pairs, after asking for the expiry of each field.
+// addFields fetches the expiry time of each field in pairs, and adds the fields to the corresponding keys as
+// records.
 func (r *RedisServer) addFields(keys []RedisKey, pairs [][][]byte) (err error) {
 	for i, fields := range pairs {
 		if len(fields) > 0 && r.fieldExpiry {
@@ -245,7 +253,8 @@ func (r *RedisServer) addFields(keys []RedisKey, pairs [][][]byte) (err error) {
 	return nil
 }
 
-// NextFields returns the next part of a hash that is not whole. It may be called while Page visits the hash.
+// NextFields returns the next part of a hash for which IsWhole is false. It may be called from Page's visit
+// function.
 func (r *RedisServer) NextFields(k RedisKey) (RedisKey, error) {
 	part := []RedisKey{{Name: k.Name, Type: k.Type, Expires: k.Expires}}
 	fields, err := part[0].takePage(r.second.Do("HSCAN", k.Name, k.rest, "COUNT", redisPageKeys))
@@ -256,8 +265,8 @@ func (r *RedisServer) NextFields(k RedisKey) (RedisKey, error) {
 	return part[0], err
 }
 
-// Fields returns those of the named fields that a hash has, and the number of all its fields. It may be called while
-// Page visits the hash.
+// Fields returns records for the named fields that exist in a hash, and the hash's total number of fields. It
+// may be called from Page's visit function.
 func (r *RedisServer) Fields(k RedisKey, names [][]byte) (records []Record, count int64, err error) {
 	var values, fields [][]byte
 	if count, err = redis.Int64(r.second.Do("HLEN", k.Name)); err == nil && len(names) > 0 {

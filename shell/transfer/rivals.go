@@ -7,16 +7,19 @@ import (
 	"strings"
 )
 
-// The rows above what looks like a header may be a table themselves. This file keeps them from being skipped as a
-// preamble. Both can have the very same shape, so the documents that the table already has decide first.
+// The rows above an apparent header may themselves be a table, with a rival header. This file prevents such
+// rows from being skipped as a preamble. A table and a preamble can have exactly the same shape, so the field
+// names of the documents already stored are checked first.
 
-// sureCaption matches the labels of a preamble. Unlike caption, it omits names of columns such as "date" and "author".
+// sureCaption matches labels that occur only in a preamble. Unlike caption, it excludes words that are also
+// column names, such as "date" and "author".
 var sureCaption = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
 
-// statementLabel matches the period and the sums above the rows of a bank statement.
+// statementLabel matches the labels of the period and totals above the rows of a bank statement.
 var statementLabel = regexp.MustCompile(`(?i)^(from|to|start|end|period|total)\b|\bbalance\b`)
 
-// rivalOf returns the row from first on that is the header in place of row i, or else i.
+// rivalOf checks whether a row between first and i is a better header than row i. It returns the index of
+// that row, or i if there is none.
 func (o outline) rivalOf(first, i int, m *mapper) int {
 	if o[first : i+1].isOneBlock() {
 		return o.chooseByFields(first, i, o[first].outranks(o[i:]), m)
@@ -25,14 +28,15 @@ func (o outline) rivalOf(first, i int, m *mapper) int {
 		belowCaption := o[top].afterGap && sureCaption.MatchString(o[first].cell(0))
 		begins := top == first || belowCaption || o[first:top].mostFilled() < o[top].filled()
 		if begins && o[top:i].isTable(o[i:]) {
-			endsInSight := len(o) < outlineRows // otherwise the rows below are too many for a summary
+			endsInSight := len(o) < outlineRows // otherwise there are too many rows below for them to be a summary
 			return o.chooseByFields(top, i, endsInSight && !o[top:i].describes(o[i:]), m)
 		}
 	}
 	return i
 }
 
-// chooseByFields returns the row that names more fields of the stored documents. prefersUpper settles a tie.
+// chooseByFields returns whichever of the rows upper and lower contains more field names of the stored
+// documents. In a tie, it returns upper if prefersUpper is true.
 func (o outline) chooseByFields(upper, lower int, prefersUpper bool, m *mapper) int {
 	lead := 0
 	if m.StoredFields != nil {
@@ -54,13 +58,14 @@ func (r outlineRow) countNames(fields []string) (n int) {
 	return n
 }
 
-// isOneBlock reports whether all rows are equally wide, and only the first may be a comment.
+// isOneBlock reports whether all rows have the same width and no row after the first is a comment.
 func (o outline) isOneBlock() bool {
 	fits := func(r outlineRow) bool { return len(r.cells) == len(o[0].cells) && !r.isComment() }
 	return o[1:].count(fits) == len(o)-1
 }
 
-// outranks reports whether r is the header, although an empty line or a # sets it off from equally wide rows.
+// outranks reports whether r is the header for the rows in lower, which have the same width, even though an
+// empty line or a leading # separates it from them.
 func (r outlineRow) outranks(lower outline) bool {
 	if strings.HasPrefix(r.cell(0), "# ") || caption.MatchString(r.cell(0)) || slices.ContainsFunc(r.cells, isValue) {
 		return false
@@ -79,8 +84,9 @@ func (r outlineRow) outranks(lower outline) bool {
 
 func isDate(text string) bool { return sortedDate.MatchString(text) || unsortedDate.MatchString(text) }
 
-// isTable reports whether a row of names stands above several rows of its width, with a column of numbers or dates.
-// Mere texts must be wider than the pairs of a preamble, or outnumber the rows below.
+// isTable reports whether o looks like a table: a row of names above several rows of the same width, with a
+// column of numbers or dates. A text-only table must be wider than the two columns of a preamble, or have at
+// least as many rows as below.
 func (o outline) isTable(below outline) bool {
 	names := o[0]
 	rows := slices.DeleteFunc(slices.Clone(o[1:]), func(r outlineRow) bool {
@@ -101,10 +107,12 @@ func (o outline) isTable(below outline) bool {
 	return rows.count(isCaption) == 0 && (len(names.cells) > 2 || len(rows) >= max(3, len(below)))
 }
 
-// longestSummary is how many times longer than its table a summary can be, if that table has more than two rows.
+// longestSummary is the maximum length of a summary, as a multiple of the length of its table. It applies to
+// tables with more than two rows.
 const longestSummary = 3
 
-// describes reports whether a table is only the preamble of the rows below, as the balances of a bank statement are.
+// describes reports whether the table o is only a preamble for the rows in below, like the balances at the
+// top of a bank statement.
 func (o outline) describes(below outline) bool {
 	hasCaption := sureCaption.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
 	longest := len(o) - 1
@@ -115,7 +123,7 @@ func (o outline) describes(below outline) bool {
 	return hasCaption || o[1:].columnHasOnly(0, isLabel) || len(below)-1 > longest
 }
 
-// warnOfRivals names the rows below the header that have lost against it.
+// warnOfRivals warns about rows below the chosen header that could also have been the header.
 func (o outline) warnOfRivals(chosen int, m *mapper) {
 	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
 		if len(o[i].cells) > 1 && o.followsPreamble(i) {

@@ -9,51 +9,56 @@ import (
 	"unicode"
 )
 
-// row is a row of CSV or an object of JSON.
+// row is a CSV row or a JSON object.
 type row struct {
 	line  int64
-	text  []byte // as it stands in the file
+	text  []byte // the raw text from the file
 	cells []cell
 	json  bool
-	// escaped says that the cells of CSV have the escapes that export writes.
+	// escaped is true if the CSV cells use export's escapes.
 	escaped bool
 }
 
-// cell is a cell of CSV without its quotes, or the encoded value of a JSON member.
+// cell is a CSV cell without its quotes, or the encoded value of a JSON member.
 type cell struct {
 	*column
 	text []byte
 	used bool
-	// entered says that a path has taken a value from inside it.
+	// entered is true if a path has selected a value inside the cell.
 	entered bool
-	// null marks a cell of CSV that stands for NULL. Its text is empty.
+	// null marks a CSV cell that represents NULL. Its text is empty.
 	null bool
-	// binary marks a JSON string that holds bytes in base64.
+	// binary marks a JSON string that contains base64-encoded bytes.
 	binary bool
-	// number marks a numeric cell of a sheet. Its text is a number of JSON, whatever the flags say of separators.
+	// number marks a numeric cell of a sheet. Its text is always in JSON number syntax, regardless of
+	// --decimal_comma.
 	number bool
-	// quoted marks a cell of CSV that stood in quotes.
+	// quoted marks a CSV cell that was enclosed in quotes.
 	quoted bool
 }
 
-// column is what the cells of one name share.
+// column holds the name and the state shared by all cells of one column.
 type column struct {
 	name   string
-	folded string // by which it is matched
-	// What has been seen of it, so that each is reported once.
+	folded string // normalised name, used for matching
+	// These record what has been observed in the column, so that each warning is given only once.
 	unused, numbers, strings bool
-	// unnamed says that the header has no name for it. note tells what was done about its name, until that is reported.
+	// unnamed is true if the header has no name for the column. note is a pending warning about the column's
+	// name, which is cleared once it has been reported.
 	unnamed bool
 	note    string
-	// unit is the percent or currency sign that its numbers have had.
+	// unit is the percent or currency sign seen on the column's numbers.
 	unit string
-	// doubtfulPoint is the line of its first number such as 1.234. decimalPoints says that it has had one such as 1.5.
+	// doubtfulPoint is the line of the column's first ambiguous number, such as 1.234. decimalPoints is true if
+	// the column contains a number with an unambiguous decimal point, such as 1.5.
 	doubtfulPoint int64
 	decimalPoints bool
-	// timeNoted says that its times have been reported. timeChecks counts the cells examined for that.
+	// timeNoted is true once a notice about the column's time format has been given. timeChecks counts the
+	// cells examined for that notice.
 	timeNoted  bool
 	timeChecks int64
-	// codes is nil unless its numbers are inferred under --decimal_comma.
+	// codes collects evidence that the column contains codes. It is nil unless the column's numbers are
+	// inferred with --decimal_comma.
 	codes *codeSigns
 }
 
@@ -61,8 +66,8 @@ func newColumn(name string) *column { return &column{name: name, folded: fold(na
 
 var foldedSeparators = strings.NewReplacer(" ", "_", "-", "_", "\u00a0", "_", "\r\n", "_", "\n", "_")
 
-// fold makes names equal that differ only in letter case, in blanks around them, or in how their
-// words are separated.
+// fold normalises a column name for matching. It ignores letter case, surrounding white space, and the kind
+// of separator between words.
 func fold(name string) string {
 	folded := foldedSeparators.Replace(strings.ToLower(trimName(name)))
 	return cmp.Or(joinedNames[folded], folded)
@@ -77,14 +82,14 @@ func trimName(name string) string {
 // wanted is a column that a mapping looks for.
 type wanted struct {
 	*column
-	flag string // that names it
+	flag string // the flag that selects this column
 	seen bool
-	// parts are the columns of a joined key.
+	// parts lists the columns of a key that is joined from several columns.
 	parts []*wanted
 }
 
-// take returns the cell of a column and marks it as used; nil if w is nil or there is no such cell.
-// A name that matches exactly is preferred, and a path comes last.
+// take returns the cell for column w and marks it as used. It returns nil if w is nil or there is no such
+// cell. It prefers an exact name match, then a folded match, and then a JSON path.
 func (r *row) take(w *wanted) (found *cell, err error) {
 	if w == nil {
 		return nil, nil
@@ -111,7 +116,7 @@ func (r *row) take(w *wanted) (found *cell, err error) {
 	return found, nil
 }
 
-// need is take for a column that must exist.
+// need is like take, but returns an error if the column does not exist.
 func (r *row) need(w *wanted) (*cell, error) {
 	c, err := r.take(w)
 	if c == nil && err == nil {
@@ -123,13 +128,13 @@ func (r *row) need(w *wanted) (*cell, error) {
 	return c, err
 }
 
-// wrapped returns an error if a JSON row that lacks w is a wrapper such as {"data":[{…}]}: it has an
-// array of objects that is its only field, or in which w occurs.
+// wrapped returns an error if a JSON row that lacks column w appears to be a wrapper such as {"data":[{…}]}.
+// That is the case if the row has an array of objects that is its only field or that contains w.
 func (r *row) wrapped(w *wanted) error {
 	for _, c := range r.cells {
 		objects := r.json && isArrayOfObjects(c.text)
 		if objects && (len(r.cells) == 1 || bytes.Contains(c.text, []byte(`"`+w.name+`"`))) {
-			w.seen = true // a warning about its flag would mislead
+			w.seen = true // suppress the warning about the flag, which would be misleading
 			return wrapperError(w.name, c.name)
 		}
 	}
@@ -145,7 +150,7 @@ func wrapperError(lacked, field string) error {
 		"import that array alone, as jq '.[%.60q]' prints it", lacked, field, field)
 }
 
-// names lists the first columns for a message.
+// names formats the names of the row's first columns for an error message.
 func (r *row) names() string {
 	const shown = 20
 	var names []string
@@ -161,8 +166,8 @@ func (r *row) names() string {
 // isNull reports whether a cell is absent, NULL or JSON's null.
 func (r *row) isNull(c *cell) bool { return c == nil || c.null || r.json && c.text[0] == 'n' }
 
-// bytes returns the content of a cell, in memory of its own. A JSON value other than a string is
-// stored as its compact text.
+// bytes returns the decoded content of a cell in a newly allocated slice. For a JSON value other than a
+// string, it returns the compact JSON text.
 func (r *row) bytes(c *cell) (b []byte, err error) {
 	switch {
 	case c == nil || len(c.text) == 0:
@@ -187,11 +192,11 @@ func (r *row) bytes(c *cell) (b []byte, err error) {
 	return b, nil
 }
 
-// byteColumns are those in which export writes arbitrary bytes.
+// byteColumns lists the columns in which export writes arbitrary bytes.
 var byteColumns = map[string]bool{"hash_key": true, "sort_key": true, "key": true, "value": true, "indexes": true}
 
-// word returns a cell that holds a time, a number or a name, without blanks around it. It is empty
-// if the cell is absent or null.
+// word returns the trimmed text of a short cell, such as a time, a number or a name. It returns "" if the
+// cell is absent or null.
 func (r *row) word(c *cell) (string, error) {
 	if r.isNull(c) {
 		return "", nil
@@ -204,7 +209,7 @@ func (r *row) word(c *cell) (string, error) {
 	return strings.TrimSpace(string(b)), err
 }
 
-// firstText returns the first cell as it stands in the file.
+// firstText returns the raw text of the row's first cell.
 func (r *row) firstText() []byte {
 	if len(r.cells) == 0 {
 		return nil

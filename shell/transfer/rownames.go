@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 )
 
-// R's write.table begins each row with its name, and gives that column no cell in the header. A comma within a cell of
-// each row has the same effect, so the names are moved only in files whose quotes or tabs make that unlikely.
+// R's write.table starts each row with a row name, but writes no header cell for that column. An unquoted
+// comma in every row also makes the rows one cell wider than the header. The column names are therefore
+// shifted only if quotes or tab delimiters make that explanation unlikely.
 
 const adviceOnShortHeader = "the rows have one cell more than the header; " +
 	"--header --column_names a,b,c names all columns in their order"
@@ -16,7 +17,8 @@ const adviceOnShortHeader = "the rows have one cell more than the header; " +
 // spacedNames matches the header that write.table writes by default.
 var spacedNames = regexp.MustCompile(`^"[^"]+"( "[^"]+")+$`)
 
-// allowForRowNames adds an unnamed first column if the rows begin with their names. It leaves those rows to be read.
+// allowForRowNames adds an unnamed first column to the header if the rows start with row names. It does not
+// consume those rows.
 func (h *header) allowForRowNames(in *textfile.Reader, m *mapper) {
 	mayAdd := (m.named() || m.takesAll()) && len(m.ColumnNames) == 0 && !h.backslashes
 	if !mayAdd || len(h.cells) < 2 || len(h.cells) < len(h.spans) {
@@ -35,12 +37,12 @@ func (h *header) allowForRowNames(in *textfile.Reader, m *mapper) {
 	}
 }
 
-// peekWiderRows returns the next rows if each has one cell more than the header, and most have text in it.
-// quoted says that the first row begins with a quote.
+// peekWiderRows returns the next rows if every one of them has one more cell than the header, and that cell
+// is non-empty in most of them. quoted is true if the first row starts with a quote.
 func (h *header) peekWiderRows(in *textfile.Reader, m *mapper) (rows outline, quoted bool) {
 	line, err := in.Line(maxLine)
 	if err != nil {
-		return nil, false // the next read repeats it
+		return nil, false // the next read will return the error again
 	}
 	s, width := m.headerSplitter(h.delimiter), len(h.cells)+1
 	if s.split(line.Text) != nil || len(s.spans) != width {
@@ -49,7 +51,8 @@ func (h *header) peekWiderRows(in *textfile.Reader, m *mapper) (rows outline, qu
 	}
 	quoted = s.spans[0].quoted
 	rows = outlineOf(peekLines(in, line), s, string(h.delimiter))
-	rows = slices.DeleteFunc(rows, func(r outlineRow) bool { return r.width == 0 }) // these will be rejected
+	// malformed rows, which will be rejected
+	rows = slices.DeleteFunc(rows, func(r outlineRow) bool { return r.width == 0 })
 	wider := rows.count(func(r outlineRow) bool { return r.width == width })
 	filled := rows.count(func(r outlineRow) bool { return len(r.cells) == width })
 	if wider < len(rows) || 2*filled <= len(rows) {
@@ -58,7 +61,7 @@ func (h *header) peekWiderRows(in *textfile.Reader, m *mapper) (rows outline, qu
 	return rows, quoted
 }
 
-// beginsWithNames reports whether the first cells tell all rows apart.
+// beginsWithNames reports whether the first cells of all rows are non-empty and unique.
 func (o outline) beginsWithNames() bool {
 	names := map[string]bool{}
 	for _, r := range o {
@@ -67,7 +70,7 @@ func (o outline) beginsWithNames() bool {
 	return len(names) == len(o) && !names[""]
 }
 
-// warnIfShort says how a header with too few cells is read.
+// warnIfShort warns if the header has fewer cells than the rows, and explains how it is interpreted.
 func (h *header) warnIfShort(m *mapper) {
 	switch {
 	case h.short && len(h.cells) > len(h.spans):

@@ -6,21 +6,23 @@ import (
 	"regexp"
 )
 
-// 1.200 is read with a decimal point unless --decimal_comma is given. This file warns where a file suggests that such
-// points separate thousands: it has semicolons, or other cells have decimal commas.
+// In a number such as 1.200, the point is a decimal point unless --decimal_comma is given. This file warns if
+// the input suggests that such points are thousands separators: the delimiter is a semicolon, or other cells
+// have decimal commas.
 
-// evidentDecimalComma matches a number whose comma cannot separate thousands.
+// evidentDecimalComma matches a number whose comma cannot be a thousands separator.
 var evidentDecimalComma = regexp.MustCompile(
 	`^[-+\p{Sc}\pZ]*(0,\d+|\d+([.\pZ]\d{3})*,(\d\d?|\d{4,})|\d+(\.\d{3})+,\d+)[%\p{Sc}\pZ]*$`)
 
-// noteComma looks for a decimal comma in a cell of any type.
+// noteComma records whether a cell of any type contains an unambiguous decimal comma.
 func (m *mapper) noteComma(cell []byte) {
 	if !m.decimalCommas && len(cell) <= longestNumber && bytes.IndexByte(cell, ',') > 0 {
 		m.decimalCommas = evidentDecimalComma.Match(cell)
 	}
 }
 
-// notePoint takes a cell that is read as a number with a decimal point.
+// notePoint records whether the point in a numeric cell is certainly a decimal point, or could be a thousands
+// separator.
 func (m *mapper) notePoint(r *row, c *cell, text string) {
 	switch {
 	case r.json, c.number, c.decimalPoints && !m.semicolons:
@@ -36,7 +38,7 @@ func (m *mapper) warningsOfPoints() []string {
 	var all warnings
 	for _, c := range m.doubtfulPoints {
 		suggested := m.semicolons || m.decimalCommas
-		if c.decimalPoints { // a number such as 1.5 in the same column outweighs either sign alone
+		if c.decimalPoints { // a number such as 1.5 in the same column outweighs either indication alone
 			suggested = m.semicolons && m.decimalCommas
 		}
 		if !suggested {

@@ -12,8 +12,9 @@ import (
 type sheetRows struct {
 	sheet  Sheet
 	m      *mapper
-	header *header // nil: the sheet is empty
-	// ahead has the rows that have been read and are yet to be returned, and err is what ended that reading.
+	header *header // nil if the sheet is empty
+	// ahead buffers the rows that have been read but not yet returned. err is the error that stopped reading
+	// ahead.
 	ahead []SheetRow
 	err   error
 	row   row
@@ -33,7 +34,8 @@ func newSheetRows(sheet Sheet, m *mapper) (r *sheetRows, err error) {
 	return r, m.checkHeaderAgainst(r.header, r.ahead[0].Cells)
 }
 
-// guessHeader reads up to the header that the outline shows. The sheet must have a row.
+// guessHeader guesses the header from an outline of the first rows, and consumes the rows up to and including
+// it. The sheet must not be empty.
 func (r *sheetRows) guessHeader() (*header, error) {
 	var o outline
 	for i, size := 0, 0; i < outlineRows && size <= maxHeader && r.peek(i); i++ {
@@ -64,7 +66,7 @@ func (r *sheetRows) headerOf(names SheetRow) *header {
 	return h
 }
 
-// findHeader reads up to the first row that has the columns which the mapping needs.
+// findHeader reads up to the first row that contains the columns which the mapping requires.
 func (r *sheetRows) findHeader() (*header, error) {
 	for r.peek(0) {
 		above, err := r.m.skipsToHeaderLine(r.ahead[0].Number)
@@ -103,7 +105,8 @@ func (r *sheetRows) findHeader() (*header, error) {
 	return nil, fmt.Errorf("%w; --sheet names another sheet", search.closest.lacks(r.m))
 }
 
-// peek reports whether r.ahead[i] exists, and reads up to it. It drops empty rows, and blank cells at the ends of rows.
+// peek reads ahead until r.ahead[i] exists, and reports whether it does. It drops empty rows and trailing
+// blank cells.
 func (r *sheetRows) peek(i int) bool {
 	for len(r.ahead) <= i && r.err == nil {
 		var next SheetRow
@@ -118,7 +121,7 @@ func (r *sheetRows) peek(i int) bool {
 	return i < len(r.ahead)
 }
 
-// take consumes a row that peek has found.
+// take removes and returns the first row that peek has buffered.
 func (r *sheetRows) take() SheetRow {
 	next := r.ahead[0]
 	r.ahead = slices.Delete(r.ahead, 0, 1)
@@ -126,7 +129,8 @@ func (r *sheetRows) take() SheetRow {
 }
 
 func (r *sheetRows) atEnd() error {
-	if r.header != nil && r.header.cellNamed(base64Column) == nil { // the export of an empty table has only its header
+	// an export of an empty table consists of just its header, and is accepted
+	if r.header != nil && r.header.cellNamed(base64Column) == nil {
 		return ErrNoRows
 	}
 	return nil
@@ -144,7 +148,7 @@ func (r *sheetRows) next() (*row, error) {
 	return nil, r.err
 }
 
-// fill pairs the cells with their columns.
+// fill builds a row from a sheet row, pairing each cell with its column.
 func (r *sheetRows) fill(next SheetRow) *row {
 	r.row = row{line: next.Number, text: []byte(strings.Join(next.Cells, "\t")), cells: r.row.cells[:0]}
 	r.header.widen(r.m, len(next.Cells))

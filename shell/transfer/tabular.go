@@ -13,9 +13,10 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Workbooks and Parquet files are exported with the columns of CSV, but without its escapes, so that other programs
-// see text as it is. Bytes that are no text are written in base64, and a last column names those cells of its row.
-// Unlike a note in the file's metadata, that column survives when another program edits the file.
+// base64Column is the name of the last column of an exported workbook or Parquet file. These formats have the
+// same columns as CSV but no escapes, so that other programs see the text unchanged. Binary values are
+// written in base64, and this column lists the affected cells of each row. Unlike file metadata, the column
+// survives when another program edits the file.
 
 const base64Column = "base64_columns"
 
@@ -23,14 +24,15 @@ const base64Column = "base64_columns"
 type Column struct {
 	Name string
 	Type ColumnType
-	// Optional says that a cell may be NullCell.
+	// Optional is true if the column's cells may be NullCell.
 	Optional bool
 }
 
-// ColumnType says what the texts of a column's cells stand for.
+// ColumnType is the data type of a column. Cells are always passed as text, and the writer converts them to
+// this type.
 type ColumnType int
 
-// The types of columns. Numbers and booleans are written as in JSON.
+// Column types. Numbers and booleans use JSON syntax.
 const (
 	TextColumn ColumnType = iota
 	TimeColumn            // empty, or in RFC 3339
@@ -39,18 +41,19 @@ const (
 	BoolColumn
 )
 
-// IsNumber reports whether the cells are numbers.
+// IsNumber reports whether t is a numeric type.
 func (t ColumnType) IsNumber() bool { return t == IntegerColumn || t == FloatColumn }
 
-// NullCell is a cell without a value. No text equals it, since control characters are written in base64.
+// NullCell represents a missing value. It cannot be confused with real text, because text with control
+// characters is written in base64.
 const NullCell = "\x00"
 
-// RowWriter writes a workbook or a Parquet file. Close releases it, but does not close the output.
+// RowWriter writes a workbook or a Parquet file. Close releases its resources, but does not close the output.
 type RowWriter interface {
 	io.Closer
-	// Keeps reports whether a text would be read back unchanged.
+	// Keeps reports whether text can be written and read back unchanged.
 	Keeps(text []byte) bool
-	// Write adds a row, which has a cell for each column.
+	// Write adds a row. It must have one cell per column.
 	Write(cells []string) error
 	// End completes the file.
 	End() error
@@ -115,7 +118,7 @@ func isText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
 }
 
-// markBase64 marks the cells that the row of an export lists as binary.
+// markBase64 marks as binary the cells that are listed in the row's base64_columns cell.
 func (m *mapper) markBase64(r *row) error {
 	if !m.format.HasFooter() || m.named() || m.Model == setting.ModelBins {
 		return nil
@@ -128,7 +131,7 @@ func (m *mapper) markBase64(r *row) error {
 	names, err := r.word(list)
 	for name := range strings.FieldsSeq(names) {
 		c := r.cellNamed(name)
-		if c == nil || c.binary { // the column was left out, or is named twice
+		if c == nil || c.binary { // the column is ignored or listed twice
 			continue
 		}
 		if !r.json {
@@ -139,7 +142,7 @@ func (m *mapper) markBase64(r *row) error {
 	return err
 }
 
-// cellNamed returns the first cell with a folded name, or nil.
+// cellNamed returns the first cell whose folded column name equals folded, or nil.
 func (r *row) cellNamed(folded string) *cell {
 	if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.folded == folded }); i >= 0 {
 		return &r.cells[i]

@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Queries compare times as texts, and the clients write them as sortableTime. A time in another spelling is stored
-// faithfully, but does not equal the same time from a client. That involves no guess, so it gets a notice, which
-// unlike a warning does not stop a strict import.
+// Queries compare times as strings, and the clients write times in the sortableTime format. A time in another
+// format is stored unchanged, but does not equal the same time written by a client. Because the import makes
+// no guess here, it gives a notice rather than a warning. Notices do not stop a strict import.
 
 const isoTimePattern = `\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d([.,]\d+)?)? ?(Z|UTC|[-+]\d\d(:?\d\d)?)?`
 
@@ -23,14 +23,16 @@ var (
 // nestedTimeRows is the number of rows whose objects and arrays are searched for times.
 const nestedTimeRows = 100
 
-// noteTimes examines a cell of a document whose type is not given.
+// noteTimes adds a notice if a cell with no specified type contains a time that is not in the clients'
+// format.
 func (m *mapper) noteTimes(r *row, c *cell) {
 	if c.timeNoted || m.Types.allText || m.Model != setting.ModelRecords {
 		return
 	}
 	c.timeChecks++
 	const problem = "are not spelled as the clients spell times, so comparisons with a client's time can miss records"
-	mayBeTime := len(c.text) <= longestShaped && bytes.IndexByte(c.text, ':') > 0 // spares most cells the pattern
+	// cheap test that avoids the regular expression for most cells
+	mayBeTime := len(c.text) <= longestShaped && bytes.IndexByte(c.text, ':') > 0
 	if mayBeTime && isoTimeCell.Match(c.text) && !clientTime.Match(c.text) {
 		c.timeNoted = true
 		m.notices.add(0, fmt.Sprintf("the times in the column %.60q %s; --types %s converts them, and %s keeps them",
@@ -50,7 +52,7 @@ func hasNestedTime(value []byte) bool {
 	return found != nil && !clientTime.Match(found)
 }
 
-// NoticesOf returns what r has stored faithfully so far, but in a form that may surprise.
+// NoticesOf returns notices about data that r has read unchanged, but in a form that may behave unexpectedly.
 func NoticesOf(r Reader) []string {
 	if t := asTextReader(r); t != nil {
 		return t.notices.list()

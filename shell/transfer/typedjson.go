@@ -12,20 +12,20 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// DynamoDB and MongoDB export JSON in which an object around a value names its type: {"N":"3"} and
-// {"$numberLong":"3"}. This file recognises such rows and replaces their values by plain JSON, before the
-// mapping sees them. dynamodb.go and mongodb.go convert the values.
+// DynamoDB and MongoDB export JSON in which each value is wrapped in an object that names its type, such as
+// {"N":"3"} or {"$numberLong":"3"}. This file detects such rows and converts their values to plain JSON
+// before they are mapped. dynamodb.go and mongodb.go implement the conversions.
 
-// typedJSON is what is known of a file's type wrappers.
+// typedJSON holds the state for detecting and converting a file's type wrappers.
 type typedJSON struct {
 	m *mapper
-	// format is DynamoDB or MongoDB once a row has been recognised as such, and empty before.
+	// format is DynamoDB or MongoDB once a row has been recognised as such, and empty until then.
 	format Format
 	plain  []byte // holds the converted values of the current row
 }
 
-// maxTypedRow bounds a row that is converted. DynamoDB's items have at most 400 KB, and MongoDB's documents
-// 16 MiB before they are written as JSON.
+// maxTypedRow is the maximum size of a row that is converted. DynamoDB items are at most 400 KB, and MongoDB
+// documents at most 16 MiB before they are written as JSON.
 const maxTypedRow = 2 * maxCell
 
 var errTypedRowSize = fmt.Errorf("it is larger than the limit of %d MiB for rows of DynamoDB and MongoDB", maxTypedRow>>20)
@@ -59,7 +59,8 @@ func (r *jsonRows) makePlain() error {
 	return t.convertDocument(&r.row)
 }
 
-// itemOf returns the attributes of the DynamoDB item that a row is or wraps, or nil.
+// itemOf returns the attributes of the DynamoDB item that row r is or wraps. It returns nil if r is not such
+// an item.
 func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 	key := t.m.key
 	if len(key.parts) > 0 {
@@ -73,7 +74,7 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 			return r.text, nil
 		}
 	}
-	if t.format == "" && r.atPath(key.name) != nil { // the user takes the wrappers apart
+	if t.format == "" && r.atPath(key.name) != nil { // the key flag is a path into the wrappers, so leave them intact
 		return nil, nil
 	}
 	member := func(name string) []byte {
@@ -101,7 +102,8 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 	return nil, nil
 }
 
-// hasTypedKey recognises an item in which another attribute is malformed, so that the error can name it.
+// hasTypedKey reports whether the item's key is a DynamoDB attribute. This identifies an item even if another
+// attribute is malformed, so that the error can name that attribute.
 func hasTypedKey(item []byte, name string) bool {
 	key := valueAt(item, name)
 	return key != nil && isAttribute(key)
@@ -129,8 +131,9 @@ func isExpiryName(folded string) bool {
 	return strings.Contains(folded, "ttl") || strings.Contains(folded, "expir")
 }
 
-// convertDocument converts Extended JSON. Stored whole, that is valid JSON which a program may expect. So a
-// value that is an entire document is converted only if the key has a wrapper too, or if the format is given.
+// convertDocument converts a row of MongoDB Extended JSON to plain JSON. Extended JSON is also valid JSON,
+// and an application may expect it unchanged. A row that is stored as a whole document is therefore converted
+// only if its key also has a wrapper, or if the format was given explicitly.
 func (t *typedJSON) convertDocument(r *row) error {
 	m := t.m
 	if t.format == "" && (m.takesAll() && !m.Document || hasWrapper(r, m.key) || hasWrapper(r, m.sortKey) || hasWrapper(r, m.expires)) {
@@ -146,9 +149,10 @@ func (t *typedJSON) convertDocument(r *row) error {
 	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
 }
 
-// warnOfEarlyExpiry finds a value of the expiry column that the source would have ignored. The user may mean it to count.
+// warnOfEarlyExpiry warns if the source database would have ignored the value in the expiry column. It is
+// only a warning, because the user may want the value to apply.
 func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bool, rule string) {
-	c, _ := r.take(t.m.expires) // the mapping reports a repeated column
+	c, _ := r.take(t.m.expires) // a repeated column is reported during mapping
 	if c == nil {
 		return
 	}
@@ -163,7 +167,8 @@ func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bo
 
 func expiresInDynamoDB(value []byte) bool {
 	kind, number := soleChild(value)
-	seconds, _ := strconv.ParseFloat(strings.Trim(string(number), `"`), 64) // the conversion reports a malformed number
+	// a malformed number is reported during conversion
+	seconds, _ := strconv.ParseFloat(strings.Trim(string(number), `"`), 64)
 	const milliseconds = 1e12
 	return kind == "N" && (seconds <= 0 || seconds > float64(time.Now().AddDate(-5, 0, 0).Unix()) && seconds < milliseconds)
 }
@@ -173,9 +178,9 @@ func expiresInMongoDB(value []byte) bool {
 	return kind == "$date"
 }
 
-// hasWrapper reports whether the value of a column has one of MongoDB's type wrappers.
+// hasWrapper reports whether the value of column w has a MongoDB type wrapper.
 func hasWrapper(r *row, w *wanted) bool {
-	c, _ := r.take(w) // the mapping reports a repeated column
+	c, _ := r.take(w) // a repeated column is reported during mapping
 	if c == nil {
 		return false
 	}
@@ -183,7 +188,7 @@ func hasWrapper(r *row, w *wanted) bool {
 	return isWrapper(c.text) || isCompoundID(c) && bytes.Contains(c.text, []byte(`"$`))
 }
 
-// convert replaces the cells that applies selects by what appendPlain makes of them.
+// convert converts the cells for which applies returns true, using appendPlain.
 func (t *typedJSON) convert(r *row, applies func(*cell) bool, appendPlain func(dst, value []byte) (out []byte, binary bool, err error)) (err error) {
 	if len(r.text) > maxTypedRow {
 		return errTypedRowSize
@@ -202,5 +207,5 @@ func (t *typedJSON) convert(r *row, applies func(*cell) bool, appendPlain func(d
 	return nil
 }
 
-// errIon is for the other format in which DynamoDB exports.
+// errIon rejects Amazon Ion, DynamoDB's other export format.
 var errIon = errors.New("the file is in Amazon Ion; export the table again in the format DynamoDB JSON")

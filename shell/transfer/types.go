@@ -13,7 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// cellType says what JSON a cell becomes in a document.
+// cellType determines how a cell is converted to JSON in a document.
 type cellType string
 
 const (
@@ -25,7 +25,7 @@ const (
 	typeTime   cellType = "time"
 )
 
-// typeNames has the types by their own names, and by those that SQL and pandas use.
+// typeNames maps the type names accepted by --types to types. It includes the names used by SQL and pandas.
 var typeNames = map[string]cellType{
 	"text": typeText, "string": typeText, "str": typeText,
 	"number": typeNumber, "int": typeNumber, "integer": typeNumber, "float": typeNumber, "double": typeNumber,
@@ -34,9 +34,10 @@ var typeNames = map[string]cellType{
 	"time": typeTime, "date": typeTime, "datetime": typeTime, "timestamp": typeTime,
 }
 
-// Types are the types of the columns of documents. With the zero value, every cell of CSV is text.
+// Types specifies the column types for importing rows as documents. With the zero value, every CSV cell is
+// text.
 type Types struct {
-	// Auto asks for the types of the columns that are not named. They are taken from Inferred.
+	// Auto enables type inference for the columns that have no explicit type. Inferred holds the result.
 	Auto     bool
 	Inferred InferredTypes
 	allText  bool
@@ -44,10 +45,10 @@ type Types struct {
 	given    map[string]cellType // by folded name
 }
 
-// InferredTypes has the types other than text, by the exact names of their columns.
+// InferredTypes maps exact column names to their inferred types. Text columns are omitted.
 type InferredTypes map[string]cellType
 
-// ParseTypes reads the items of --types: auto, text, or COLUMN=TYPE.
+// ParseTypes parses the items of --types. Each item is auto, text or COLUMN=TYPE.
 func ParseTypes(items []string) (Types, error) {
 	t := Types{given: map[string]cellType{}}
 	for _, item := range items {
@@ -61,7 +62,7 @@ func ParseTypes(items []string) (Types, error) {
 			t.allText = true
 		case name == "" || kind == "":
 			return t, fmt.Errorf("--types has %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json", item)
-		case t.given[fold(name)] == kind: // two warnings may advise the same item
+		case t.given[fold(name)] == kind: // allow duplicates, because two warnings may suggest the same item
 		case t.given[fold(name)] != "":
 			return t, fmt.Errorf("--types names the column %q twice", name)
 		default:
@@ -75,7 +76,8 @@ func ParseTypes(items []string) (Types, error) {
 	return t, nil
 }
 
-// typeItem returns an item of --types, whose value is a line of CSV.
+// typeItem formats a COLUMN=TYPE item for --types. The flag's value is parsed as CSV, so the item is quoted
+// if necessary.
 func typeItem(name string, kind cellType) string {
 	item := lineBreaks.Replace(name) + "=" + string(kind)
 	if strings.ContainsAny(item, `,"`) {
@@ -84,12 +86,13 @@ func typeItem(name string, kind cellType) string {
 	return item
 }
 
-// typesFlag returns the flag that names some types, and leaves the others to be inferred.
+// typesFlag returns a --types flag that contains the given items and infers the types of all other columns.
 func typesFlag(items ...string) string {
 	return "--types " + shellWord("auto,"+strings.Join(items, ","))
 }
 
-// wordWith returns the quoted value of --types that keeps t and adds the type of another column.
+// wordWith returns a shell-quoted value for --types that specifies the types in t plus the given type for
+// column name.
 func (t *Types) wordWith(name string, kind cellType) string {
 	var items []string
 	if t.Auto {
@@ -101,7 +104,7 @@ func (t *Types) wordWith(name string, kind cellType) string {
 	return shellWord(strings.Join(append(items, typeItem(name, kind)), ","))
 }
 
-// appendField appends the JSON that a cell becomes in a document.
+// appendField converts a cell to the JSON value of a document field, and appends it to out.
 func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	if r.isNull(c) {
 		return append(out, "null"...), nil
@@ -130,12 +133,12 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
 	return m.appendAs(out, r, c, kind, content)
 }
 
-// isNumber reports whether the file itself gives a cell the type of a number.
+// isNumber reports whether the file format itself marks c as a number.
 func (r *row) isNumber(c *cell) bool {
 	return c.number || (r.json && jsontext.Value(c.text).Kind() == '0')
 }
 
-// appendAs appends the content of a cell as JSON of a type.
+// appendAs converts a cell's content to JSON of the given type, and appends it to out.
 func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []byte) ([]byte, error) {
 	if kind == typeText {
 		return jsontext.AppendQuote(out, content)
@@ -159,16 +162,19 @@ func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []
 }
 
 var (
-	// writtenNumber matches the sign, the whole part, the fraction and the exponent of a number as people write it.
-	// Commas separate thousands only if nothing else does, because 1 234,567 has a decimal comma.
+	// writtenNumber matches a human-formatted number, and captures its sign, integer part, fraction and
+	// exponent. Commas are thousands separators only if no other separator is used, because in 1 234,567 the
+	// comma is decimal.
 	writtenNumber = regexp.MustCompile(`^([-+\x{2212}]?)` +
 		`(\d*|[1-9]\d{0,2}(?:(?:,\d{3})+|(?:[ '\x{a0}\x{202f}\x{2019}]\d{3})+))(?:\.(\d*))?([eE][-+]?\d{1,3})?$`)
 	nonDigits = regexp.MustCompile(`\D`)
-	// commaThousands is also a number with a decimal comma.
+	// commaThousands matches a number such as 1,234, whose comma could be either a thousands separator or a
+	// decimal comma.
 	commaThousands = regexp.MustCompile(`^\D?[1-9]\d{0,2},\d{3}$`)
 )
 
-// appendNumber keeps all digits, since queries compare and add numbers exactly.
+// appendNumber converts a formatted number to a JSON number and appends it to out. It keeps all digits,
+// because queries compare and add numbers exactly.
 func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]byte, error) {
 	text, unit := cutUnit(written)
 	switch {
@@ -202,7 +208,8 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 	return append(out, parts[4]...), m.dropUnit(r, c, unit)
 }
 
-// adviceOnNumber names the flag, if there is one, with which a cell that is no number would be accepted.
+// adviceOnNumber returns advice on a flag that would make a non-numeric cell acceptable, or "" if there is
+// none.
 func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
 	hasDigits := strings.ContainsAny(text, decimalDigits)
 	switch {
@@ -218,7 +225,7 @@ func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
 
 const decimalDigits = "0123456789"
 
-// couldBeNull reports whether a flag can make a cell NULL.
+// couldBeNull reports whether --null could apply to c, which must be an unquoted cell and not JSON.
 func (r *row) couldBeNull(c *cell) bool { return !r.json && !c.quoted }
 
 func appendBool(out []byte, text string) ([]byte, error) {
@@ -231,8 +238,8 @@ func appendBool(out []byte, text string) ([]byte, error) {
 	return nil, fmt.Errorf("%.60q is neither true nor false", text)
 }
 
-// appendList makes an array of texts. It splits at the first of the separators that the cell has, so that
-// "Doe, J.; Roe, R." has two elements.
+// appendList converts a cell to a JSON array of strings. It splits at "|", ";" or ",", using the first of
+// these that occurs in the cell, so that "Doe, J.; Roe, R." has two elements.
 func appendList(out, content []byte) (_ []byte, err error) {
 	if bytes.HasPrefix(content, []byte("[")) {
 		return jsontext.AppendFormat(out, content, jsontext.PreserveRawStrings(true))
@@ -257,13 +264,14 @@ func appendList(out, content []byte) (_ []byte, err error) {
 	return append(bytes.TrimSuffix(out, []byte(",")), ']'), nil
 }
 
-// sortableTime has a fixed width, so that the order of the texts is the order of the times.
+// sortableTime is the layout in which times are stored. It has a fixed width, so that the strings sort in
+// chronological order.
 const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
 
-// lastSortableTime is the last time that fits that width. The year 10000 would sort before 2000.
+// lastSortableTime is the latest time that fits the sortableTime layout. The year 10000 would sort before 2000.
 var lastSortableTime = time.Date(9999, time.December, 31, 23, 59, 59, 999_999_999, time.UTC)
 
-// secondsFraction finds the fraction behind a time of day.
+// secondsFraction matches the fractional seconds of a time of day.
 var secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
 
 func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
@@ -279,7 +287,7 @@ func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, e
 		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q names no zone and is taken as UTC; "+
 			"--time_zone names another", c.name))
 	}
-	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped it
+	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped the fraction
 		nanoseconds := atoi((found[1] + "00000000")[:9])
 		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
 	}

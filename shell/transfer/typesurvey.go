@@ -11,21 +11,22 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// TypeSurvey infers the types of the columns of CSV and workbooks. A column gets a type only if all its cells have it,
-// because a filter on a column of numbers and texts would silently miss one of the two.
-// Fields of JSON keep their types, and are surveyed only for warnings. The zero value is ready.
+// TypeSurvey infers the column types of CSV files and workbooks. A column gets a type only if all its cells
+// have that type, because a filter on a column of mixed numbers and strings would silently miss one kind.
+// JSON fields keep their types, and are surveyed only for warnings. The zero value is ready to use.
 type TypeSurvey struct {
-	// MaxCells, unless 0, is how many cells of each column are examined.
+	// MaxCells, if not 0, limits the number of cells examined per column.
 	MaxCells int64
 	columns  []*surveyedColumn
 	byName   map[columnID]*surveyedColumn
-	// spellings counts the columns of each folded name.
+	// spellings counts the distinct columns that share each folded name.
 	spellings map[string]int
-	given     *mapper // of the current file
-	headers   int     // the number of files that have one
-	// decimalPoints says that some cell is a number which --decimal_comma would spoil.
+	given     *mapper // the mapper of the current file
+	headers   int     // number of files with a header
+	// decimalPoints is true if some cell is a number that --decimal_comma would misread.
 	decimalPoints bool
-	// wordKeys has the first short keys without digits, which must not become NULL. NA is also Namibia.
+	// wordKeys holds a sample of the short keys that contain no digits. The advice must not suggest treating
+	// them as NULL: NA is also the code for Namibia.
 	wordKeys map[string]bool
 }
 
@@ -37,30 +38,35 @@ type columnID struct {
 type surveyedColumn struct {
 	columnID
 	isKey  bool
-	cells  int64 // that are not empty
+	cells  int64 // number of non-empty cells
 	counts map[cellType]int64
-	// formatted counts the texts that people would call numbers, and dates those that are dates but do not sort.
+	// formatted counts the text cells that look like formatted numbers. dates counts the text cells that are
+	// dates in a format that does not sort chronologically.
 	formatted, dates int64
-	// firstText and firstFormatted are examples, with their lines.
+	// firstText and firstFormatted describe example cells, including their line numbers.
 	firstText, firstFormatted string
-	// pointed says that it has a number such as 1.234, which is inferred as text under --decimal_comma.
+	// pointed is true if the column contains a number such as 1.234, which would be inferred as text with
+	// --decimal_comma.
 	pointed bool
-	// headers counts the files whose header has it, of which lastHeader is the latest.
+	// headers counts the files whose header contains the column. lastHeader is the number of the last such
+	// file.
 	headers, lastHeader int
 
-	// missing counts the cells that have missingText, the first text without digits. nullable says that --null would
-	// match them all.
+	// missingText is the column's first text without digits, which may mark a missing value, and missing counts
+	// the cells that equal it. nullable is true if --null would match all of them.
 	missing     int64
 	missingText string
 	nullable    bool
-	// conversions have accepted all other cells. obstacle is the cell at which the last one failed.
+	// conversions lists the candidate conversions that have accepted all non-missing cells. obstacle describes
+	// the cell at which the last candidate failed.
 	conversions []*conversion
 	obstacle    string
-	// Some dates need --century_start, or --date_order.
+	// shortYears is true if some date needs --century_start, and openOrder if some date needs --date_order.
 	shortYears, openOrder bool
-	// yearIsLast says that some date cannot begin with its year.
+	// yearIsLast is true if some date cannot be read as starting with its year.
 	yearIsLast bool
-	// sortedDates counts the dates that sort as they stand, unless dates of another spelling are among them.
+	// sortedDates counts the dates in ISO order. They sort chronologically as text, unless they are mixed with
+	// dates in another format.
 	sortedDates int64
 	codes       codeSigns
 }
@@ -107,10 +113,11 @@ func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
 	}
 }
 
-// maxWordKeys bounds the memory of wordKeys.
+// maxWordKeys is the maximum number of entries in wordKeys.
 const maxWordKeys = 10_000
 
-// observeAny notes what advised flags must not spoil in a cell, even if its type is given.
+// observeAny records the properties of a cell that suggested flags must not break. It is called even for
+// cells whose type is specified.
 func (s *TypeSurvey) observeAny(m *mapper, r *row, c *cell, given cellType) {
 	if s == nil {
 		return
@@ -129,7 +136,8 @@ func mayMeanMissing(text []byte) bool {
 	return len(text) <= longestNumber && !bytes.ContainsAny(text, decimalDigits)
 }
 
-// observePoint notes a number that has a decimal point, and reports whether its point may separate thousands instead.
+// observePoint records a number that contains a point, and reports whether that point could be a thousands
+// separator.
 func (s *TypeSurvey) observePoint(r *row, c *cell, kind cellType) (doubtful bool) {
 	if s.decimalPoints || kind != typeNumber || r.isNumber(c) || bytes.IndexByte(c.text, '.') < 0 {
 		return false
@@ -138,11 +146,12 @@ func (s *TypeSurvey) observePoint(r *row, c *cell, kind cellType) (doubtful bool
 	return !s.decimalPoints
 }
 
-// surveyedContent returns a cell without blanks around it. Long values of JSON are not worth decoding.
+// surveyedContent returns a cell's content with surrounding white space removed. To save time, long JSON
+// values are not decoded.
 func surveyedContent(r *row, c *cell) []byte {
 	content := c.text
 	if r.escaped || (r.json && len(content) <= longestShaped) {
-		content, _ = r.bytes(c) // the import rejects such a row
+		content, _ = r.bytes(c) // the import itself rejects a row that cannot be decoded
 	}
 	return bytes.TrimSpace(content)
 }
@@ -177,7 +186,8 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 	}
 }
 
-// observeMissing reports whether a cell has the text that seems to stand for a missing value.
+// observeMissing reports whether a cell equals the text that appears to mark missing values in this column,
+// and counts it if so.
 func (c *surveyedColumn) observeMissing(r *row, seen *cell) bool {
 	if c.missing == 0 && mayMeanMissing(seen.text) {
 		c.missingText, c.nullable = string(seen.text), true
@@ -197,7 +207,8 @@ func (c *surveyedColumn) tryConversions(r *row, content []byte, kind cellType) {
 	}
 }
 
-// column returns nil for a further field of JSON whose names are data.
+// column returns the survey state for a column, creating it if necessary. It returns nil for a new JSON field
+// if the documents appear to use data as member names.
 func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 	if s.byName == nil {
 		s.byName, s.spellings = map[columnID]*surveyedColumn{}, map[string]int{}
@@ -212,7 +223,7 @@ func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 			return nil
 		}
 		c = &surveyedColumn{columnID: id, counts: map[cellType]int64{}}
-		if len(s.columns) < maxFieldColumns { // bounds the memory that advice takes
+		if len(s.columns) < maxFieldColumns { // limit the memory used for advice
 			c.conversions = conversionsFor(&m.Options)
 		}
 		s.byName[id] = c
@@ -225,7 +236,8 @@ func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 	return c
 }
 
-// inferType returns a type other than text only if nothing is lost by it.
+// inferType returns the type of a cell's content. It returns a type other than text only if the conversion is
+// lossless.
 func inferType(content []byte, decimalComma bool) cellType {
 	if (content[0] == '[' || content[0] == '{') && jsontext.Value(content).IsValid() {
 		return typeJSON
@@ -234,7 +246,7 @@ func inferType(content []byte, decimalComma bool) cellType {
 		return typeText
 	}
 	text := string(content)
-	text = strings.Replace(text, "\u2212", "-", 1) // the minus sign of typesetters
+	text = strings.Replace(text, "\u2212", "-", 1) // the typographic minus sign
 	if strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
 		return typeBool
 	}
@@ -250,7 +262,7 @@ func inferType(content []byte, decimalComma bool) cellType {
 	return typeText
 }
 
-// commonType returns the type that so many cells have, or else text.
+// commonType returns the type that exactly the given number of cells have, or text if there is none.
 func (c *surveyedColumn) commonType(cells int64) cellType {
 	for kind, count := range c.counts {
 		if count == cells && kind != typeText {
@@ -260,7 +272,8 @@ func (c *surveyedColumn) commonType(cells int64) cellType {
 	return typeText
 }
 
-// Found returns the types other than text, and lists them as COLUMN=TYPE in the order of the file.
+// Found returns the inferred types of all non-text columns, both as a map and as COLUMN=TYPE items in file
+// order.
 func (s *TypeSurvey) Found() (types InferredTypes, items []string) {
 	types, items = InferredTypes{}, []string{}
 	for _, c := range s.columns {
@@ -272,7 +285,8 @@ func (s *TypeSurvey) Found() (types InferredTypes, items []string) {
 	return types, items
 }
 
-// Flags returns the words that ask for the inferred types. They leave to auto the columns that --types cannot name.
+// Flags returns the command-line flags that specify the inferred types explicitly. Columns that --types
+// cannot refer to are left to auto.
 func (s *TypeSurvey) Flags() []string {
 	var items []string
 	for _, c := range s.columns {
@@ -290,7 +304,7 @@ func (s *TypeSurvey) Flags() []string {
 	return []string{"--types", strings.Join(items, ",")}
 }
 
-// Warnings names the columns that stay text although a user may expect another type.
+// Warnings returns warnings about columns that remain text although the user may expect another type.
 func (s *TypeSurvey) Warnings() (all []string) {
 	columns := slices.DeleteFunc(slices.Clone(s.columns), func(c *surveyedColumn) bool { return c.problem() == "" })
 	shown := columns[:min(len(columns), maxWarnings)]
@@ -307,7 +321,8 @@ func (s *TypeSurvey) Warnings() (all []string) {
 	return all
 }
 
-// problem returns the middle of the column's warning, or "" if it needs none.
+// problem returns the phrase that describes the column's problem in its warning, or "" if it needs no
+// warning.
 func (c *surveyedColumn) problem() string {
 	typed := c.cells - c.counts[typeText]
 	switch {
@@ -329,12 +344,12 @@ func (c *surveyedColumn) hasQuotedNumbers() bool {
 	return !c.isKey && c.formatted > 0 && 2*(c.counts[typeNumber]+c.formatted) > c.cells-c.missing
 }
 
-// warning is the warning about a single column, with its advice.
+// warning returns the warning about a single column, including its advice.
 func (s *TypeSurvey) warning(c *surveyedColumn, problem string) string {
 	return s.adviceFor([]*surveyedColumn{c}).warning(c, problem)
 }
 
-// Hint returns the warning for an import without --types, if it has stored numbers as text.
+// Hint returns a warning for an import without --types that has stored numbers as text.
 func (s *TypeSurvey) Hint() (hint []string) {
 	const silence = "--types text ends this warning"
 	for _, c := range s.columns {
