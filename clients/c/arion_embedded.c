@@ -246,10 +246,10 @@ arion_copy *arion_copy_open(const char *dir, char *why, size_t why_size) {
     return c;
   }
   if (why && why_size) {
-    const char *what = errno == EINVAL   ? "its files are damaged, or of another release"
-                       : errno == EAGAIN ? "it is being made"
+    const char *what = errno == EINVAL   ? "its files are damaged or were written by another release"
+                       : errno == EAGAIN ? "the copy is still being created"
                                          : strerror(errno);
-    snprintf(why, why_size, "%s holds no copy of a table: %s", dir, what);
+    snprintf(why, why_size, "%s does not contain a usable copy of a table: %s", dir, what);
   }
   if (c) {
     unmap(&c->log);
