@@ -97,7 +97,7 @@ def by_role(servers: list[str]) -> dict[str, str]:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
-    parser.add_argument("--seconds", type=float, default=0.4, help="the length of each run")
+    parser.add_argument("--seconds", type=float, default=0.4, help="duration of each run")
     flags = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory, onebox(Path(directory)) as servers, asyncio.Runner() as loop:
         roles = by_role(servers)
@@ -105,4 +105,4 @@ if __name__ == "__main__":
             print(f"\nConnected to the {role}:\n")
             compare(server, flags.seconds, loop)
         if by_role(servers) != roles:
-            raise SystemExit("the leader has changed meanwhile; run the benchmark again")
+            raise SystemExit("the leader changed during the benchmark; run it again")
