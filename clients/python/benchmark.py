@@ -1,10 +1,10 @@
-"""Compares this client with redis-py on the same server of a onebox, which it starts:
+"""Starts a onebox and compares this client with redis-py against the same server:
 
     ARION_BIN=bin/arion python3 clients/python/benchmark.py
 
-Each cell is the median of 15 alternating runs: operations a second, and the client's processor time for each.
-There is one table for the server that leads the shard, and one for a follower, which forwards each call. That hop
-costs both clients about the same time, so it brings their ratio closer to one.
+Each cell is the median of 15 alternating runs, and shows operations per second or the client's CPU time per
+operation. One table is printed for the shard's leader and one for a follower, which forwards each call. The
+extra hop costs both clients about the same time, so it brings their ratio closer to one.
 """
 
 import argparse
@@ -29,7 +29,7 @@ KEYS = [f"key{i}" for i in range(100)]
 VALUE = b"x" * 100
 TASKS = 64
 
-Work = Callable[[], int]  # It returns the number of its operations.
+Work = Callable[[], int]  # A workload returns the number of operations that it performed.
 
 
 def checked(values: list[Any]) -> int:
@@ -45,7 +45,7 @@ def batched(batch: Any, method: str, *value: bytes) -> list[Any]:
 
 
 def workloads(blocking: Any, new_batch: Any, awaited: Any, prefix: str, runner: asyncio.Runner) -> dict[str, Work]:
-    """Both clients have get and set with two keys. In redis-py their names have the prefix h."""
+    """Build the workloads for one client. `prefix` is "h" for redis-py, whose methods are hget and hset."""
     get, put = getattr(blocking, prefix + "get"), getattr(blocking, prefix + "set")
     async_get = getattr(awaited, prefix + "get")
 
@@ -87,9 +87,9 @@ def compare(server: str, seconds: float, runner: asyncio.Runner) -> None:
 
 
 def by_role(servers: list[str]) -> dict[str, str]:
-    """Return the leader and a follower of the table's only shard. Which server leads differs from start to start."""
+    """Return the leader and a follower of the table's only shard. The leader varies from run to run."""
     host, port = servers[0].split(":")
-    meta = f"{host}:{int(port) - 1}"  # as `onebox` assigns its ports
+    meta = f"{host}:{int(port) - 1}"  # `onebox` puts the meta server one port below the first replica server.
     command = [os.environ.get("ARION_BIN", "arion"), "--meta", meta, "shard", "list", "temp", "-o", "json"]
     (shard,) = json.loads(subprocess.check_output(command))["rows"]
     return {"leader": shard["leader"], "follower": min(shard["followers"])}

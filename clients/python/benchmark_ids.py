@@ -1,9 +1,9 @@
-"""Measures what a write_id costs the servers of a onebox, which it starts. It needs Linux.
+"""Starts a onebox and measures how much server CPU time a write_id costs. Linux only.
 
     ARION_BIN=bin/arion python3 clients/python/benchmark_ids.py
 
-Without a write_id, the server gives the write an id of its own, and need not look for an earlier outcome.
-Each cell is the median of alternating runs: the onebox's processor time for one put, in microseconds.
+If a write has no write_id, the server assigns one itself and skips the lookup of an earlier outcome. Each
+cell is the onebox's CPU time per put in microseconds, as the median of alternating runs.
 """
 
 import http.client
