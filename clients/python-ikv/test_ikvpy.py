@@ -42,7 +42,7 @@ def eventually(condition, seconds=20):
     end = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > end:
-            raise AssertionError("it did not come to pass")
+            raise AssertionError("timed out waiting for the condition")
         time.sleep(0.01)
 
 
@@ -359,7 +359,7 @@ class Documents(unittest.TestCase):
         self.writer._do("upsert", document("kim"))
         self.writer._process.send_signal(signal.SIGKILL)
         self.writer._process.wait()
-        with self.assertRaisesRegex(RuntimeError, "may have been done"):
+        with self.assertRaisesRegex(RuntimeError, "may or may not have been applied"):
             self.writer.upsert_fields(document("kim", city="Linz"))
         self.writer.upsert_fields(document("kim", city="Graz"))
         self.see("kim", "city", "Graz")
