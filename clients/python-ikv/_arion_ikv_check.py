@@ -1,6 +1,8 @@
-"""Warns if IKV's own distribution has overwritten this one, since both install the package ikvpy.
+"""Warns if IKV's own distribution has overwritten this one, which can happen because both install the package
+ikvpy.
 
-Python imports this module at start-up, through arion_ikv.pth. Both files are outside ikvpy, so they survive.
+Python imports this module at start-up through arion_ikv.pth. Both files are outside the ikvpy package, so
+they are not overwritten.
 """
 
 import os
@@ -17,7 +19,9 @@ def _is_overwritten() -> bool:
 
 
 class _WarnOnImport:
-    """An import hook that finds no module itself. It confines the warning to programs that use ikvpy."""
+    """An import hook that warns when ikvpy is imported, so that other programs are unaffected. It loads no
+    modules.
+    """
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> None:
         if name == "ikvpy":
