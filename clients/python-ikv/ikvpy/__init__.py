@@ -11,7 +11,7 @@ def _warn_of_original():
     except importlib.metadata.PackageNotFoundError:
         return
     warnings.warn(
-        "the distributions ikvpy and arion-ikv are both installed and have the same files: "
+        "the distributions ikvpy and arion-ikv are both installed and overwrite each other's files: "
         "uninstall both, then install arion-ikv again",
         RuntimeWarning,
         stacklevel=3,

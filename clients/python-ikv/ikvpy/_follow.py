@@ -20,7 +20,7 @@ def _program():
     path = os.path.join(_LIB, "arion")
     found = path if os.path.exists(path) else shutil.which("arion")
     if not found:
-        raise RuntimeError("the program arion is not installed: the package has none for this machine, and PATH neither")
+        raise RuntimeError("cannot find the arion executable: it is neither bundled for this platform nor on PATH")
     return found
 
 
@@ -30,7 +30,7 @@ def require(config, *names):
         if not config.get(name):
             raise ValueError(f"{name.replace('_', ' ')} is missing")
     if not config.get("meta_servers"):
-        raise ValueError("no cluster is named: use with_meta_servers, or set ARION_META to host:port,…")
+        raise ValueError("no cluster specified: use with_meta_servers, or set ARION_META to host:port,…")
 
 
 def start(config, directory=None):

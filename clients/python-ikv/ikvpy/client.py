@@ -76,7 +76,7 @@ def _key(primary_key):
         return primary_key.encode()
     if isinstance(primary_key, (bytes, bytearray)):
         return bytes(primary_key)
-    raise TypeError(f"a primary key is str, bytes or bytearray, not {type(primary_key).__name__}")
+    raise TypeError(f"a primary key must be str, bytes or bytearray, not {type(primary_key).__name__}")
 
 
 def _several(items):
@@ -286,7 +286,7 @@ class IKVWriter(abc.ABC):
             if not self._started:
                 raise RuntimeError("the writer is not started: call startup()")
             if self._config is None:
-                raise RuntimeError("the writer has no options: make it with create_new_writer")
+                raise RuntimeError("the writer has no options: create it with create_new_writer")
             if not self._process:
                 self._process = _follow.start(self._config)
             try:
@@ -298,7 +298,7 @@ class IKVWriter(abc.ABC):
             if not answer:
                 _follow.stop(self._process)
                 self._process = None
-                raise RuntimeError("the process that writes has ended; the write may have been done or not")
+                raise RuntimeError("the writer process exited; the write may or may not have been applied")
         error = json.loads(answer).get("error")
         if error:
             raise RuntimeError(error)

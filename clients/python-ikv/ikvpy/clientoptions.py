@@ -8,7 +8,7 @@ _ONEBOX = "127.0.0.1:34601"
 
 def _text(name, value):
     if not isinstance(value, str):
-        raise TypeError(f"{name} is a str, not {type(value).__name__}")
+        raise TypeError(f"{name} must be a str, not {type(value).__name__}")
     if not value.strip():
         raise ValueError(f"{name} is empty")
     return value
@@ -17,7 +17,7 @@ def _text(name, value):
 def _level(value):
     level = _text("log level", value).lower()
     if level not in _LEVELS:
-        raise ValueError(f"log level {value!r} is none of {', '.join(_LEVELS)}")
+        raise ValueError(f"log level {value!r} is not one of {', '.join(_LEVELS)}")
     return level
 
 
@@ -61,7 +61,7 @@ class ClientOptionsBuilder:
     def with_mount_directory(self, mount_directory=None, *, dir=None):
         """Names the directory in which a reader's copies are kept. IKV calls the parameter dir."""
         if mount_directory is not None and dir is not None:
-            raise TypeError("mount_directory and dir are the same parameter: give one")
+            raise TypeError("mount_directory and dir are the same parameter: pass only one of them")
         return self._with("mount_directory", dir if mount_directory is None else mount_directory)
 
     def with_meta_servers(self, meta_servers):

@@ -6,7 +6,7 @@ class IKVDocument:
 
     def __init__(self, fields):
         if fields is None:
-            raise ValueError("a document needs fields")
+            raise ValueError("a document must have fields")
         self.fields = fields
 
     def len(self) -> int:
@@ -25,9 +25,9 @@ class IKVDocumentBuilder:
 
     def _put(self, name, value):
         if not isinstance(name, str):
-            raise TypeError(f"the name of a field is a str, not {type(name).__name__}")
+            raise TypeError(f"a field name must be a str, not {type(name).__name__}")
         if not name.strip():
-            raise ValueError("a field has no name")
+            raise ValueError("a field name must not be empty")
         if not value:
             raise ValueError(f"field {name!r} is empty")
         self.fields[name] = value
@@ -36,13 +36,13 @@ class IKVDocumentBuilder:
     def put_string_field(self, name, value):
         """Sets a field to a text."""
         if not isinstance(value, str):
-            raise TypeError(f"field {name!r} is a str, not {type(value).__name__}")
+            raise TypeError(f"field {name!r} must be a str, not {type(value).__name__}")
         return self._put(name, value.encode() if value.strip() else b"")
 
     def put_bytes_field(self, name, value):
         """Sets a field to bytes."""
         if not isinstance(value, bytes):
-            raise TypeError(f"field {name!r} is bytes, not {type(value).__name__}")
+            raise TypeError(f"field {name!r} must be bytes, not {type(value).__name__}")
         return self._put(name, value)
 
     def build(self):

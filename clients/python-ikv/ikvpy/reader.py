@@ -9,6 +9,6 @@ class IKVReaderImpl(IKVReader):
 
     def __init__(self, client_options: ClientOptions) -> None:
         if client_options is None:
-            raise TypeError("a reader needs client options, not None")
+            raise TypeError("a reader requires client options, got None")
         super().__init__(client_options)
         self.client_options = client_options

@@ -14,7 +14,7 @@ def is_valid_str_or_raise(input: str) -> str:
     if not isinstance(input, str):
         raise TypeError(f"expected a str, not {type(input).__name__}")
     if input.isspace() or input == "":
-        raise ValueError("the text is empty")
+        raise ValueError("the string must not be blank")
     return input
 
 
@@ -23,7 +23,7 @@ def is_valid_bytes_or_raise(input: bytes) -> bytes:
     if not isinstance(input, bytes):
         raise TypeError(f"expected bytes, not {type(input).__name__}")
     if input == b"":
-        raise ValueError("there are no bytes")
+        raise ValueError("the bytes must not be empty")
     return input
 
 
@@ -38,7 +38,7 @@ def compare_semver(version1: str, version2: str) -> int:
 def _numbers(version: str) -> tuple[int, ...]:
     parts = version.split(".")
     if len(parts) < 3:
-        raise ValueError(f"version {version!r} has fewer than three numbers")
+        raise ValueError(f"version {version!r} has fewer than three components")
     return tuple(int(part) for part in parts[:3])
 
 
@@ -62,7 +62,7 @@ def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[bytes | None]:
         length = int.from_bytes(rest[:_LENGTH_BYTES], "little", signed=True)
         end = _LENGTH_BYTES + max(length, 0)
         if length < -1 or end > len(rest):
-            raise ValueError("the packed list is cut off or damaged")
+            raise ValueError("the packed list is truncated or corrupt")
         yield None if length == -1 else bytes(rest[_LENGTH_BYTES:end])
         rest = rest[end:]
 

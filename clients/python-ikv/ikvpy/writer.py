@@ -9,6 +9,6 @@ class IKVWriterImpl(IKVWriter):
 
     def __init__(self, client_options: ClientOptions) -> None:
         if client_options is None:
-            raise TypeError("a writer needs client options, not None")
+            raise TypeError("a writer requires client options, got None")
         super().__init__(client_options)
         self.client_options = client_options
