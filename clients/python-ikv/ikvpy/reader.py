@@ -1,11 +1,11 @@
-"""The reader that the factory makes, under the name that it has in IKV."""
+"""The reader class that the factory creates, under the same name as in IKV."""
 
 from .client import IKVReader
 from .clientoptions import ClientOptions
 
 
 class IKVReaderImpl(IKVReader):
-    """An IKVReader that must have options."""
+    """An IKVReader whose constructor requires client options."""
 
     def __init__(self, client_options: ClientOptions) -> None:
         if client_options is None:

@@ -1,5 +1,6 @@
-"""Helpers that IKV's package exports. A packed list has each item behind its length, a signed
-little-endian number of 32 bits; -1 stands for None."""
+"""Helper functions that IKV's package exports. In a packed list, each item is preceded by its length as a signed
+32-bit little-endian integer. A length of -1 represents None.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +11,7 @@ _LENGTH_BYTES = 4
 
 
 def is_valid_str_or_raise(input: str) -> str:
-    """Returns a text that is not blank."""
+    """Return the input if it is a non-blank string, and raise an exception otherwise."""
     if not isinstance(input, str):
         raise TypeError(f"expected a str, not {type(input).__name__}")
     if input.isspace() or input == "":
@@ -19,7 +20,7 @@ def is_valid_str_or_raise(input: str) -> str:
 
 
 def is_valid_bytes_or_raise(input: bytes) -> bytes:
-    """Returns bytes that are not empty."""
+    """Return the input if it is a non-empty bytes object, and raise an exception otherwise."""
     if not isinstance(input, bytes):
         raise TypeError(f"expected bytes, not {type(input).__name__}")
     if input == b"":
@@ -28,7 +29,9 @@ def is_valid_bytes_or_raise(input: bytes) -> bytes:
 
 
 def compare_semver(version1: str, version2: str) -> int:
-    """Returns -1, 0 or 1 as the first of two versions such as 1.10.2 is lower, the same or higher."""
+    """Compare two versions such as 1.10.2. Return -1 if the first is lower, 0 if they are equal, and 1
+    otherwise.
+    """
     first, second = _numbers(version1), _numbers(version2)
     if first == second:
         return 0
@@ -43,7 +46,7 @@ def _numbers(version: str) -> tuple[int, ...]:
 
 
 def concat_as_utf8_with_size_prefix(bytes_input: Iterable[bytes] = (), str_input: Iterable[str] = ()) -> bytearray:
-    """Packs the bytes, and then the texts as UTF-8."""
+    """Return a length-prefixed list of the byte strings, followed by the UTF-8 encoded strings."""
     packed = bytearray()
     for item in itertools.chain(bytes_input, (text.encode() for text in str_input)):
         packed += len(item).to_bytes(_LENGTH_BYTES, "little", signed=True) + item
@@ -51,12 +54,12 @@ def concat_as_utf8_with_size_prefix(bytes_input: Iterable[bytes] = (), str_input
 
 
 def concat_strings_with_size_prefix(input: Iterable[str] = ()) -> bytearray:
-    """Packs texts as UTF-8."""
+    """Return a length-prefixed list of the UTF-8 encoded strings."""
     return concat_as_utf8_with_size_prefix(str_input=input)
 
 
 def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[bytes | None]:
-    """Yields the items of a packed list."""
+    """Yield the items of a length-prefixed list as bytes."""
     rest = memoryview(input)
     while rest:
         length = int.from_bytes(rest[:_LENGTH_BYTES], "little", signed=True)
@@ -68,5 +71,5 @@ def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[bytes | None]:
 
 
 def unpack_size_prefixed_bytes_as_str(input: bytes) -> Iterator[str | None]:
-    """Yields the items of a packed list as texts."""
+    """Yield the items of a length-prefixed list as strings."""
     return (None if item is None else item.decode() for item in unpack_size_prefixed_bytes_as_bytes(input))

@@ -1,11 +1,11 @@
-"""The writer that the factory makes, under the name that it has in IKV."""
+"""The writer class that the factory creates, under the same name as in IKV."""
 
 from .client import IKVWriter
 from .clientoptions import ClientOptions
 
 
 class IKVWriterImpl(IKVWriter):
-    """An IKVWriter that must have options."""
+    """An IKVWriter whose constructor requires client options."""
 
     def __init__(self, client_options: ClientOptions) -> None:
         if client_options is None:
