@@ -132,7 +132,7 @@ class AdminSteps(OnTable):
             try:
                 ready = yield from _member(self._cluster, target, "ready")
             except ArionError as error:
-                error.args = (f"the index was created, but was not seen to become ready: {error}",)
+                error.args = (f"the index was created, but waiting for it to become ready failed: {error}",)
                 raise
             if ready:
                 return

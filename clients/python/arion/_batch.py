@@ -87,13 +87,13 @@ class BatchSteps(Operations[V]):
         run = self._failed
         if run is None or self._operations:
             if run:
-                log.warning("%s: new operations replace the unfinished ones of a failed batch", self._table.path)
+                log.warning("%s: discarding the unfinished operations of a failed batch because new operations were added", self._table.path)
             run = BatchRun(self._table, self._operations, self._table_id, self._missing)
         elif run.unfinished.spoiled:
             keys = tuple(map(key_text, min(run.unfinished.spoiled)))
             raise Conflict(
                 f"the record {keys} has been written since this batch failed, so nothing was sent; "
-                "clear() gives the unfinished operations up, and retry() sends them all the same"
+                "call clear() to discard the unfinished operations, or retry() to send them anyway"
             )
         return (yield from self._complete(run))
 
@@ -101,7 +101,7 @@ class BatchSteps(Operations[V]):
     def retry(self) -> Steps[list[Any]]:
         """Continue a failed batch as `execute` does, whatever has been written since. Return [] if none has failed."""
         if self._operations:
-            raise InvalidArgument("the batch has new operations; execute() sends them")
+            raise InvalidArgument("cannot retry a batch that has new operations; call execute() to send them")
         if self._failed is None:
             return []
         return (yield from self._complete(self._failed))
@@ -125,7 +125,7 @@ class MultiGetSteps(OnTable, Generic[V]):
     def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, V]]:
         """Return the values of those sort keys that exist. The reads are independent, as in a batch."""
         if isinstance(sort_keys, str | bytes):
-            raise TypeError("sort_keys is a list of keys")
+            raise TypeError("sort_keys must be a list of keys, not a single key")
         batch = BatchSteps(self._table)
         batch._missing = missing = object()
         keys = list(sort_keys)

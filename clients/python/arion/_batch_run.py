@@ -115,14 +115,14 @@ class BatchRun(OnTable):
         for part in self._parts:
             if stopped:
                 kind = UnknownOutcome if part.call.in_doubt else ArionError
-                stopped = kind("not sent, since earlier operations had failed")
+                stopped = kind("not sent because earlier operations failed")
             else:
                 stopped = yield from self._try(part)
             results += [part.settled.get(i, stopped) for i in range(len(part.operations))]
         failed = [i for i, result in enumerate(results) if isinstance(result, ArionError)]
         if failed:
             first = results[failed[0]]
-            message = f"{len(failed)} of {len(results)} operations have failed, first the one at index {failed[0]}"
+            message = f"{len(failed)} of {len(results)} operations failed; the first failure is at index {failed[0]}"
             raise PartialError(f"{message}: {first}", results) from first
         return results
 

@@ -64,7 +64,7 @@ class Request(NamedTuple):
 def segment(name: str) -> str:
     """Escape the name of a table, an index or a group."""
     if name in ("", ".", ".."):
-        raise errors.InvalidArgument(f"{name!r} is not a name")
+        raise errors.InvalidArgument(f"{name!r} is not a valid name")
     return quote(name, safe="")
 
 
@@ -76,7 +76,7 @@ def check_options(given: Iterable[str], known: type) -> None:
 
 def _checked_timeout(timeout: Duration) -> float:
     if not 0 < seconds(timeout) <= MAX_TIMEOUT:
-        raise errors.InvalidArgument(f"the timeout must be above 0 and at most {MAX_TIMEOUT} seconds")
+        raise errors.InvalidArgument(f"the timeout must be greater than 0 and at most {MAX_TIMEOUT} seconds")
     return seconds(timeout)
 
 
@@ -89,7 +89,7 @@ def _authorization(options: Options) -> str:
         case str(user), str(password), None:
             login = b64encode(f"{user}:{password}".encode()).decode()
             return f"Authorization: Basic {login}\r\n"
-    raise errors.InvalidArgument("give either a user and a password, or a token of one word")
+    raise errors.InvalidArgument("pass either a user and a password, or a token without whitespace")
 
 
 class Cluster:
@@ -104,9 +104,9 @@ class Cluster:
         self.authorization = _authorization(options)
         self.max_batch_bytes = options.get("max_batch_bytes", DEFAULT_BATCH_BYTES)
         if not 0 < self.max_batch_bytes <= MAX_BODY:
-            raise errors.InvalidArgument(f"max_batch_bytes must be from 1 to {MAX_BODY}")
+            raise errors.InvalidArgument(f"max_batch_bytes must be between 1 and {MAX_BODY}")
         if self.authorization and not all(name.given.tls for name in self.servers.names):
-            raise errors.InvalidArgument("passwords and tokens are sent only over TLS: give tls= or https addresses")
+            raise errors.InvalidArgument("passwords and tokens are sent only over TLS: pass tls= or use https addresses")
         self.patience = QUICK
         self.table_ids: dict[str, int] = {}  # by the table's path
 
@@ -146,7 +146,7 @@ def _failure_of(response: Response, server: Server) -> errors.ArionError:
     try:
         error = errors._error_of(json.loads(response.body))
     except (ValueError, KeyError, TypeError):  # It comes from a proxy, which may have passed the request on.
-        message = f"{server} has answered {response.status}: {response.body[:200]!r}"
+        message = f"{server} responded with status {response.status}: {response.body[:200]!r}"
         if response.status in (413, 414, 431):
             return errors.TooLarge(f"{message}; raise the proxy's limit, or for a batch lower max_batch_bytes")
         kind = errors.Unavailable if response.status >= 500 or response.status == 429 else errors.ArionError
@@ -196,7 +196,7 @@ class Call:
             raise_if_from_signal(cause)
             self.in_doubt |= self.writes
             self._unfit |= {self._name}
-            message = f"{self._server} has sent a malformed answer ({cause!r:.100}): {response.body[:200]!r}"
+            message = f"{self._server} sent a malformed response ({cause!r:.100}): {response.body[:200]!r}"
             raise errors.Unavailable(message) from cause
 
     def attempt(self, request: Request) -> Steps[Response]:

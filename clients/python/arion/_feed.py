@@ -158,7 +158,7 @@ class Worker(OnTable):
             page = yield from _read(call, self._table.codec, request, self._cursor, POLL_SECONDS, self._options)
         except Unavailable as error:
             if not stopped():
-                log.warning("%s: the worker keeps trying: %s", self._path, error)
+                log.warning("%s: poll failed; the worker will retry: %s", self._path, error)
                 yield POLL_SECONDS
             return iter(())
         self._lease_end = lease_end
@@ -172,7 +172,7 @@ class Worker(OnTable):
         began, handled = time.monotonic(), 0
         for change in page.changes:
             if self._lost is page or not self._has_lease():
-                log.warning("%s: the worker has lost its lease, so its page will come again", self._path)
+                log.warning("%s: the worker has lost its lease, so its current page will be redelivered", self._path)
                 break
             yield change
             handled += 1
@@ -221,6 +221,6 @@ class Worker(OnTable):
         try:
             yield from call.complete(request)
         except ArionError as error:
-            log.warning("%s: changes may come again: %s", self._path, error)
+            log.warning("%s: changes may be redelivered: %s", self._path, error)
             return error
         return None
