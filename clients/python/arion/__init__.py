@@ -1,7 +1,7 @@
-"""The client of Arion. `connect` returns a blocking client, and `aio.connect` one for asyncio.
+"""The Python client for Arion. `connect` returns a blocking client, and `aio.connect` an asyncio client.
 
-orders = arion.connect(["127.0.0.1:34801"]).table("orders")
-orders.set("customer:17", "order/1042", {"status": "open", "total": 250})
+    orders = arion.connect(["127.0.0.1:34801"]).table("orders")
+    orders.set("customer:17", "order/1042", {"status": "open", "total": 250})
 """
 
 from . import aio

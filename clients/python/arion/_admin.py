@@ -31,14 +31,17 @@ def _create(cluster: Cluster, target: str, body: bytes = b"") -> Steps[None]:
 
 
 class _Unrepeatable(Call):
-    """A change that names its object only by a name. A repetition could undo what others have done meanwhile."""
+    """A change that is not retried once it may have been applied.
+
+    It identifies its target only by name, so a retry could undo what another client has done in the meantime.
+    """
 
     def is_given_up(self) -> bool:
         return self.in_doubt
 
 
 def _remove(cluster: Cluster, collection: str, name: str, params: str = "", table_id: int = 0) -> Steps[None]:
-    """Delete a table, an index or a group. If the reply is lost, the list of its collection may tell the outcome."""
+    """Delete a table, an index or a group. If the reply is lost, list the collection to see whether it is gone."""
     request = Request("DELETE", f"{collection}/{segment(name)}{params}", attempt_timeout=SLOW)
     try:
         if table_id:
@@ -46,7 +49,8 @@ def _remove(cluster: Cluster, collection: str, name: str, params: str = "", tabl
         else:
             yield from _Unrepeatable(cluster, writes=True).complete(request)
     except (UnknownOutcome, TableNotFound, TableReplaced) as error:
-        # The table with this id has just been seen, so a proxy's earlier attempt may have dropped it.
+        # The caller has just looked up this table id. If the table is missing now, an earlier attempt that a
+        # proxy retried may have dropped it.
         if not table_id and not isinstance(error, UnknownOutcome):
             raise
         member, removed = ("id", table_id) if table_id else ("name", name)
@@ -77,7 +81,7 @@ class ClientSteps:
         return Handle(self._cluster, "tables/" + segment(name), codec, math.floor(seconds(max_age) * 1000))
 
     def with_timeout(self, timeout: Duration) -> Self:
-        """Return a client whose calls have another timeout. It shares this client's connections."""
+        """Return a client with a different call timeout that shares this client's connections."""
         other = copy.copy(self)
         other._cluster = self._cluster.with_timeout(timeout)
         return other
@@ -96,23 +100,23 @@ class ClientSteps:
         partitions: int = 0,
         replicas: int = 0,
     ) -> Steps[None]:
-        """Create a table, unless it exists as described. By default it has 256 partitions and 3 replicas."""
+        """Create a table, unless an identical one exists. The defaults are 256 partitions and 3 replicas."""
         texts = {key: _setting_text(value) for key, value in (settings or {}).items()}
         body = to_json({"partitions": partitions, "replicas": replicas, "settings": texts})
         return _create(self._cluster, "tables/" + segment(name), body)
 
     @public
     def drop_table(self, name: str, *, reserve: int | timedelta | None = None) -> Steps[None]:
-        """Drop a table. The shell can recall it for seven days, or for `reserve` seconds."""
+        """Drop a table. It can be restored from the shell for `reserve` seconds (seven days by default)."""
         confirm = "?confirm=" + segment(name)
         if reserve is not None:
             confirm += "&" + urlencode({"reserve": _setting_text(reserve)})
         try:
             table_id = yield from _member(self._cluster, "tables/" + segment(name), "id")
             yield from _remove(self._cluster, "tables", name, confirm, table_id)
-        except InvalidArgument:  # Servers of 0.12 take no table_id here.
+        except InvalidArgument:  # Arion 0.12 servers reject table_id in this request.
             yield from _remove(self._cluster, "tables", name, confirm)
-        except Denied:  # The user may lack only the right to see the table.
+        except Denied:  # The user may be allowed to drop the table but not to look it up.
             request = Request("DELETE", f"tables/{segment(name)}{confirm}", attempt_timeout=SLOW)
             yield from _Unrepeatable(self._cluster, writes=True).complete(request)
 
@@ -120,12 +124,14 @@ class ClientSteps:
 class AdminSteps(OnTable):
     @public
     def indexes(self) -> Steps[list[Object]]:
-        """List the indexes, each with its name, paths, whether it is ready, and the percent that is built."""
+        """List the indexes, each with its name, paths, readiness and build progress in percent."""
         return _member(self._cluster, self._table.path + "/indexes", "indexes")
 
     @public
     def create_index(self, name: str, *paths: str, sort_key_prefix: str = "", wait: bool = True) -> Steps[None]:
-        """Create an index, unless it exists as described, and wait for as long as it takes to build."""
+        """Create an index, unless an identical one exists. With `wait`, return only when the index has been
+        built.
+        """
         target = f"{self._table.path}/indexes/{segment(name)}"
         yield from _create(self._cluster, target, to_json({"paths": paths, "sort_key_prefix": sort_key_prefix}))
         while wait:
@@ -140,7 +146,7 @@ class AdminSteps(OnTable):
 
     @public
     def drop_index(self, name: str) -> Steps[None]:
-        """Drop an index, built or not."""
+        """Drop an index, even if it is still being built."""
         return _remove(self._cluster, self._table.path + "/indexes", name)
 
     @public
@@ -150,16 +156,19 @@ class AdminSteps(OnTable):
 
     @public
     def create_group(self, name: str, start: Start = "now") -> Steps[None]:
-        """Fix the beginning of a consumer group before any worker runs. An existing group stays as it is."""
+        """Create a consumer group, which fixes its start position before any worker runs.
+
+        An existing group is left unchanged.
+        """
         return _create(self._cluster, f"{self._table.path}/groups/{segment(name)}?{urlencode({'start': start})}")
 
     @public
     def reset_group(self, name: str, to: Start) -> Steps[None]:
-        """Move a consumer group to a new beginning."""
+        """Reset a consumer group to a new start position."""
         target = f"{self._table.path}/groups/{segment(name)}/reset?{urlencode({'to': to})}"
         yield from _Unrepeatable(self._cluster, writes=True).complete(Request("POST", target, attempt_timeout=SLOW))
 
     @public
     def delete_group(self, name: str) -> Steps[None]:
-        """Delete a consumer group. Its workers end with GroupNotFound."""
+        """Delete a consumer group. Its workers stop and raise GroupNotFound."""
         return _remove(self._cluster, self._table.path + "/groups", name)

@@ -1,4 +1,4 @@
-"""Runs steps on the connections of an event loop."""
+"""The asyncio transport, which runs the I/O steps of a call on an event loop."""
 
 import asyncio
 import inspect
@@ -23,7 +23,8 @@ from ._transport import (
     time_left,
 )
 
-# Further asyncio calls wait for their turn, so that a large gather does not use up the process's files.
+# The limit on concurrent asyncio calls. Further calls wait, so that a large gather cannot exhaust the
+# process's file descriptors.
 MAX_ASYNC_CALLS = 128
 
 
@@ -39,8 +40,9 @@ class _AsyncConnection(asyncio.BufferedProtocol):
         self._error: Exception | None = None
         self._waiter: asyncio.Future[None] | None = None
         self._wake_at = 0.0
-        self._timer: asyncio.TimerHandle | None = None  # It serves many requests, since a timer is costly.
-        self._timer_at = 0.0  # uvloop's handle has no when() if its delay rounds to 0 ms.
+        # Reused across requests, because creating a timer is expensive.
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at = 0.0  # Stored here because uvloop's handle lacks when() if its delay rounds to 0 ms.
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
@@ -96,7 +98,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
         self.transport.write(step.request)
 
     async def receive(self, step: Send) -> Response | None:
-        """Return None if the response is not complete within the step's patience."""
+        """Wait for the response. Return None if it is incomplete after `step.patience` seconds."""
         if not self.reader.response and not self._error:
             self._wake_at = self._loop.time() + step.next_wait()
             self._waiter = self._loop.create_future()
@@ -109,7 +111,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
 
 
 class _LoopPool:
-    """The connections of one event loop."""
+    """The connection pool of one event loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
@@ -140,8 +142,8 @@ class _LoopPool:
             if isinstance(error, OSError):
                 self.idle.discard(step.server)
             elif isinstance(error, Exception):
-                # Event loops also report broken connections in other ways, as uvloop does with RuntimeError.
-                # The request may have been sent, so the call must treat this as a lost reply.
+                # Some event loops report a broken connection with other exceptions; uvloop uses
+                # RuntimeError. The request may have been sent, so the call must treat this as a lost reply.
                 raise_if_from_signal(error)
                 raise ConnectionError(f"the connection has failed: {error!r}") from error
             raise
@@ -164,7 +166,9 @@ class _LoopPool:
 
 
 class AsyncTransport(Transport):
-    """Each event loop has its own connections, and so has each thread and each forked child."""
+    """The asyncio transport. It has one connection pool per event loop, so threads and forked children share
+    none.
+    """
 
     def __init__(self) -> None:
         self._pools: dict[asyncio.AbstractEventLoop, _LoopPool] = {}
@@ -194,12 +198,12 @@ class AsyncTransport(Transport):
             except StopIteration as end:
                 return cast(T, end.value)
             except BaseException:
-                steps.close()  # A cancelled call notes that it is in doubt.
+                steps.close()  # Lets a cancelled call record that its outcome is unknown.
                 raise
             finally:
                 pool.turns.release()
             if inspect.isawaitable(step.result):
-                await step.result  # It holds no turn, since its own calls may need one.
+                await step.result  # Awaited outside the semaphore, which the callback's own calls may need.
 
     def close(self) -> None:
         self._pool().idle.close()

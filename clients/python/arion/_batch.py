@@ -1,4 +1,4 @@
-"""Batches, and the collecting of writes that they share with transactions."""
+"""Batches, and the code for buffering writes that batches share with transactions."""
 
 import operator
 from collections.abc import Iterable, Sequence
@@ -17,7 +17,7 @@ from .errors import Conflict, InvalidArgument
 
 
 class Operations(OnTable, Generic[V]):
-    """Collects writes. Their arguments are those of the table's methods of the same names."""
+    """Buffers writes. Each method takes the same arguments as the table method of the same name."""
 
     def __init__(self, table: Handle) -> None:
         super().__init__(table)
@@ -27,7 +27,8 @@ class Operations(OnTable, Generic[V]):
         self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
     ) -> Self:
         if not self._operations:
-            current_writer()  # A task that wraps `execute`, as wait_for may make one, inherits it.
+            # Create the writer now, so that a task wrapping `execute` (as in wait_for) inherits it.
+            current_writer()
         if ttl is not None:
             operation["ttl"] = ttl_seconds(ttl)
         if version is not None:
@@ -44,11 +45,11 @@ class Operations(OnTable, Generic[V]):
         return self._add(operation, hash_key, sort_key, ttl, if_version)
 
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Self:
-        """Delete a record, if there is one."""
+        """Delete a record if it exists."""
         return self._add({"op": "delete"}, hash_key, sort_key, version=if_version)
 
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Self:
-        """Add to an integer, which starts at 0."""
+        """Increment an integer value. A missing record counts as 0."""
         return self._add({"op": "increment", "by": operator.index(by), "decimal": True}, hash_key, sort_key, ttl)
 
     def update(
@@ -61,28 +62,28 @@ class Operations(OnTable, Generic[V]):
         where_args: Sequence[Any] = (),
         create: bool = False,
     ) -> Self:
-        """Change fields of a document, which must exist unless `create` is set."""
+        """Update fields of a document. The document must exist unless `create` is set."""
         members = deepcopy(update_members(actions, args, where, where_args))
         return self._add({"op": "update", "create": create} | members, hash_key, sort_key)
 
 
 class BatchSteps(Operations[V]):
-    _missing: Any = None  # the result of a get that finds no record
-    _table_id = 0  # unless 0, the only table that the batch may use
+    _missing: Any = None  # the result of a get for a missing record
+    _table_id = 0  # if non-zero, the batch fails unless the table has this id
     _failed: BatchRun | None = None
 
     def get(self, hash_key: Key, sort_key: Key) -> Self:
-        """Read a value. The result is None if there is no record."""
+        """Read a value. The result is None if the record does not exist."""
         return self._add({"op": "get"}, hash_key, sort_key)
 
     @public
     def execute(self) -> Steps[list[Any]]:
-        """Run the operations, empty the batch, and return a result for each: a value, a sum, or None.
+        """Run the operations, clear the batch, and return one result per operation: a value, a sum, or None.
 
-        If only some have failed, the error is PartialError. Its `result` tells which.
-        If any were refused or have an unknown outcome, another `execute` continues the batch, and applies none twice.
-        It raises Conflict instead if it would undo or repeat what this thread or task has written since.
-        Adding an operation to a failed batch begins a new one.
+        If only some operations fail, PartialError is raised, and its `result` shows which. If any were
+        rejected or have an unknown outcome, calling `execute` again resumes the batch without applying an
+        operation twice. That call raises Conflict instead if resuming would undo or repeat a write that this
+        thread or task has made since. Adding an operation to a failed batch starts a new batch.
         """
         run = self._failed
         if run is None or self._operations:
@@ -99,7 +100,10 @@ class BatchSteps(Operations[V]):
 
     @public
     def retry(self) -> Steps[list[Any]]:
-        """Continue a failed batch as `execute` does, whatever has been written since. Return [] if none has failed."""
+        """Resume a failed batch like `execute`, but ignore conflicts with later writes.
+
+        Return [] if the batch has not failed.
+        """
         if self._operations:
             raise InvalidArgument("cannot retry a batch that has new operations; call execute() to send them")
         if self._failed is None:
@@ -107,7 +111,7 @@ class BatchSteps(Operations[V]):
         return (yield from self._complete(self._failed))
 
     def clear(self) -> Self:
-        """Drop all operations, also the unfinished ones of a failed `execute`. Applied writes remain."""
+        """Discard all operations, including those left by a failed `execute`. Applied writes are not undone."""
         self._operations, self._failed = [], None
         return self
 
@@ -123,7 +127,7 @@ class BatchSteps(Operations[V]):
 class MultiGetSteps(OnTable, Generic[V]):
     @public_values
     def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, V]]:
-        """Return the values of those sort keys that exist. The reads are independent, as in a batch."""
+        """Return the values of the given sort keys, omitting missing records. The reads are not atomic."""
         if isinstance(sort_keys, str | bytes):
             raise TypeError("sort_keys must be a list of keys, not a single key")
         batch = BatchSteps(self._table)

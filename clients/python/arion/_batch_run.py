@@ -1,4 +1,4 @@
-"""Sends the operations of a batch, until each has a final result."""
+"""Sends the operations of a batch and retries them until each has a final result."""
 
 import json
 from collections import Counter
@@ -15,17 +15,20 @@ from .errors import ArionError, DecodeError, PartialError, UnknownOutcome, _erro
 
 
 def get_of(members: Object) -> Object:
-    """Return a get of the record that an operation or a condition names."""
+    """Return a get operation for the record that an operation or a condition refers to."""
     return {"op": "get"} | {name: key for name, key in members.items() if name.startswith(("hash_key", "sort_key"))}
 
 
 def _is_refusal(result: object) -> bool:
-    """Tell an operation that may not have run from one that has failed because of its record."""
+    """Return whether the result is an error from an operation that may not have run.
+
+    Errors caused by the record's state or value, such as a failed condition, do not count.
+    """
     return isinstance(result, ArionError) and not isinstance(result, (*VERDICTS, DecodeError))
 
 
 class _Part:
-    """The operations of one request, and the final results so far, by their places."""
+    """The operations that are sent in one request, and the final results received so far, keyed by index."""
 
     def __init__(self, table: Handle, operations: list[Object], body: bytes) -> None:
         self.operations = operations
@@ -43,13 +46,18 @@ class _Part:
         return isinstance(self.settled[i], UnknownOutcome) or not isinstance(self.settled[i], ArionError)
 
     def rest(self) -> tuple[Sequence[int], bytes]:
-        """Return the places and the body of the next request. A settled write would use up a throttle's rate."""
+        """Return the operation indexes and the body of the next request.
+
+        Completed writes are omitted, because resending them would count against the table's throttle.
+        """
         places: Sequence[int] = range(len(self.operations))
         if not self.settled:
             return places, self.body
         places = [i for i in places if i not in self.settled]
         if any(self.operations[i]["op"] != "get" for i in places):
-            places = range(places[0], places[-1] + 1)  # The place of a write is part of its id, so gets fill the gaps.
+            # A write's id depends on its index in the request, so completed operations in between are
+            # replaced with gets.
+            places = range(places[0], places[-1] + 1)
         operations = [get_of(self.operations[i]) if i in self.settled else self.operations[i] for i in places]
         return places, to_json({"operations": operations})
 
@@ -67,12 +75,13 @@ def _divide(table: Handle, operations: list[Object]) -> Iterator[_Part]:
 
 
 class BatchRun(OnTable):
-    """The progress of a batch. After a failure, `complete` can be called again."""
+    """The state of a batch that is being executed. After a failure, `complete` can be called again to resume it."""
 
     def __init__(self, table: Handle, operations: list[Object], table_id: int, missing: object) -> None:
         super().__init__(table)
         self._operations = operations
-        self._parts = list(_divide(table, operations))  # An argument that cannot be encoded fails before any write.
+        # Encode everything first, so that a bad argument fails before any write.
+        self._parts = list(_divide(table, operations))
         self._table_id = table_id
         self._missing = missing
         self.unfinished = UnfinishedWrites(table.cluster, table.path)
@@ -81,7 +90,7 @@ class BatchRun(OnTable):
         return any(part.is_unfinished() or any(map(_is_refusal, part.settled.values())) for part in self._parts)
 
     def _reopen(self) -> None:
-        """Have refused operations tried again, unless that could change the order of the writes of a record."""
+        """Mark rejected operations for retry, unless a retry could reorder the writes to a record."""
         writes = Counter(record_of(operation) for operation in self._operations if operation["op"] != "get")
         for part in self._parts:
             for i, result in list(part.settled.items()):
@@ -127,7 +136,10 @@ class BatchRun(OnTable):
         return results
 
     def _try(self, part: _Part) -> Steps[ArionError | None]:
-        """Return the error that has stopped a part, or raise it if it tells all about the batch."""
+        """Send one part and return the error that stopped it, if any.
+
+        If the batch has no other results to report, the error is raised instead.
+        """
         try:
             yield from self._settle(part)
         except ArionError as error:
@@ -161,7 +173,9 @@ class BatchRun(OnTable):
                 yield from call.recover(retry)
 
     def _results(self, part: _Part, places: Sequence[int], response: Response) -> dict[int, tuple[Any, bool]]:
-        """Return the result of each unsettled operation by its place, and whether its outcome is unknown."""
+        """Map the index of each pending operation to its result and a flag that is true if the outcome is
+        unknown.
+        """
         return {
             i: (
                 self._result(part.operations[i]["op"], answer, part.call.in_doubt),

@@ -1,4 +1,4 @@
-"""The blocking client. Threads may share a client and its tables, and a forked child may go on using them."""
+"""The blocking client. A client and its tables are thread-safe and remain usable in a forked child."""
 
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -23,10 +23,13 @@ T = TypeVar("T")
 
 @with_methods
 class Query(QuerySteps[V], Blocking):
-    """Selects records. Nothing is read until it is used, and a loop holds one page at a time."""
+    """A lazily evaluated query. Iterating over it keeps only one page of records in memory at a time."""
 
     def split(self, parts: int) -> list[Self]:
-        """Divide the records among queries for several workers. After a swap, these raise TableReplaced."""
+        """Split the query into disjoint queries for parallel workers.
+
+        The returned queries raise TableReplaced if the table is swapped with another.
+        """
         queries: list[Self] = self._cluster.run(self._split(parts))
         return queries
 
@@ -42,17 +45,17 @@ class Query(QuerySteps[V], Blocking):
 
 @with_methods
 class Batch(BatchSteps[V], Blocking):
-    """Collects operations that succeed or fail independently. Writes of the same record keep their order."""
+    """A batch of operations that succeed or fail independently. Writes to the same record are applied in order."""
 
 
 @with_methods
 class Transaction(TransactionSteps[V], Blocking):
-    """What the function of `Table.transact` works on. It reads at once, and collects the writes for the commit."""
+    """The object passed to a `Table.transact` function. Reads run immediately; writes are buffered until commit."""
 
 
 @with_methods
 class Table(TableSteps[Query[V], Batch[V], V], Blocking):
-    """A handle on a table, from `Client.table`."""
+    """A handle to a table, returned by `Client.table`."""
 
     _query_type: type[Query] = Query
     _batch_type: type[Batch] = Batch
@@ -60,8 +63,8 @@ class Table(TableSteps[Query[V], Batch[V], V], Blocking):
     def transact(self, function: Callable[[Transaction[V]], T]) -> T:
         """Run a function, commit its writes atomically, and return its result.
 
-        The function runs again if a record that it has read has changed, so it should have no other effects. If it
-        raises an exception, nothing is written.
+        The function is run again if a record that it read has changed, so it should have no side effects. If
+        it raises an exception, nothing is written.
         """
         tx = Transaction(self._table)
         while True:
@@ -85,10 +88,11 @@ class Table(TableSteps[Query[V], Batch[V], V], Blocking):
         stop: threading.Event | None = None,
         **options: Unpack[FeedOptions],
     ) -> None:
-        """Work in a consumer group until `stop` is set, or the handler raises an exception.
+        """Process changes as a worker of a consumer group until `stop` is set or the handler raises an
+        exception.
 
-        Each change comes at least once. A thread renews the worker's lease, however slow the handler is.
-        See `changes` for the options.
+        Each change is delivered at least once. A background thread renews the worker's lease, so the handler
+        may take any amount of time. See `changes` for the options.
         """
         worker = Worker(self._table, group, options)
         stopped = stop.is_set if stop else lambda: False
@@ -113,12 +117,14 @@ class Table(TableSteps[Query[V], Batch[V], V], Blocking):
 
 @with_methods
 class Client(ClientSteps, Blocking):
-    """The connections to a cluster; see `connect`."""
+    """A blocking client for one cluster; see `connect`."""
 
     _transport_type = BlockingTransport
 
     def table(self, name: str, codec: Codec[V] = JSON, *, max_age: Duration = 0) -> Table[V]:
-        """Return a handle, without any I/O. With `max_age`, reads may use a replica that is that far behind."""
+        """Return a table handle without any I/O. With `max_age`, reads may use a replica that lags by up to that
+        long.
+        """
         return Table(self._handle(name, codec, max_age))
 
     def close(self) -> None:
@@ -133,5 +139,5 @@ class Client(ClientSteps, Blocking):
 
 
 def connect(servers: str | Iterable[str], **options: Unpack[Options]) -> Client:
-    """Return a client of some replica servers of one cluster. It connects when it is first used."""
+    """Return a client for the given replica servers, which must belong to one cluster. It connects on first use."""
     return Client(servers, **options)

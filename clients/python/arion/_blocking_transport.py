@@ -1,4 +1,4 @@
-"""Runs steps on blocking sockets."""
+"""The blocking transport, which runs the I/O steps of a call on blocking sockets."""
 
 import math
 import os
@@ -26,11 +26,12 @@ from ._transport import (
     time_left,
 )
 
-# For each server. Beyond these, a connection is open only while a call uses it.
+# The limit per server. Additional connections are closed as soon as their call finishes.
 MAX_IDLE_CONNECTIONS = 32
-# A connection that has been idle for longer is checked before it is used, since the server may have closed it.
+# A connection that has been idle for longer than this is checked before reuse, because the server may have
+# closed it.
 TRUSTED_IDLE_SECONDS = 1.0
-# A socket's timeout may be wrong by so many seconds, since each change of it is a system call.
+# Changing a socket's timeout costs a system call, so differences of up to this many seconds are ignored.
 TIMEOUT_TOLERANCE = 0.005
 
 
@@ -60,7 +61,7 @@ class _Connection:
         return False
 
     def close(self) -> None:
-        self.socket.close()  # Unlike shutdown, this leaves the connection to another process.
+        self.socket.close()  # Unlike shutdown, close leaves the connection usable by a parent or child process.
 
     def _limit(self, seconds: float) -> None:
         present = self.socket.gettimeout()
@@ -72,17 +73,20 @@ class _Connection:
         try:
             self.socket.sendall(step.request)
         except (ConnectionError, ssl.SSLEOFError):
-            pass  # A server that refuses a large request answers without reading it. Otherwise the read fails too.
+            # A server rejects an oversized request without reading it, so try to read its reply. If the
+            # connection is really broken, the read fails too.
+            pass
 
     def receive(self, step: Send) -> Response | None:
-        """Return None if the server stays silent for the step's patience."""
+        """Wait for the response. Return None if no data arrives for `step.patience` seconds."""
         while not self.reader.response:
             self._limit(step.next_wait())
             try:
                 self.reader.feed(self.socket.recv(READ_BYTES))
             except TimeoutError as error:
                 raise_if_from_signal(error)
-                if step.patience == math.inf or error.errno:  # With a number, the kernel has given up.
+                # An errno means that the kernel timed out the connection.
+                if step.patience == math.inf or error.errno:
                     raise
                 return None
         return self.reader.take()
@@ -106,7 +110,7 @@ class BlockingTransport(Transport):
         except StopIteration as end:
             return cast(T, end.value)
         finally:
-            steps.close()  # An interrupted call notes that it is in doubt.
+            steps.close()  # Lets an interrupted call record that its outcome is unknown.
 
     def _perform(self, step: Resolve | Returned | float) -> object:
         if isinstance(step, Resolve):
@@ -118,7 +122,7 @@ class BlockingTransport(Transport):
         return None
 
     def _exchange(self, step: Send) -> Response:
-        key = os.getpid(), step.server  # A forked child never uses the connections of its parent.
+        key = os.getpid(), step.server  # Including the pid keeps a forked child from using its parent's connections.
         connection = self._pool.take(key) or _Connection(step)
         try:
             connection.send(step)

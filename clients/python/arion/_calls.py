@@ -1,4 +1,6 @@
-"""Each call is written once, as steps. This module makes a blocking method and an awaited one of it."""
+"""Derives a blocking method and an async method from each call, which is written once as a generator of I/O
+steps.
+"""
 
 import functools
 import inspect
@@ -12,15 +14,17 @@ T = TypeVar("T")
 
 
 class Blocking:
-    """The base of classes whose calls block."""
+    """Base class of the blocking API classes."""
 
 
 class Awaited:
-    """The base of classes whose calls are awaited."""
+    """Base class of the asyncio API classes."""
 
 
 class public(Generic[P, T]):
-    """Turns a method that returns steps into one that runs them, in the manner of the class on which it is used."""
+    """A decorator that turns a generator of I/O steps into a blocking or an async method, depending on the
+    class.
+    """
 
     def __init__(self, steps: Callable[Concatenate[Any, P], Steps[T]]) -> None:
         def blocking(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Any:
@@ -32,7 +36,9 @@ class public(Generic[P, T]):
         self.steps = steps
         self._blocking = _described_as(blocking, steps)
         self._awaited = _described_as(awaited, steps)
-        del self._awaited.__wrapped__  # Newer versions of unittest.mock would follow it, and find no coroutine.
+        # Newer versions of unittest.mock follow __wrapped__, and would not detect that the method is a
+        # coroutine.
+        del self._awaited.__wrapped__
 
     @overload
     def __get__(self, instance: None, owner: type) -> Self: ...
@@ -52,7 +58,10 @@ class public(Generic[P, T]):
 
 
 def with_methods(cls: type[T]) -> type[T]:
-    """Give a class plain functions for the calls that it inherits. They are faster, and `help` and mocks know them."""
+    """Replace the `public` descriptors that a class inherits with plain functions.
+
+    Plain functions are faster to call, and `help` and mocks recognise them as methods.
+    """
     for name in dir(cls):
         if isinstance(inspect.getattr_static(cls, name), public):
             setattr(cls, name, getattr(cls, name))
@@ -60,7 +69,7 @@ def with_methods(cls: type[T]) -> type[T]:
 
 
 def _described_as(method: Any, steps: Callable[..., Any]) -> Any:
-    """Give a method the name, docstring and parameters of the steps that it runs, and the type of their result."""
+    """Copy the name, docstring, parameters and result type of the generator `steps` to the method that runs it."""
     functools.update_wrapper(method, steps)
     signature = inspect.signature(steps)
     result = get_args(signature.return_annotation)[-1]

@@ -1,4 +1,6 @@
-"""Failover and retries: which server gets a request, and what a failure says about a write."""
+"""Failover and retries: chooses the server for each request, and tracks whether a failed write may have been
+applied.
+"""
 
 import copy
 import itertools
@@ -21,16 +23,16 @@ from ._transport import CONNECT_TIMEOUT, NotSent, Response, Send, Server, Steps,
 from ._values import Duration, Object, seconds
 
 DEFAULT_TIMEOUT = 30.0
-# Servers remember a write for ten minutes, so no retry may come later.
+# Servers keep the outcome of a write for ten minutes, so all retries must happen within that time.
 MAX_ID_SECONDS, MAX_TIMEOUT = 600, 540
-# The seconds after which a silent server is given up. They double with each attempt that runs out of them.
+# Timeouts for a single attempt, in seconds. The timeout doubles after each attempt that times out.
 QUICK, PAGED, SLOW = 2.0, 8.0, 35.0
 FIRST_PAUSE, LONGEST_PAUSE = 0.01, 1.0
 MAX_URL, MAX_BODY = 60 << 10, 32 << 20
 MAX_OPERATIONS = 1000
 DEFAULT_BATCH_BYTES = 4 << 20
 
-# A repeated write gets these errors from its stored outcome, so they settle all earlier attempts.
+# A retried write gets these errors from its stored outcome, so they are final for all earlier attempts too.
 VERDICTS = (errors.RecordNotFound, errors.ConditionFailed, errors.WrongType)
 TRANSIENT = (errors.Unavailable, errors.UnknownOutcome)
 # After an error with one of these codes, a write may have been applied.
@@ -52,7 +54,7 @@ class Options(TypedDict, total=False):
 
 class Request(NamedTuple):
     method: str
-    target: str  # below /api/v1/
+    target: str  # relative to /api/v1/
     body: bytes = b""
     headers: str = ""
     attempt_timeout: float = QUICK
@@ -62,7 +64,7 @@ class Request(NamedTuple):
 
 
 def segment(name: str) -> str:
-    """Escape the name of a table, an index or a group."""
+    """URL-encode the name of a table, an index or a group."""
     if name in ("", ".", ".."):
         raise errors.InvalidArgument(f"{name!r} is not a valid name")
     return quote(name, safe="")
@@ -93,7 +95,7 @@ def _authorization(options: Options) -> str:
 
 
 class Cluster:
-    """What the calls of one client share. `run` is the method of its transport."""
+    """The state shared by all calls of one client. `run` is the transport's method for running a call's steps."""
 
     def __init__(self, servers: str | Iterable[str], run: Callable[[Steps[Any]], Any], **options: Unpack[Options]):
         check_options(options, Options)
@@ -108,19 +110,22 @@ class Cluster:
         if self.authorization and not all(name.given.tls for name in self.servers.names):
             raise errors.InvalidArgument("passwords and tokens are sent only over TLS: pass tls= or use https addresses")
         self.patience = QUICK
-        self.table_ids: dict[str, int] = {}  # by the table's path
+        self.table_ids: dict[str, int] = {}  # keyed by the table's URL path
 
     def with_timeout(self, timeout: Duration) -> "Cluster":
         other = copy.copy(self)
-        other.table_ids = self.table_ids  # A copy goes through __getstate__.
+        other.table_ids = self.table_ids  # Share the cache, which copy.copy has dropped through __getstate__.
         other.timeout = _checked_timeout(timeout)
         return other
 
     def __getstate__(self) -> Object:
-        return self.__dict__ | {"table_ids": {}}  # The receiver has to ask for the cluster's time too.
+        # An empty cache makes the unpickled client fetch the cluster's time again, along with the table ids.
+        return self.__dict__ | {"table_ids": {}}
 
     def read(self, request: Request, parse: Callable[[Object], T]) -> Steps[T]:
-        """Send a request that changes no record, and return what `parse` makes of its JSON answer."""
+        """Send a request that does not modify records, and return the result of calling `parse` on the JSON
+        response.
+        """
         return Call(self).parsed(request, lambda response: parse(json.loads(response.body)))
 
     def __str__(self) -> str:
@@ -145,7 +150,8 @@ def _identity_of(response: Response) -> tuple[int, float]:
 def _failure_of(response: Response, server: Server) -> errors.ArionError:
     try:
         error = errors._error_of(json.loads(response.body))
-    except (ValueError, KeyError, TypeError):  # It comes from a proxy, which may have passed the request on.
+    # The response comes from a proxy, which may have forwarded the request.
+    except (ValueError, KeyError, TypeError):
         message = f"{server} responded with status {response.status}: {response.body[:200]!r}"
         if response.status in (413, 414, 431):
             return errors.TooLarge(f"{message}; raise the proxy's limit, or for a batch lower max_batch_bytes")
@@ -158,29 +164,29 @@ def _failure_of(response: Response, server: Server) -> errors.ArionError:
 
 
 class Call:
-    """The attempts at one request, within one deadline."""
+    """One request and its retries, which share a deadline."""
 
     def __init__(self, cluster: Cluster, writes: bool = False) -> None:
         self.cluster = cluster
         self.writes = writes
-        self.in_doubt = False  # an attempt may have been applied
+        self.in_doubt = False  # true if an attempt may have been applied
         self.restart()
 
     def restart(self) -> None:
-        """Give the call its whole timeout."""
+        """Reset the deadline and the retry state."""
         self.deadline = time.monotonic() + self.cluster.timeout
         self._failures = 0
         self._timeouts = 0
         self._slow_connects = 0
-        self._name = self.cluster.servers.current  # of the last attempt
+        self._name = self.cluster.servers.current  # index of the address used by the last attempt
         self._server = self.cluster.servers.names[self._name].given
-        self._unfit: frozenset[int] = frozenset()  # names that will not take the request, however often it is sent
+        self._unfit: frozenset[int] = frozenset()  # addresses at which a retry cannot succeed
 
     def complete(self, request: Request) -> Steps[Response]:
         return self.parsed(request, lambda response: response)
 
     def parsed(self, request: Request, parse: Callable[[Response], T]) -> Steps[T]:
-        """Complete the call, and return what `parse` makes of its response."""
+        """Send the request, retrying as needed, and return the result of calling `parse` on the response."""
         while True:
             try:
                 response = yield from self.attempt(request)
@@ -189,7 +195,11 @@ class Call:
                 yield from self.recover(error)
 
     def _parse(self, response: Response, parse: Callable[[Response], T]) -> T:
-        """Treat a malformed success, such as a proxy's own page, as a lost reply, and move on to the other servers."""
+        """Parse a successful response.
+
+        A malformed one, such as a proxy's own HTML page, is treated as a lost reply, so other servers are
+        tried.
+        """
         try:
             return parse(response)
         except (ValueError, LookupError, TypeError, AttributeError) as cause:
@@ -228,12 +238,13 @@ class Call:
         method, target, body, headers, timeout = request
         cluster = self.cluster
         several = cluster.servers.are_several()
-        # A short timeout still leaves time for another server, after a wait and a probe.
+        # With several servers, wait for at most a third of the call's timeout. That leaves time for a health
+        # probe and for an attempt on another server.
         quick = min(cluster.patience, cluster.timeout / (3 if several else 1))
         patience = math.inf
         if timeout == QUICK:
             timeout = quick
-        elif several:  # The request may be slow, so only a probe tells that the server hangs.
+        elif several:  # The request may legitimately be slow, so use a health probe to detect a hung server.
             patience = quick * 2**self._timeouts
         if method != "GET":
             headers += f"Content-Length: {len(body)}\r\n"
@@ -247,7 +258,7 @@ class Call:
             self._unfit |= {self._name}
         self._timeouts += isinstance(cause, TimeoutError)
         if isinstance(cause, NotSent) and isinstance(cause.__cause__, TimeoutError):
-            self._slow_connects += 1  # Each server is tried before any gets more time.
+            self._slow_connects += 1  # Try every server once before increasing the timeout.
             self._timeouts += self._slow_connects % self.cluster.servers.count() == 0
         self.in_doubt |= self.writes and not isinstance(cause, NotSent)
 
@@ -257,11 +268,11 @@ class Call:
         return isinstance(error, TRANSIENT)
 
     def is_given_up(self) -> bool:
-        """Return whether the call ends although another attempt might succeed."""
+        """Return whether to stop retrying even though another attempt might succeed."""
         return False
 
     def recover(self, error: errors.ArionError) -> Steps[None]:
-        """Prepare the next attempt, or raise the error with which the call ends."""
+        """Prepare the next attempt, or raise the call's final error if it cannot be retried."""
         if isinstance(error, VERDICTS):
             raise error
         if self.may_retry(error):
@@ -272,7 +283,8 @@ class Call:
                 log.warning("failing over to %s: %s", servers.names[servers.current].given, error)
             self._failures += 1
             pause = min(FIRST_PAUSE * 2**rounds, LONGEST_PAUSE) * random.uniform(0.5, 1)
-            # An attempt without time would only add doubt.
+            # Do not retry just before the deadline: the attempt would time out and leave the outcome
+            # unknown.
             if time.monotonic() + 2 * pause < self.deadline and not self.is_given_up():
                 log.info("retrying in %.2f s after attempt %d at %s: %s", pause, self._failures, self._server, error)
                 yield pause
@@ -285,7 +297,7 @@ class Call:
 
 
 class _WriteIDs:
-    """Numbers the writes of this process, without a lock. A batch takes a number for each of its operations."""
+    """Allocates write ids for this process without locking. A batch reserves one sequence number per operation."""
 
     def __init__(self) -> None:
         self._singles = itertools.count()
@@ -296,7 +308,8 @@ class _WriteIDs:
         self._sender = secrets.randbits(63)
 
     def take(self, batch: bool) -> tuple[int, int]:
-        sender = self._sender + 2 * os.getpid() + batch  # A server written in C may fork without Python's hooks.
+        # Include the pid, because a host program written in C may fork without running Python's fork hooks.
+        sender = self._sender + 2 * os.getpid() + batch
         return sender, next(self._batches if batch else self._singles)
 
 
@@ -306,12 +319,14 @@ if hasattr(os, "register_at_fork"):
 
 
 class Write(Call):
-    """A call that counts once. All attempts have one id and go to one table.
+    """A write that is applied at most once. All attempts use the same write id and the same table id.
 
-    That holds after a refusal too, since a proxy may have had the request applied by another server. Only the refusal
-    of the id's time or table leads to a new id, and only if no attempt is in doubt.
+    The id is kept even after a rejection, because a proxy may already have sent the request to another server
+    that applied it. A new id is allocated only if the server rejects the id's timestamp or table, and no
+    earlier attempt may have been applied.
 
-    With a `table_id` it stays with that table in any case. A `key` is sent as the Idempotency-Key, in place of an id.
+    If `table_id` is given, the write never switches to another table. If `key` is given, it is sent as the
+    Idempotency-Key header instead of a write id.
     """
 
     def __init__(self, cluster: Cluster, table: str, table_id: int = 0, key: str = "", batch: bool = False) -> None:
@@ -321,8 +336,8 @@ class Write(Call):
         self._table = table
         self._key = key
         self._batch = batch
-        self._id: tuple[int, int, int] | None = None  # sender, sequence and time
-        self.skipped = 0  # the operations at the start of a batch that the request leaves out
+        self._id: tuple[int, int, int] | None = None  # sender, sequence number and timestamp
+        self.skipped = 0  # the number of leading batch operations omitted from the request
 
     def attempt(self, request: Request) -> Steps[Response]:
         cluster = self.cluster
@@ -337,8 +352,9 @@ class Write(Call):
             request = request._replace(headers=f"Idempotency-Key: {self._key}\r\n")
         elif self.writes:
             sender, sequence, sent_ms = self._id
-            life = MAX_ID_SECONDS if self._batch else math.ceil(cluster.timeout)  # A batch can be executed again.
-            # Servers of 0.12 look for an earlier outcome only if the request has retry.
+            # A failed batch can be resumed later, so its id gets the maximum lifetime.
+            life = MAX_ID_SECONDS if self._batch else math.ceil(cluster.timeout)
+            # Arion 0.12 servers look up an earlier outcome only if the retry parameter is present.
             params += f"&write_id={sender}.{sequence + self.skipped}.{sent_ms}.{life}&retry"
         return (yield from super().attempt(request.with_params(params)))
 

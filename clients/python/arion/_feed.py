@@ -20,14 +20,15 @@ from ._typed_reads import value_property
 from ._values import JSON, Codec, Object, V, bytes_member, decode, key_member, to_json
 from .errors import ArionError, Unavailable
 
-# The lease is Lease in kv/feed/group. It leaves time to fail over in a renewal.
+# LEASE_SECONDS must match Lease in kv/feed/group. The lease is long enough for a renewal to fail over.
 LEASE_SECONDS, RENEWAL_SECONDS = 10.0, 2.0
-# A worker notices that it is to stop when its poll returns.
+# Polls are short because a worker checks for a stop request only when its poll returns.
 POLL_SECONDS = 1
-# A worker commits, stops and hands over slots only between pages. So it asks for what it handles in about this time.
+# A worker can commit, stop or hand over slots only between pages, so it sizes each page to take about this
+# long to process.
 PAGE_SECONDS = 5.0
 FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
-# A cancelled worker tries to leave its group only for this long, because its caller is waiting.
+# The timeout for leaving the group after cancellation. It is short because the caller is waiting.
 CANCELLED_LEAVE_SECONDS = 1.0
 
 Start = Literal["now", "oldest", "copy"]
@@ -45,7 +46,9 @@ class FeedOptions(TypedDict, total=False):
 
 @dataclass
 class Change(Envelope, Generic[V]):
-    """A change of a record. `id` is the same in each delivery, and `details` has all that the server has sent."""
+    """A change to a record. `id` stays the same on redelivery, and `details` contains everything the server
+    sent.
+    """
 
     id: str
     kind: Literal["put", "delete", "expire", "wipe"]
@@ -59,12 +62,12 @@ class Change(Envelope, Generic[V]):
 
     @value_property
     def value(self) -> V | Any:
-        """The value of a put, and otherwise None."""
+        """The value written by a put, or None for other kinds of change."""
         return self._decode("value")
 
     @value_property
     def old_value(self) -> V | Any:
-        """The value before the change, if there was one and the table keeps old values."""
+        """The value before the change, if the record existed and the table keeps old values."""
         return self._decode("old_value")
 
     def _decode(self, member: str) -> Any:
@@ -73,7 +76,7 @@ class Change(Envelope, Generic[V]):
 
 
 class ChangePage(NamedTuple, Generic[V]):
-    """Some changes, and the cursor behind them."""
+    """A page of changes, and the cursor from which to continue."""
 
     changes: list[Change[V]]
     cursor: str
@@ -87,7 +90,8 @@ def _read(
     call: Call, codec: Codec, request: Request, cursor: str | None, wait: int, options: FeedOptions
 ) -> Steps[ChangePage]:
     check_options(options, FeedOptions)
-    # The first request does not wait: if its reply were lost, "now" would be later for the next attempt.
+    # The first request must not long-poll. If its reply were lost, the retry would resolve "now" to a later
+    # position and miss changes.
     params: Object = {**options, "wait": 0 if cursor is None else min(wait, int(call.cluster.timeout / 2))}
     if options.get("limit") is None:
         params.pop("limit", None)
@@ -111,9 +115,10 @@ class FeedSteps(OnTable, Generic[V]):
     def changes(
         self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]
     ) -> Steps[ChangePage[V]]:
-        """Return the changes after a cursor, waiting some seconds for one. Without a cursor, begin at `start`.
+        """Return the changes after a cursor, waiting up to `wait` seconds for the first one.
 
-        The options are start ("now", "oldest" or "copy"), limit, and for a filter where, args and departures.
+        Without a cursor, reading starts at the option `start` ("now", "oldest" or "copy"). The other options
+        are `limit` and, for filtering, `where`, `args` and `departures`.
         """
         request = Request("POST", self._table.path + "/changes", attempt_timeout=wait + 2 * QUICK)
         return _read(Call(self._cluster), self._table.codec, request, cursor, wait, options)
@@ -130,7 +135,7 @@ class _WorkerCall(Call):
 
 
 class Worker(OnTable):
-    """A worker of a group. `renew` runs beside the other methods, on a thread or task of its own."""
+    """A worker in a consumer group. `renew` runs concurrently with the other methods, in its own thread or task."""
 
     def __init__(self, table: Handle, group: str, options: FeedOptions) -> None:
         super().__init__(table)
@@ -140,17 +145,21 @@ class Worker(OnTable):
         self._max_limit = DEFAULT_LIMIT if limit is None else limit
         self._options = options.copy()
         self._options["limit"] = min(self._max_limit, FIRST_LIMIT)
-        self._cursor: str | None = None  # behind the last page that was handled whole
-        self._page: ChangePage | None = None  # that is being handled
-        self._lost: ChangePage | None = None  # the page during which the share went to another worker
-        self._lease_end = 0.0  # It counts from before a request, and so ends here sooner than at the servers.
+        self._cursor: str | None = None  # the position after the last fully processed page
+        self._page: ChangePage | None = None  # the page being processed
+        self._lost: ChangePage | None = None  # the page during which this worker's slots were reassigned
+        # Measured from before the request is sent, so the lease expires here earlier than on the servers.
+        self._lease_end = 0.0
         self._failure = ""
 
     def _request(self, action: str, body: bytes = b"") -> Request:
         return Request("POST", f"{self._path}/{action}?{self._name}", body)
 
     def poll(self, stopped: Callable[[], bool]) -> Steps[Iterator[Change]]:
-        """Commit what was handled, and return the next changes. They count as handled once the iterator has ended."""
+        """Commit the processed changes and return an iterator over the next page.
+
+        The page counts as processed once the iterator is exhausted.
+        """
         lease_end = time.monotonic() + LEASE_SECONDS
         call = _WorkerCall(self._cluster, min(self._cluster.timeout, LEASE_SECONDS), stopped)
         request = self._request("poll")._replace(attempt_timeout=LEASE_SECONDS)
@@ -183,7 +192,7 @@ class Worker(OnTable):
 
     @contextmanager
     def handling(self, change: Change) -> Iterator[None]:
-        """Keep an exception of the handler, so that the group can show it."""
+        """Record any exception that the handler raises, so that it can be shown in the group's status."""
         try:
             yield
         except Exception as error:
@@ -212,12 +221,16 @@ class Worker(OnTable):
             return
         body = to_json(_progress(self._cursor) | {"failure": self._failure})
         timeout = CANCELLED_LEAVE_SECONDS if cancelled else PAGED
-        cluster = self._cluster.with_timeout(timeout) if cancelled else self._cluster  # Attempts get shorter too.
+        # This also shortens the timeout of each attempt.
+        cluster = self._cluster.with_timeout(timeout) if cancelled else self._cluster
         call = _WorkerCall(cluster, timeout, lambda: not self._has_lease())
         yield from self._report(call, self._request("leave", body))
 
     def _report(self, call: Call, request: Request) -> Steps[ArionError | None]:
-        """Return the error, if any. Its only harm is that changes come again, so it is not raised."""
+        """Send a commit or leave request, and return its error, if any.
+
+        The error is not raised, because the only consequence is that changes are redelivered.
+        """
         try:
             yield from call.complete(request)
         except ArionError as error:
