@@ -56,7 +56,7 @@ func TestEntryOverheadIsTheWorstCase(t *testing.T) {
 
 func TestNonsenseIsNotDecoded(t *testing.T) {
 	_, err := DecodeEntry([]byte{3, 1, 1})
-	require.ErrorContains(t, err, "entry cannot be decoded: malformed: it has the unknown kind or flag 3")
+	require.ErrorContains(t, err, "entry cannot be decoded: malformed: unknown kind or flag 3")
 	_, err = DecodeChange([]byte{3, 0, 1, 1, 0})
 	require.ErrorContains(t, err, "unknown kind")
 	for text, want := range map[string]string{
