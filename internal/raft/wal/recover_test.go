@@ -26,7 +26,7 @@ func TestRecordsWithGoodChecksumsMustMakeSense(t *testing.T) {
 		"1 entries from 0":                               entries(0, 1),
 		"2 entries from 18446744073709551615":            entries(math.MaxUint64, 2),
 		"Lost: entries 3 to 6":                           entries(7, 1),
-		"state of 3 bytes":                               appendBlob(nil, itemState, 0, 1, 2, 0, []byte("odd")),
+		"state size of 3 bytes":                          appendBlob(nil, itemState, 0, 1, 2, 0, []byte("odd")),
 		"snapshot record cannot be decoded":              appendBlob(nil, itemSnapshot, flagFormat2, 1, 2, 1, []byte{1}),
 		"bootstrap record of format 1 cannot be decoded": appendBlob(nil, itemBootstrap, 0, 1, 2, 0, []byte{0x0a, 9}),
 		"item of kind 99":                                appendBlob(nil, 99, 0, 1, 2, 0, nil),
@@ -88,8 +88,8 @@ func TestHeaderMustBeThatOfItsSegment(t *testing.T) {
 		want    string
 		damaged bool
 	}{
-		{encodeHeader(2, size), "header is of segment 2", true},
-		{encodeHeader(1, size+1), "header says 8193 bytes", true},
+		{encodeHeader(2, size), "header belongs to segment 2", true},
+		{encodeHeader(1, size+1), "8193 bytes in the header", true},
 		{newer, "start the newer build", false},
 	} {
 		d := newMemDisk()
@@ -109,13 +109,13 @@ func TestManifestWithAGoodChecksumMustMatchTheSegments(t *testing.T) {
 		nextSegment(t, s)
 	}
 	for want, spoil := range map[string]func(*manifest){
-		"0 segments make no sense": func(m *manifest) { m.Segments = nil },
-		"format 0":                 func(m *manifest) { m.Format = 0 },
-		"bytes makes no sense":     func(m *manifest) { slices.Reverse(m.Segments) },
-		"where segment 1 ends":     func(m *manifest) { m.Segments[0].End = 0 },
-		"goes on for 8 bytes":      func(m *manifest) { m.Segments[0].End += 8 },
-		"Lost: entries 2 to 2":     func(m *manifest) { m.Segments = slices.Delete(m.Segments, 1, 2) },
-		"it is an old copy":        func(m *manifest) { m.Segments = m.Segments[:3] },
+		"segment count 0":       func(m *manifest) { m.Segments = nil },
+		"format 0":              func(m *manifest) { m.Format = 0 },
+		"invalid segment":       func(m *manifest) { slices.Reverse(m.Segments) },
+		"where segment 1 ends":  func(m *manifest) { m.Segments[0].End = 0 },
+		"continues for 8 bytes": func(m *manifest) { m.Segments[0].End += 8 },
+		"Lost: entries 2 to 2":  func(m *manifest) { m.Segments = slices.Delete(m.Segments, 1, 2) },
+		"it is an old copy":     func(m *manifest) { m.Segments = m.Segments[:3] },
 	} {
 		d, m := whole.clone(), s.listLocked()
 		spoil(&m)

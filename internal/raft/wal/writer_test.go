@@ -127,7 +127,7 @@ func TestGapStopsTheLogAndNeverReachesTheDisk(t *testing.T) {
 		s.CommitAll(1, 2),
 		s.Sync(),
 	} {
-		require.ErrorContains(t, err, "begin at 4, the log ends at 2")
+		require.ErrorContains(t, err, "begin at 4, but the log ends at 2")
 	}
 	require.NoError(t, s.Close())
 	entriesOf(t, openUnkept(t, d), 1, 1, 2)
