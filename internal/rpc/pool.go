@@ -170,7 +170,7 @@ func (p *Pool) call(ctx context.Context, addr string, h frame.Header, arg, resul
 		return err
 	}
 	if err := frame.Decode(r.Body, result); err != nil {
-		return fmt.Errorf("decode the answer: %w", err)
+		return fmt.Errorf("decode the reply: %w", err)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (p *Pool) unanswered(ctx context.Context, addr string, err error) error {
 	case errors.Is(err, mux.ErrClosed):
 		return ErrPoolClosed
 	case errors.Is(err, mux.ErrBusy):
-		return code.Errorf(code.Busy, "%d calls to %s wait already", p.opts.maxCalls, addr)
+		return code.Errorf(code.Busy, "%d calls to %s are already pending", p.opts.maxCalls, addr)
 	case errors.Is(err, mux.ErrNotSent):
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):

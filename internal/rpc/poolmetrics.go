@@ -23,7 +23,8 @@ func newPoolMetrics(reg prometheus.Registerer) *poolMetrics {
 		connections: obs.Gauge(reg, "arion_rpc_client_connections", "Open connections to other servers."),
 		calls:       obs.Counters(reg, "arion_rpc_client_calls_total", "Calls to other servers, by RPC name and outcome.", labelName, labelCode),
 		latency: obs.Registered(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "arion_rpc_client_call_duration_seconds", Help: "Duration of calls to other servers, failed ones included.", Buckets: latencyBuckets}, []string{labelName})),
+			Name: "arion_rpc_client_call_duration_seconds", Help: "Duration of calls to other servers, including failed " +
+				"calls.", Buckets: latencyBuckets}, []string{labelName})),
 	}
 }
 

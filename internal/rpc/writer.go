@@ -281,7 +281,7 @@ func (c *conn) writeAll(b []byte) error {
 	return nil
 }
 
-const deafPeer = "closing connection: its peer does not read its replies"
+const deafPeer = "closing connection: the peer is not reading its replies"
 
 // writeTLS is writeAll without deadlines. After one has expired, every further write to a TLS
 // connection fails, so a timer looks at the peer's progress instead.
