@@ -74,7 +74,7 @@ func (n *Negotiation) step(r Request, q *admin.NegotiationRequest) (admin.Negoti
 		return admin.NegotiationStatus_SASL_LIST_MECHANISMS_RESP, []byte(kerberos.Mechanism), nil
 	case q.Status == admin.NegotiationStatus_SASL_SELECT_MECHANISMS:
 		if string(q.Msg.Bytes()) != kerberos.Mechanism {
-			return 0, nil, errors.New("the only mechanism is " + kerberos.Mechanism)
+			return 0, nil, errors.New("the only supported mechanism is " + kerberos.Mechanism)
 		}
 		from, _ := netip.ParseAddrPort(r.RemoteAddr().String()) // a Unix socket has none
 		n.awaited, n.exchange = admin.NegotiationStatus_SASL_INITIATE, n.Tickets.Begin(from.Addr().Unmap())
