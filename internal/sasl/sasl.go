@@ -1,5 +1,6 @@
-// Package sasl serves RPC_NEGOTIATION, by which Pegasus's clients for Java and C++ authenticate: they list the
-// mechanisms, select one, and then exchange its messages. Both kinds of server answer it.
+// Package sasl serves RPC_NEGOTIATION, which Pegasus's Java and C++ clients use to authenticate: they list
+// the mechanisms, select one, and then exchange that mechanism's messages. Both meta servers and replica
+// servers serve it.
 package sasl
 
 import (
@@ -26,7 +27,7 @@ type Request interface {
 	HangUp()
 }
 
-// Negotiation is the state of one connection. It awaits the first step.
+// Negotiation is the authentication state of one connection. A new Negotiation expects the first step.
 type Negotiation struct {
 	Tickets *kerberos.Acceptor
 	Guard   *auth.Guard
@@ -35,8 +36,8 @@ type Negotiation struct {
 	exchange *kerberos.Exchange
 }
 
-// Serve answers one step, on the connection's goroutine. A failure is audited and answered without its
-// reason, and the connection is then closed.
+// Serve handles one step of the negotiation, on the connection's goroutine. On failure, it writes the reason
+// to the audit log, replies without revealing the reason, and closes the connection.
 func (n *Negotiation) Serve(r Request) {
 	q := admin.NewNegotiationRequest()
 	status, message, err := admin.NegotiationStatus_INVALID, []byte(nil), r.Decode(q)
@@ -54,8 +55,9 @@ func (n *Negotiation) Serve(r Request) {
 	r.Reply(&admin.NegotiationResponse{Status: status, Msg: base.BlobOf(message)})
 }
 
-// claimant is whom the audit log names for a failed negotiation: the principal of a ticket that the KDC has
-// issued, whose line is never left out as those of strangers may be, or else the caller as before.
+// claimant returns the caller to record in the audit log for a failed negotiation. If the client presented a
+// ticket issued by the KDC, this is the ticket's principal, whose audit entries are never dropped as those of
+// unauthenticated callers may be. Otherwise it is the connection's current caller.
 func (n *Negotiation) claimant(r Request) *auth.Caller {
 	if n.exchange != nil {
 		if who, err := auth.Principal(n.exchange.Principal(), r.RemoteAddr()); err == nil {
@@ -76,7 +78,7 @@ func (n *Negotiation) step(r Request, q *admin.NegotiationRequest) (admin.Negoti
 		if string(q.Msg.Bytes()) != kerberos.Mechanism {
 			return 0, nil, errors.New("the only supported mechanism is " + kerberos.Mechanism)
 		}
-		from, _ := netip.ParseAddrPort(r.RemoteAddr().String()) // a Unix socket has none
+		from, _ := netip.ParseAddrPort(r.RemoteAddr().String()) // a Unix socket has no IP address
 		n.awaited, n.exchange = admin.NegotiationStatus_SASL_INITIATE, n.Tickets.Begin(from.Addr().Unmap())
 		return admin.NegotiationStatus_SASL_SELECT_MECHANISMS_RESP, nil, nil
 	}
