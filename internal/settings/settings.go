@@ -44,7 +44,8 @@ func New(section string, c *config.Config, log *logrus.Entry, live ...*Setting) 
 	for _, k := range c.Settings() {
 		shown := fmt.Sprint(effective[k.Key])
 		p.all = append(p.all, &Setting{
-			Name: k.Key, Kind: "string", Description: "fixed while the server runs", Get: func() string { return shown },
+			Name: k.Key, Kind: "string", Description: "cannot be changed while the server is running",
+			Get: func() string { return shown },
 		})
 	}
 	for _, s := range live {
@@ -127,14 +128,14 @@ func (p *Pages) set(name, text string) error {
 	case s == nil:
 		return fmt.Errorf("there is no setting %q", name)
 	case s.Set == nil:
-		return fmt.Errorf("%s is fixed while the server runs", name)
+		return fmt.Errorf("%s cannot be changed while the server is running", name)
 	}
 	return s.Set(text)
 }
 
 func logLevel(log *logrus.Logger) *Setting {
 	return &Setting{
-		Name: "log.level", Kind: "string", Description: "least level that is logged: debug, info, warn, error",
+		Name: "log.level", Kind: "string", Description: "minimum level that is logged: debug, info, warn, error",
 		Get: func() string { return log.GetLevel().String() },
 		Set: func(v string) error { return SetLevel(log, v) },
 	}
