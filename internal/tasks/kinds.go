@@ -22,17 +22,17 @@ func (k *Kind) nextDeadline() time.Time {
 }
 
 const (
-	readLog       = "look at the server's log; restart the server if the task hangs"
+	readLog       = "check the server's log; restart the server if the task hangs"
 	checkDisk     = "check the free space, the permissions and the health of the server's disks"
 	checkMetas    = "cluster metas; check the network between this server and the meta servers"
-	checkLocation = "correct what the error names in the backup location, and the server tries again by itself"
+	checkLocation = "fix the reported problem with the backup location, and the server will retry automatically"
 )
 
 // The tasks of both kinds of server.
 var (
 	RaftLog = &Kind{
 		name: "raft-log", interval: 5 * time.Minute, grace: time.Minute,
-		effect: "the files of the raft log are not prepared or freed",
+		effect: "raft log files are not being preallocated or freed",
 		advice: checkDisk,
 	}
 )
@@ -41,42 +41,42 @@ var (
 var (
 	Reconcile = &Kind{
 		name: "reconcile", interval: 5 * time.Minute, grace: 5 * time.Minute,
-		effect: "shards are not repaired, split or balanced",
+		effect: "shards are not being repaired, split or balanced",
 		advice: readLog,
 	}
 	MetaMembers = &Kind{
 		name: "meta-members", interval: 5 * time.Minute, grace: 5 * time.Minute,
-		effect: "a meta server is not added or removed",
-		advice: "cluster metas; start the server that is to join",
+		effect: "a meta server cannot be added or removed",
+		advice: "cluster metas; start the meta server that is being added",
 	}
 	Clock = &Kind{
 		name: "clock", interval: 5 * time.Minute, grace: 5 * time.Minute,
-		effect: "the server's clock is not compared with the others",
+		effect: "the server's clock is not being compared with the other servers' clocks",
 		advice: checkMetas,
 	}
 	BackupSchedule = &Kind{
 		name: "backup-schedule", interval: 5 * time.Minute, grace: time.Minute,
-		effect: "planned backups do not begin",
-		advice: "backup plans; cancel a plan that cannot be read, and create it again",
+		effect: "scheduled backups are not starting",
+		advice: "backup plans; cancel any plan that cannot be read, and create it again",
 	}
 	BackupLocation = &Kind{
 		name: "backup-location", grace: time.Minute,
-		effect: "a restore would not know the latest names and settings of tables",
+		effect: "a restore would use outdated table names and settings",
 		advice: checkLocation,
 	}
 	Retention = &Kind{
 		name:   "backup-retention",
-		effect: "old backups are not deleted",
+		effect: "old backups are not being deleted",
 		advice: checkLocation,
 	}
 	BackupCleanup = &Kind{
 		name:   "backup-cleanup",
-		effect: "unused files and archived changes are not deleted",
-		advice: checkLocation + "; the cleanup also needs a moment in which no backup to that location runs",
+		effect: "unused files and archived changes are not being deleted",
+		advice: checkLocation + "; the cleanup can only run while no backup to that location is in progress",
 	}
 	ArchiveCheck = &Kind{
 		name: "archive-check", grace: 5 * time.Minute,
-		effect: "a gap in an archive would not be healed",
+		effect: "a gap in an archive would not be repaired",
 		advice: checkLocation,
 	}
 )
@@ -85,22 +85,22 @@ var (
 var (
 	Sync = &Kind{
 		name: "sync", interval: 5 * time.Minute, grace: time.Minute,
-		effect: "the server gets no new assignments, settings or rights",
+		effect: "the server is not receiving new assignments, settings or rights",
 		advice: checkMetas,
 	}
 	CatalogCopy = &Kind{
 		name: "catalog-copy", grace: time.Minute,
-		effect: "the copy from which the catalog could be rebuilt is out of date",
+		effect: "the local copy of the catalog, used to rebuild it after a loss, is out of date",
 		advice: checkDisk,
 	}
 	Upkeep = &Kind{
 		name: "upkeep", interval: 5 * time.Minute,
-		effect: "feeds are not trimmed, and no background work on shards begins",
+		effect: "change feeds are not being trimmed, and no background work is starting on shards",
 		advice: readLog,
 	}
 	Tuning = &Kind{
 		name: "storage-settings", grace: time.Minute,
-		effect: "the storage settings of a table are not in force",
+		effect: "a table's storage settings have not taken effect",
 		advice: checkDisk,
 	}
 	Archive = &Kind{
@@ -110,47 +110,47 @@ var (
 	}
 	Duplication = &Kind{
 		name: "duplication", grace: time.Minute,
-		effect: "changes are not sent to the other cluster",
+		effect: "changes are not being sent to the other cluster",
 		advice: "dup ls",
 	}
 	BulkLoad = &Kind{
 		name: "bulk-load", grace: 5 * time.Minute,
-		effect: "a bulk load does not advance",
+		effect: "a bulk load is not making progress",
 		advice: "job list",
 	}
 	Index = &Kind{
 		name: "index", grace: 5 * time.Minute,
-		effect: "an index is not built or dropped",
+		effect: "an index is not being built or dropped",
 		advice: checkDisk,
 	}
 	Sweep = &Kind{
 		name: "sweep", grace: 5 * time.Minute,
-		effect: "compaction rules are not applied, and cleared records keep their space",
+		effect: "compaction rules are not being applied, and cleared records still use disk space",
 		advice: readLog,
 	}
 	Compaction = &Kind{
 		name: "compaction", grace: 5 * time.Minute,
-		effect: "a requested or daily compaction is not done",
+		effect: "a requested or daily compaction has not completed",
 		advice: checkDisk,
 	}
 	Reclaim = &Kind{
 		name: "reclaim", grace: 5 * time.Minute,
-		effect: "the space of deleted data does not come back",
+		effect: "the disk space of deleted data is not being reclaimed",
 		advice: checkDisk,
 	}
 	SplitCleanup = &Kind{
 		name:   "split-cleanup",
-		effect: "records that moved in a split keep their space",
-		advice: checkDisk + "; the server tries again when it is restarted",
+		effect: "records that a split moved to another shard still use disk space",
+		advice: checkDisk + "; the server retries when it is restarted",
 	}
 	Comparison = &Kind{
 		name:   "comparison",
-		effect: "a replica that differs from the others would not be found",
+		effect: "a replica that differs from the others would not be detected",
 		advice: readLog,
 	}
 	Trash = &Kind{
 		name: "trash", interval: 3 * time.Hour,
-		effect: "discarded replicas keep their space",
+		effect: "discarded replicas still use disk space",
 		advice: checkDisk,
 	}
 	Transactions = &Kind{
@@ -160,7 +160,7 @@ var (
 	}
 	History = &Kind{
 		name: "history", interval: 5 * time.Minute,
-		effect: "the console's charts lack this server",
+		effect: "this server is missing from the console's charts",
 		advice: readLog,
 	}
 )
