@@ -2,18 +2,21 @@ package tasks
 
 import "time"
 
-// Kind is a kind of recurring work. docs/reference/background.md lists them for operators.
+// Kind describes a type of recurring background task. docs/reference/background.md lists the kinds for
+// operators.
 type Kind struct {
 	name string
-	// interval, unless it is 0, is the longest time between two successes. It reveals a loop that hangs.
+	// interval, if not 0, is the maximum time between two successes. It detects a loop that has hung.
 	interval time.Duration
-	// grace is how long attempts may keep failing. Without it, the first failure makes a task overdue.
+	// grace is how long attempts may keep failing before the task is overdue. If it is 0, the first failure
+	// makes the task overdue.
 	grace time.Duration
-	// effect and advice tell an operator what an overdue task means, and what to do.
+	// effect describes the consequence of an overdue task for the operator, and advice describes the remedy.
 	effect, advice string
 }
 
-// nextDeadline returns the deadline of a task that has nothing left to do now.
+// nextDeadline returns the deadline for a task that has just succeeded or become idle, or the zero time if it
+// has none.
 func (k *Kind) nextDeadline() time.Time {
 	if k.interval == 0 {
 		return time.Time{}
@@ -28,7 +31,7 @@ const (
 	checkLocation = "fix the reported problem with the backup location, and the server will retry automatically"
 )
 
-// The tasks of both kinds of server.
+// Tasks that run on both meta servers and replica servers.
 var (
 	RaftLog = &Kind{
 		name: "raft-log", interval: 5 * time.Minute, grace: time.Minute,
@@ -37,7 +40,7 @@ var (
 	}
 )
 
-// The tasks of meta servers.
+// Tasks that run on meta servers.
 var (
 	Reconcile = &Kind{
 		name: "reconcile", interval: 5 * time.Minute, grace: 5 * time.Minute,
@@ -81,7 +84,7 @@ var (
 	}
 )
 
-// The tasks of replica servers.
+// Tasks that run on replica servers.
 var (
 	Sync = &Kind{
 		name: "sync", interval: 5 * time.Minute, grace: time.Minute,

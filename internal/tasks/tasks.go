@@ -1,7 +1,9 @@
-// Package tasks records how the recurring background work of a server fares, so that none fails in silence.
+// Package tasks tracks the health of a server's recurring background tasks, so that none of them fails
+// unnoticed.
 //
-// There is one rule. A task may have a deadline for its next success, and is overdue once that has passed. A failure
-// sets a deadline, and so does every success of a task that must run regularly. The package runs nothing itself.
+// A task may have a deadline for its next success, and is overdue once that deadline has passed. A failure
+// sets a deadline, and so does every success of a task that must run regularly. The package does not run any
+// tasks itself.
 package tasks
 
 import (
@@ -15,11 +17,11 @@ import (
 	"time"
 )
 
-// maxErrorLength bounds the text of an error, which may join the errors of many files.
+// maxErrorLength limits the length of a stored error message, which may combine the errors of many files.
 const maxErrorLength = 1000
 
-// Board has the tasks of one server. It is safe for concurrent use. The zero Board is ready, and a nil Board
-// records nothing.
+// Board holds the tasks of one server. It is safe for concurrent use. The zero value is ready for use, and a
+// nil Board records nothing.
 type Board struct {
 	mu    sync.Mutex
 	tasks map[id]*Task
@@ -30,7 +32,7 @@ type id struct {
 	subject string
 }
 
-// Task is the work of one kind on one subject. It is safe for concurrent use, and a nil Task records nothing.
+// Task tracks one kind of work on one subject. It is safe for concurrent use, and a nil Task records nothing.
 type Task struct {
 	id
 
@@ -40,8 +42,8 @@ type Task struct {
 	lastError         string
 }
 
-// Task returns the task of a kind for a subject, such as "shard 2.7", and adds it if it is new. The subject is empty
-// for work on the whole server.
+// Task returns the task with the given kind and subject, such as "shard 2.7", creating it if necessary. The
+// subject is empty for server-wide work.
 func (b *Board) Task(kind *Kind, subject string) *Task {
 	if b == nil {
 		return nil
@@ -73,7 +75,8 @@ func (t *Task) Report(err error) {
 	t.expectLocked(t.kind.grace)
 }
 
-// Expect says that work is due and has to succeed within a time. It never postpones a deadline.
+// Expect records that work is due and must succeed within the given time. It never postpones an existing
+// deadline.
 func (t *Task) Expect(within time.Duration) {
 	if t == nil {
 		return
@@ -90,7 +93,7 @@ func (t *Task) expectLocked(within time.Duration) {
 	}
 }
 
-// Idle says that no work is due, for example because a request that kept failing was withdrawn.
+// Idle records that no work is due, for example because a request that kept failing was withdrawn.
 func (t *Task) Idle() {
 	if t == nil {
 		return
@@ -100,17 +103,17 @@ func (t *Task) Idle() {
 	t.deadline = t.kind.nextDeadline()
 }
 
-// Set has tasks whose subjects come and go. In each round its owner asks for all that it wants, and then calls Prune.
-// Its calls must not overlap.
+// Set manages tasks whose subjects change over time. In each round, the owner calls Task for every current
+// task and then calls Prune. A Set is not safe for concurrent use.
 type Set struct {
 	board  *Board
-	wanted map[id]bool // since the last Prune
+	wanted map[id]bool // true if requested since the last Prune
 }
 
-// NewSet returns an empty Set, whose tasks appear on b.
+// NewSet returns an empty Set whose tasks are registered on b.
 func NewSet(b *Board) *Set { return &Set{board: b, wanted: map[id]bool{}} }
 
-// Task is Board.Task for a member of the set.
+// Task is like Board.Task, but also adds the task to the set and protects it from the next Prune.
 func (s *Set) Task(kind *Kind, subject string) *Task {
 	if s.board != nil {
 		s.wanted[id{kind, subject}] = true
@@ -118,7 +121,8 @@ func (s *Set) Task(kind *Kind, subject string) *Task {
 	return s.board.Task(kind, subject)
 }
 
-// Prune removes the tasks that were not asked for since its last call. Late reports to them have no effect.
+// Prune removes the tasks that have not been requested since the previous Prune. Later reports to a removed
+// task have no effect.
 func (s *Set) Prune() {
 	for key, wanted := range s.wanted {
 		if wanted {
@@ -132,7 +136,7 @@ func (s *Set) Prune() {
 	}
 }
 
-// Status describes a task. Tools read its JSON as an ops.OverdueTask.
+// Status describes a task. Tools decode its JSON form as an ops.OverdueTask.
 type Status struct {
 	Task        string    `json:"task"`
 	Subject     string    `json:"subject,omitempty"`
@@ -140,12 +144,13 @@ type Status struct {
 	LastFailure time.Time `json:"last_failure,omitzero"`
 	LastError   string    `json:"last_error,omitempty"`
 	Overdue     bool      `json:"overdue"`
-	// Effect and Advice are set if the task is overdue, so that a tool need not know the tasks of a newer server.
+	// Effect and Advice are set if the task is overdue, so that an older tool can explain the tasks of a newer
+	// server.
 	Effect string `json:"effect,omitempty"`
 	Advice string `json:"advice,omitempty"`
 }
 
-// Status describes all tasks, sorted by name and subject.
+// Status returns the status of all tasks, sorted by name and subject.
 func (b *Board) Status() []Status {
 	b.mu.Lock()
 	tasks := slices.Collect(maps.Values(b.tasks))
@@ -160,7 +165,7 @@ func (b *Board) Status() []Status {
 	return all
 }
 
-// Overdue is Status for the overdue tasks.
+// Overdue is like Status, but returns only the overdue tasks.
 func (b *Board) Overdue() []Status {
 	return slices.DeleteFunc(b.Status(), func(s Status) bool { return !s.Overdue })
 }
