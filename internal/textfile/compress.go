@@ -91,7 +91,7 @@ func damaged(compression string, err error) error {
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
 		return fmt.Errorf("the zstd window is larger than the limit of %d MiB; unpack the file first", maxWindow>>20)
 	}
-	return fmt.Errorf("the %s data is damaged or cut off: %w", compression, err)
+	return fmt.Errorf("the %s data is damaged or truncated: %w", compression, err)
 }
 
 // Ending returns the extension of a file name in lower case, ignoring one that names a compression:
