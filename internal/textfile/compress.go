@@ -12,10 +12,12 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxWindow bounds the memory of the zstd decoder. Only --long and --ultra write larger windows.
+// maxWindow limits the zstd decoder's memory use. Only the zstd options --long and --ultra produce larger
+// windows.
 const maxWindow = 32 << 20
 
-// otherFiles are the first bytes of files that are often mistaken for text, with what to do instead.
+// otherFiles lists the magic numbers of file types that are often mistaken for text, with advice for the
+// user.
 var otherFiles = []struct{ magic, advice string }{
 	{"PK\x03\x04", "a ZIP archive or a workbook; unpack it, or save the sheet as CSV"},
 	{"\xd0\xcf\x11\xe0", "an Excel workbook of the old format or with a password; save the sheet as CSV, or as .xlsx without a password"},
@@ -24,8 +26,8 @@ var otherFiles = []struct{ magic, advice string }{
 	{"PAR1\x15", "a Parquet file; convert it to CSV or JSON Lines"},
 }
 
-// Decompress returns the content of r, which may be compressed with gzip or zstd. The first bytes
-// decide, not a file name. The result needs no closing.
+// Decompress returns a reader for the content of r, which may be compressed with gzip or zstd. The format is
+// detected from the first bytes, not from a file name. The reader does not need to be closed.
 func Decompress(r io.Reader) (*bufio.Reader, error) {
 	in, err := Unpack(r)
 	if err != nil {
@@ -39,7 +41,7 @@ func Decompress(r io.Reader) (*bufio.Reader, error) {
 	return in, nil
 }
 
-// Unpack is Decompress for content that need not be text.
+// Unpack is like Decompress, but also accepts known binary file types.
 func Unpack(r io.Reader) (*bufio.Reader, error) {
 	in := bufio.NewReader(&failingForGood{r: r})
 	switch {
@@ -49,7 +51,8 @@ func Unpack(r io.Reader) (*bufio.Reader, error) {
 			return nil, damaged("gzip", err)
 		}
 		return bufio.NewReader(&failingForGood{r: z, compression: "gzip"}), nil
-	case HasPrefix(in, "\x28\xb5\x2f\xfd"), HasPrefix(in, "\x50\x2a\x4d\x18"): // pzstd begins with a skippable frame
+	// pzstd output starts with a skippable frame
+	case HasPrefix(in, "\x28\xb5\x2f\xfd"), HasPrefix(in, "\x50\x2a\x4d\x18"):
 		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			return nil, damaged("zstd", err)
@@ -59,8 +62,9 @@ func Unpack(r io.Reader) (*bufio.Reader, error) {
 	return in, nil
 }
 
-// HasPrefix reports whether in begins with prefix. It waits for a further byte only while all
-// before it match. A read error counts as a mismatch; the readers of Decompress report it again.
+// HasPrefix reports whether the unread input starts with prefix. It blocks for another byte only if all
+// previous bytes match. A read error counts as a mismatch; readers returned by Decompress report the error
+// again on the next read.
 func HasPrefix(in *bufio.Reader, prefix string) bool {
 	for n := 1; n <= len(prefix); n++ {
 		if head, _ := in.Peek(n); string(head) != prefix[:n] {
@@ -70,10 +74,11 @@ func HasPrefix(in *bufio.Reader, prefix string) bool {
 	return true
 }
 
-// failingForGood repeats its first error, which bufio.Reader.Peek would report only once.
+// failingForGood is a reader that keeps returning its first error, which bufio.Reader.Peek would otherwise
+// report only once.
 type failingForGood struct {
 	r           io.Reader
-	compression string // that r undoes; empty = none
+	compression string // the format that r decompresses; empty if none
 	err         error
 }
 
@@ -94,8 +99,8 @@ func damaged(compression string, err error) error {
 	return fmt.Errorf("the %s data is damaged or truncated: %w", compression, err)
 }
 
-// Ending returns the extension of a file name in lower case, ignoring one that names a compression:
-// ".csv" for "PEOPLE.CSV.GZ".
+// Ending returns a file name's extension in lower case, ignoring a compression suffix. For example, it
+// returns ".csv" for "PEOPLE.CSV.GZ".
 func Ending(name string) string {
 	name = strings.ToLower(name)
 	if ext := filepath.Ext(name); ext == ".gz" || ext == ".zst" || ext == ".zstd" {
@@ -104,18 +109,19 @@ func Ending(name string) string {
 	return filepath.Ext(name)
 }
 
-// Compressor writes a file that is compressed if its name says so. After Flush the output is a
-// complete file, to which a new Compressor can append: both formats allow concatenation.
+// Compressor writes a file, and compresses it if the file name has a compression suffix. After Flush, the
+// output is a complete file to which a new Compressor can append, because both formats allow concatenation.
 type Compressor struct {
 	out io.Writer
 	z   interface {
 		io.WriteCloser
 		Reset(io.Writer)
-	} // nil: no compression
-	open bool // z has begun a stream
+	} // nil if the output is not compressed
+	open bool // z has started a stream
 }
 
-// NewCompressor compresses with gzip for a name that ends in .gz, and with zstd for .zst or .zstd.
+// NewCompressor returns a Compressor that uses gzip if name ends in .gz, zstd if it ends in .zst or .zstd,
+// and no compression otherwise.
 func NewCompressor(out io.Writer, name string) (*Compressor, error) {
 	c := &Compressor{out: out}
 	var err error

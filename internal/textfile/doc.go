@@ -1,7 +1,7 @@
-// Package textfile reads text files as people and their programs save them. Imports, scripts and
-// settings all come in through it.
+// Package textfile reads text files in the variety of formats that users and their tools produce. Imports,
+// scripts and configuration files are all read through it.
 //
-// It undoes gzip and zstd (compress.go), converts the text to UTF-8 (encoding.go), and finds lines
-// that end with LF, CRLF or CR (reader.go). It reads no further ahead than it must, so a pipe can be
+// It decompresses gzip and zstd (compress.go), converts the text to UTF-8 (encoding.go), and splits lines
+// that end in LF, CRLF or CR (reader.go). It reads ahead no further than necessary, so input from a pipe is
 // processed as it arrives.
 package textfile

@@ -15,12 +15,12 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// Raw is the name of the encoding that converts and checks nothing.
+// Raw is the encoding name that disables conversion and validation.
 const Raw = "raw"
 
 const utf8Name = "UTF-8"
 
-// marks are the byte order marks. That of UTF-32LE begins with that of UTF-16LE, so it comes first.
+// marks lists the byte order marks. The UTF-32LE mark starts with the UTF-16LE mark, so it must come first.
 var marks = []struct {
 	mark, name string
 	encoding   encoding.Encoding
@@ -37,17 +37,17 @@ var (
 	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
 )
 
-// charset converts a file to UTF-8. Text that cannot be converted is passed on as invalid UTF-8, so
-// that the caller can reject the record that holds it and go on.
+// charset converts a file to UTF-8. Text that cannot be converted is passed on as invalid UTF-8, so that the
+// caller can reject the affected record and continue.
 type charset struct {
-	name       string // empty while it is open whether the file is UTF-8 or Windows-1252
+	name       string // empty while the encoding could be either UTF-8 or Windows-1252
 	transcoded bool
-	guessedAt  int64 // the first line that was taken for Windows-1252
-	doubted    bool  // a line was neither UTF-8 nor Western text
+	guessedAt  int64 // the first line that was decoded as Windows-1252
+	doubted    bool  // a non-ASCII line was not decoded as Windows-1252
 }
 
-// open returns in as UTF-8, as far as its encoding is known from a byte order mark, from name, or
-// from the zero bytes of UTF-16. A mark takes precedence over any name but Raw.
+// open returns a reader that converts in to UTF-8, if the encoding can be determined from a byte order mark,
+// from name, or from the zero bytes of UTF-16. A byte order mark overrides any name except Raw.
 func (c *charset) open(in *bufio.Reader, name string) (io.Reader, error) {
 	if strings.EqualFold(name, Raw) {
 		c.name = Raw
@@ -66,7 +66,7 @@ func (c *charset) open(in *bufio.Reader, name string) (io.Reader, error) {
 	if name != "" {
 		return c.from(in, name, named), nil
 	}
-	switch head, _ := in.Peek(2); { // the next read repeats an error
+	switch head, _ := in.Peek(2); { // the next read returns the error again
 	case len(head) < 2:
 	case head[0] != 0 && head[1] == 0:
 		return c.from(in, "UTF-16", utf16LE), nil
@@ -76,7 +76,7 @@ func (c *charset) open(in *bufio.Reader, name string) (io.Reader, error) {
 	return in, nil
 }
 
-// lookUp returns nil for UTF-8 and for the empty name.
+// lookUp returns the encoding with the given name, or nil for UTF-8 and for the empty name.
 func lookUp(name string) (encoding.Encoding, error) {
 	if name == "" {
 		return nil, nil
@@ -100,11 +100,12 @@ func (c *charset) from(in io.Reader, name string, e encoding.Encoding) io.Reader
 
 var replacement = []byte(string(utf8.RuneError))
 
-// convert finishes the conversion of a piece of a line. A file of unknown encoding is UTF-8 from its
-// first character beyond ASCII that is valid as such. Until then, Western text is Windows-1252.
+// convert completes the conversion of a line or part of a line. A file of unknown encoding is treated as
+// UTF-8 from its first valid non-ASCII UTF-8 character onwards. Before that, text that looks like a Western
+// European language is decoded as Windows-1252.
 func (c *charset) convert(text []byte, line int64) []byte {
 	switch {
-	case c.transcoded && bytes.Contains(text, replacement): // what decoders put for invalid input
+	case c.transcoded && bytes.Contains(text, replacement): // decoders substitute U+FFFD for invalid input
 		return bytes.ReplaceAll(text, replacement, []byte{0xff})
 	case c.name != "" || isASCII(text):
 		return text

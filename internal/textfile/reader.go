@@ -11,35 +11,36 @@ import (
 )
 
 const (
-	// pieceSize is the most that Reader.Piece takes from the file at once.
+	// pieceSize is the maximum number of bytes that Reader.Piece consumes at a time.
 	pieceSize = 64 << 10
-	// longLine is the length from which a line gets a buffer of the full limit. Growing step by step
-	// would take several times the line's size, while pages that are never touched cost nothing.
+	// longLine is the line length above which a buffer of the full size limit is allocated. Growing the buffer
+	// gradually would use several times the line's size, whereas untouched pages cost nothing.
 	longLine = 4 << 20
-	// endOfFile is Ctrl-Z, with which DOS and the copy command of Windows end a text file.
+	// endOfFile is Ctrl-Z, which DOS and the Windows copy command append to a text file.
 	endOfFile = "\x1a"
 )
 
 // Piece is a line, or a part of a long one.
 type Piece struct {
-	Line int64  // counted from 1
-	Text []byte // without End; valid until the next read
-	End  string // "\n", "\r\n" or "\r"; empty if More is set, and at the end of the file
-	More bool   // the line goes on in the next piece
+	Line int64  // line number, starting at 1
+	Text []byte // excludes End; valid until the next read
+	End  string // "\n", "\r\n" or "\r"; empty if More is set or the file ends here
+	More bool   // the line continues in the next piece
 }
 
-// Reader reads a text file as UTF-8. Its errors are final; io.EOF is the regular end.
+// Reader reads a text file as UTF-8. After an error, all further reads return the same error. The end of the
+// file is reported as io.EOF.
 type Reader struct {
 	scanner *bufio.Scanner
 	charset charset
-	line    int64   // of the scanner's next piece
-	again   []Piece // given back by Unread; the last comes first
-	long    []byte  // assembles lines of several pieces
+	line    int64   // line number of the scanner's next piece
+	again   []Piece // stack of pieces pushed back by Unread
+	long    []byte  // buffer for lines that span several pieces
 	err     error
 }
 
-// NewReader reads r, which may be compressed. encoding is a name such as "windows-1251", Raw, or
-// empty to detect UTF-8, UTF-16, UTF-32 and Windows-1252.
+// NewReader returns a Reader for r, which may be compressed. encoding is a name such as "windows-1251", or
+// Raw, or empty to detect UTF-8, UTF-16, UTF-32 and Windows-1252 automatically.
 func NewReader(r io.Reader, encoding string) (*Reader, error) {
 	in, err := Decompress(r)
 	if err != nil {
@@ -56,8 +57,8 @@ func NewReader(r io.Reader, encoding string) (*Reader, error) {
 	return t, nil
 }
 
-// splitPieces cuts behind a line end, or after about pieceSize bytes between two characters. The
-// cuts do not depend on how the input arrives.
+// splitPieces is a bufio.SplitFunc that splits after each line ending, or at a character boundary after about
+// pieceSize bytes. The result does not depend on how the input is divided into reads.
 func splitPieces(data []byte, atEOF bool) (int, []byte, error) {
 	text, end := cutLine(data[:min(len(data), pieceSize+1)])
 	n := len(text) + len(end)
@@ -72,9 +73,10 @@ func splitPieces(data []byte, atEOF bool) (int, []byte, error) {
 	return n, data[:n], nil
 }
 
-// cutLine returns the first line of data and its end, which is empty if there is none.
+// cutLine returns the first line of data and its line ending, which is empty if data contains none.
 func cutLine(data []byte) (text []byte, end string) {
-	// Searching in blocks keeps a file without any LF, or any CR, from being scanned once per line.
+	// Search in blocks, so that a file without any LF, or without any CR, is not scanned to the end for every
+	// line.
 	const block = 512
 	for from := 0; from < len(data); from += block {
 		part := data[from:min(len(data), from+block)]
@@ -104,7 +106,7 @@ func (r *Reader) Piece() (Piece, error) {
 	}
 	scanned := r.scanner.Scan()
 	text, end := cutLine(r.scanner.Bytes())
-	if !scanned || end == "" && r.scanner.Err() != nil { // half a line before a read error is no line
+	if !scanned || end == "" && r.scanner.Err() != nil { // discard a partial line that precedes a read error
 		r.err = cmp.Or(r.scanner.Err(), io.EOF)
 		return Piece{}, r.err
 	}
@@ -117,9 +119,9 @@ func (r *Reader) Piece() (Piece, error) {
 	return p, nil
 }
 
-// Unread gives text back, to be read before what was given back earlier. p.Text may hold several
-// lines, of which p.Line is the first. It must not change until it has been read; the text of the
-// latest read can be given back without a copy.
+// Unread pushes p back, to be read before any text that was pushed back earlier. p.Text may contain several
+// lines, and p.Line is the number of the first. The text must not be modified until it has been read again;
+// the text of the latest read can be pushed back without copying.
 func (r *Reader) Unread(p Piece) { r.again = append(r.again, p) }
 
 func (r *Reader) reread() Piece {
@@ -134,8 +136,8 @@ func (r *Reader) reread() Piece {
 	return Piece{Line: p.Line, Text: text, End: end}
 }
 
-// Line returns the next whole line. One of more than limit bytes is an error, which is reported
-// without reading on to its end.
+// Line returns the next complete line. If the line is longer than limit bytes, Line returns an error without
+// reading the rest of it.
 func (r *Reader) Line(limit int) (Piece, error) {
 	line, err := r.Piece()
 	if err != nil || !line.More && len(line.Text) <= limit {
@@ -156,7 +158,8 @@ func (r *Reader) Line(limit int) (Piece, error) {
 	}
 }
 
-// Append is append for a buffer that never exceeds limit, and that may come close to it.
+// Append is like append, for a buffer that may grow up to limit bytes. Once the buffer exceeds longLine, it
+// allocates the full limit at once.
 func Append(buffer, text []byte, limit int) []byte {
 	if n := len(buffer) + len(text); n > cap(buffer) && n > longLine {
 		buffer = append(make([]byte, 0, limit), buffer...)
@@ -164,7 +167,7 @@ func Append(buffer, text []byte, limit int) []byte {
 	return append(buffer, text...)
 }
 
-// Check returns an error if text, which r has delivered, was not valid in the file's encoding.
+// Check returns an error if text, which must have come from r, was not valid in the file's encoding.
 func (r *Reader) Check(text []byte) error {
 	if r.charset.name == Raw || utf8.Valid(text) {
 		return nil
@@ -175,10 +178,11 @@ func (r *Reader) Check(text []byte) error {
 	return fmt.Errorf("it is not valid %s", cmp.Or(r.charset.name, utf8Name))
 }
 
-// Guessed returns the first line that was read as Windows-1252 for want of a better guess, or 0.
+// Guessed returns the number of the first line that was assumed to be Windows-1252, or 0 if there is none.
 func (r *Reader) Guessed() int64 { return r.charset.guessedAt }
 
-// ReadAll returns a small file as UTF-8 with LF line ends. It fails beyond limit bytes.
+// ReadAll reads a small file, and returns it as UTF-8 with LF line endings. It fails if the text exceeds
+// limit bytes.
 func ReadAll(in io.Reader, limit int) ([]byte, error) {
 	r, err := NewReader(in, "")
 	if err != nil {
@@ -202,8 +206,8 @@ func ReadAll(in io.Reader, limit int) ([]byte, error) {
 	}
 }
 
-// IsFence reports whether a line opens or closes a code block of Markdown, as in a file that was
-// copied from a page or a chat.
+// IsFence reports whether a line opens or closes a Markdown code block. Such lines occur in files that were
+// copied from a web page or a chat.
 func IsFence(line []byte) bool {
 	rest, ok := bytes.CutPrefix(line, []byte("```"))
 	return ok && len(bytes.TrimFunc(rest, func(r rune) bool { return r == ' ' || 'a' <= r && r <= 'z' })) == 0

@@ -9,23 +9,24 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// Nearly any bytes are valid Windows-1252, so this file judges whether they read as Western text.
-// There, bytes beyond ASCII come singly or in short runs, while other scripts make whole words of them.
+// Almost any byte sequence is valid Windows-1252, so this file checks whether the bytes are plausible as
+// Western European text. In such text, non-ASCII bytes occur singly or in short runs, whereas in other
+// scripts they form whole words.
 
 const (
-	// longestRun is the length up to which a run may hold any characters.
+	// longestRun is the maximum length of a run of non-ASCII bytes that may contain arbitrary characters.
 	longestRun = 3
-	// closingMarks can follow the last letter of a word.
+	// closingMarks are the characters that can directly follow the last letter of a word.
 	closingMarks = "…‘’“”–—«»‹›®™\u00a0"
 	symbols      = closingMarks + "€£¥¢§°©„‚•·¿¡²³½¼¾±"
 )
 
-// alphabets are letters of which a longer run may consist. They are narrow, because the same bytes
-// spell Cyrillic and Greek words.
+// alphabets lists the sets of letters that a longer run may consist of. The sets are deliberately small,
+// because the same bytes encode Cyrillic and Greek words.
 var alphabets = []string{"äöüßæøåé", "áéíóúüñ", "áéíóúýþæöð", "éèêëç"}
 
-// isWestern reports whether text is plausible as Windows-1252. With strict, which is for a file that
-// has had other text, a short run is not enough: it must be part of a word with ASCII letters.
+// isWestern reports whether text is plausible as Windows-1252. strict is set once a file has contained other
+// non-ASCII text; a short run is then accepted only as part of a word with ASCII letters.
 func isWestern(text []byte, strict bool) bool {
 	if hasUTF8(text) {
 		return false
@@ -49,8 +50,8 @@ func isWestern(text []byte, strict bool) bool {
 	return true
 }
 
-// hasUTF8 reports whether text has a character of UTF-8 beyond ASCII. It passes over one that arises
-// by accident from the last letter of a word and a closing mark, as in „Gruß“.
+// hasUTF8 reports whether text contains a non-ASCII UTF-8 character. It ignores sequences that Windows-1252
+// forms by accident from the last letter of a word and a closing mark, as in „Gruß“.
 func hasUTF8(text []byte) bool {
 	const lastLatinLead, punctuationLead = 0xc5, 0xe2
 	for i, b := range text {
@@ -72,7 +73,7 @@ func consistsOf(run []byte, letters string) bool {
 	})
 }
 
-// isLetter reports whether b is a letter of ASCII, or one of the accented letters from À on.
+// isLetter reports whether b is an ASCII letter or an accented letter from À upwards.
 func isLetter(b byte) bool { return (b < utf8.RuneSelf || b >= 'À') && unicode.IsLetter(rune(b)) }
 
 func decode(b byte) rune { return charmap.Windows1252.DecodeByte(b) }
