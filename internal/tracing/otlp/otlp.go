@@ -29,12 +29,12 @@ func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, err
 		return nil, nil
 	}
 	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is %q: give a URL such as http://collector:4318", endpoint)
+		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is %q: expected a URL such as http://collector:4318", endpoint)
 	}
 	text := cmp.Or(os.Getenv("OTEL_TRACES_SAMPLER_ARG"), defaultRatio)
 	ratio, err := strconv.ParseFloat(text, 64)
 	if err != nil || ratio < 0 || ratio > 1 {
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %q: give the share of requests to trace, from 0 to 1", text)
+		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %q: expected the fraction of requests to trace, from 0 to 1", text)
 	}
 	self, err := resource.New(ctx, resource.WithAttributes(attribute.String("service.name", "arion"),
 		attribute.String("service.version", version.Release), attribute.String("service.instance.id", instance)), resource.WithFromEnv())
@@ -43,7 +43,7 @@ func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, err
 	}
 	exporter, err := otlptracehttp.New(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("exporter of traces: %w", err)
+		return nil, fmt.Errorf("create the trace exporter: %w", err)
 	}
 	return tracing.New(ratio, sdk.WithBatcher(exporter), sdk.WithResource(self)), nil
 }
