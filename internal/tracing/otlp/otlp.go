@@ -1,5 +1,5 @@
-// Package otlp sends traces to an OpenTelemetry collector. It is apart from package tracing because its
-// exporter links gRPC, which only the wiring of a server should pay for.
+// Package otlp sends traces to an OpenTelemetry collector. It is separate from package tracing because its
+// exporter links in gRPC, which only the server's startup code should depend on.
 package otlp
 
 import (
@@ -19,10 +19,12 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// defaultRatio of the requests is traced beside those that are slow, or traced by their client.
+// defaultRatio is the fraction of requests that is sampled, in addition to slow requests and requests traced
+// by their client.
 const defaultRatio = "0.001"
 
-// FromEnvironment reads OpenTelemetry's standard variables. Without an endpoint it returns nil: tracing is off.
+// FromEnvironment creates a tracer from OpenTelemetry's standard environment variables. If no endpoint is
+// set, it returns nil, which disables tracing.
 func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, error) {
 	endpoint := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
 	if endpoint == "" || os.Getenv("OTEL_SDK_DISABLED") == "true" {
