@@ -6,21 +6,22 @@ import (
 	"strings"
 )
 
-// linked is set by the linker in the project's own builds, to what scripts/commit.sh prints. Go
-// records no revision under -buildvcs=false, which some distributions make the default.
+// linked is the output of scripts/commit.sh, set by the linker in the project's own builds. It is needed
+// because Go records no revision with -buildvcs=false, which is the default in some distributions.
 var linked string
 
-// archived is replaced by git archive, as .gitattributes asks.
+// archived is replaced with the commit hash by git archive, as configured in .gitattributes.
 const archived = "$Format:%H$"
 
-// commitLen is how much of a commit's hash is shown. Go's pseudo-versions have as much.
+// commitLen is the number of hash digits that are shown, the same as in Go's pseudo-versions.
 const commitLen = 12
 
-// pseudoVersion matches the version that Go gives to a commit without a tag.
+// pseudoVersion matches the version that Go assigns to an untagged commit.
 var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
 
-// Commit is the revision the binary was built from, with a plus sign when the tree held changes.
-// After `go install` of a tagged version it is that tag. It is "unknown" for a plain copy of the files.
+// Commit returns the revision that the binary was built from, followed by a plus sign if the working tree had
+// uncommitted changes. After `go install` of a tagged version, it returns the tag. For a build from a plain
+// copy of the files, it returns "unknown".
 func Commit() string {
 	if linked != "" {
 		return linked
@@ -33,7 +34,8 @@ func Commit() string {
 }
 
 func commitOf(info *debug.BuildInfo, archived string) string {
-	if !strings.HasPrefix(archived, "$") { // first: the archive may have been unpacked in another repository
+	// check this first: the archive may have been unpacked inside another repository
+	if !strings.HasPrefix(archived, "$") {
 		return archived[:commitLen]
 	}
 	revision, changed := "", ""
