@@ -2,18 +2,17 @@ package wait
 
 import "sync"
 
-// Mutex is a lock that may be held while waiting for the network or a timer. The zero value is
-// unlocked.
+// Mutex is a lock that may be held while waiting for the network or a timer. The zero value is unlocked.
 //
-// Under testing/synctest, time stands still while a goroutine waits for a sync.Mutex, so a holder
-// that needs time to pass never unlocks it. Waiting for this lock lets time pass.
+// Under testing/synctest, the fake clock does not advance while a goroutine is blocked on a sync.Mutex, so a
+// holder that waits for a timer would never unlock it. Blocking on this lock allows the clock to advance.
 type Mutex struct {
 	mu       sync.Mutex
 	unlocked sync.Cond
 	held     bool
 }
 
-// Lock waits until the lock is free and takes it.
+// Lock blocks until the lock is available, and acquires it.
 func (m *Mutex) Lock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -26,7 +25,7 @@ func (m *Mutex) Lock() {
 	m.held = true
 }
 
-// Unlock frees the lock, which must be held.
+// Unlock releases the lock, which must be held.
 func (m *Mutex) Unlock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,14 +2,14 @@ package wait
 
 import "sync"
 
-// Queues lets the users of each key take turns, in their order of arrival. The zero value is ready, and only
-// keys that are in use take memory.
+// Queues serialises the users of each key in their order of arrival. The zero value is ready for use, and
+// only keys that are in use consume memory.
 type Queues[K comparable] struct {
-	last sync.Map // by key, a channel that is closed when its last user has left
+	last sync.Map // maps each key to a channel that is closed when its last queued user leaves
 }
 
-// Join enters the queue of a key without blocking. turn is closed when all earlier users have left. leave
-// must be called, does not block, and may be called again or before the turn has come.
+// Join enters the queue for key without blocking. turn is closed once all earlier users have left. The caller
+// must call leave, which does not block, is idempotent, and may be called before turn is closed.
 func (q *Queues[K]) Join(key K) (turn <-chan struct{}, leave func()) {
 	left := make(chan struct{})
 	last, _ := q.last.Swap(key, left)
