@@ -18,26 +18,26 @@ const (
 // stored is the content of listFile.
 type stored struct {
 	Format     int      `json:"format"`
-	Configured []string `json:"configured"` // meta.servers at the time
+	Configured []string `json:"configured"` // value of meta.servers when the file was written
 	Members    []string `json:"members"`
 }
 
-// List is what a replica server knows of the meta servers. It is safe for concurrent use.
+// List holds the meta server addresses known to a replica server. It is safe for concurrent use.
 type List struct {
 	dir        string
 	configured []string
 
 	mu      sync.Mutex
-	members []string // as the meta leader has told, in this life or an earlier one
-	hinted  []string // as somebody else has
-	saved   bool     // members are on the disk
+	members []string // reported by the meta leader, possibly before a restart
+	hinted  []string // reported by other sources
+	saved   bool     // members has been written to disk
 }
 
-// Open reads the list in a node's directory. configured is the setting meta.servers.
+// Open reads the list from a node's directory. configured is the value of the setting meta.servers.
 //
-// The file is only a help, so one that cannot be read is ignored. So is one that has no address in
-// common with the setting: the operator has then pointed the directory, or a copy of it, at other
-// meta servers, and it must not go back to the former ones.
+// The file is only a cache, so it is ignored if it cannot be read. It is also ignored if it has no address in
+// common with the setting: the operator has then pointed the directory, or a copy of it, at other meta
+// servers, and the node must not contact the old ones.
 func Open(dir string, configured []string) *List {
 	l := &List{dir: dir, configured: configured}
 	var s stored
@@ -51,7 +51,7 @@ func Open(dir string, configured []string) *List {
 	return l
 }
 
-// Addresses returns those to try, in order: the members, what was hinted at, and the setting. The
+// Addresses returns the addresses to try, in order: the members, the hints, and the configured addresses. The
 // caller owns the slice.
 func (l *List) Addresses() (all []string) {
 	l.mu.Lock()
@@ -64,15 +64,17 @@ func (l *List) Addresses() (all []string) {
 	return all
 }
 
-// Members returns the list that a meta leader has told last, or nil if none has. Do not change it.
+// Members returns the member list that a meta leader last reported, or nil if there is none. The caller must
+// not modify it.
 func (l *List) Members() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.members
 }
 
-// Learn takes the members from an answer of the meta leader, and stores them if they are new. After
-// an error they are in use all the same, and the next call tries again. Calls must not overlap.
+// Learn records the members from a reply of the meta leader, and saves them if they have changed. If saving
+// fails, the new members are still used, and the next call tries again. Learn must not be called
+// concurrently.
 func (l *List) Learn(members []string) error {
 	l.mu.Lock()
 	done := l.saved && slices.Equal(members, l.members)
@@ -91,10 +93,10 @@ func (l *List) Learn(members []string) error {
 	return err
 }
 
-// maxHinted bounds the addresses from hints: those of a few groups of meta servers.
+// maxHinted limits the number of hinted addresses. It is enough for a few groups of meta servers.
 const maxHinted = 16
 
-// Hint adds addresses to try until a meta leader answers. The oldest hints make room for new ones.
+// Hint adds addresses to try until a meta leader replies. Beyond maxHinted, the oldest hints are dropped.
 func (l *List) Hint(addrs []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package whereabouts lets clients and servers find meta servers that were replaced after they were
-// configured. It answers RPC_ARION_METAS for both roles, and keeps the list in a node's directory.
+// Package whereabouts lets clients and servers discover the current meta servers after the configured ones
+// have been replaced. It serves RPC_ARION_METAS on both kinds of server, and stores the list in a node's
+// directory.
 package whereabouts
 
 import (
@@ -16,11 +17,13 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 )
 
-// maxServers bounds the replica servers that an answer names. One that still runs is enough.
+// maxServers limits the number of replica servers listed in a reply. The caller needs only one of them to be
+// running.
 const maxServers = 16
 
-// Serve answers RPC_ARION_METAS with what known returns. Any right on any table will do, as for
-// routes. known gets the tables whose names are asked for only if the caller is a server.
+// Serve answers RPC_ARION_METAS with the result of known. As for routing requests, the caller needs any right
+// on any table. The ids of tables whose names are requested are passed to known only if the caller is a
+// server.
 func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *arion.MetasResponse) {
 	q := arion.NewMetasRequest()
 	if !req.DecodeOrFail(q) {
@@ -45,8 +48,8 @@ func Some(addrs []string, n int) []string {
 	return addrs[:min(n, len(addrs))]
 }
 
-// shifted returns the addresses for a client of the anonymous port, which lies offset above the
-// usual one on every server.
+// shifted adds offset to the port of each address. It is used for clients of the anonymous port, which has
+// the same offset from the regular port on every server.
 func shifted(addrs []string, offset int) []string {
 	out := make([]string, 0, len(addrs))
 	for _, addr := range addrs {
