@@ -1,14 +1,14 @@
-// Package workers runs tasks on goroutines that it reuses.
+// Package workers runs tasks on reusable goroutines.
 package workers
 
 import "sync"
 
-// MaxIdle bounds the goroutines that wait for more work.
+// MaxIdle is the maximum number of idle goroutines in a Pool.
 const MaxIdle = 64
 
-// Pool runs each task on a goroutine of its own, so that one which blocks holds up no other. It
-// reuses goroutines, because a new one has to grow its stack, which takes as long as applying a put.
-// The zero value is ready for use.
+// Pool runs each task on its own goroutine, so that a blocked task does not delay others. It reuses
+// goroutines, because growing a new goroutine's stack takes as long as applying a put. The zero value is
+// ready for use.
 type Pool struct {
 	mu     sync.Mutex
 	idle   []chan func()
@@ -16,7 +16,7 @@ type Pool struct {
 	all    sync.WaitGroup
 }
 
-// Go starts a task, also after Close.
+// Go starts a task. It still works after Close.
 func (w *Pool) Go(task func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -40,7 +40,7 @@ func (w *Pool) work(task func()) {
 	}
 }
 
-// rest reports whether a worker may wait for its next task.
+// rest adds a worker to the idle list. It returns false if the worker should exit instead.
 func (w *Pool) rest(next chan func()) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -51,7 +51,7 @@ func (w *Pool) rest(next chan func()) bool {
 	return true
 }
 
-// Close ends the idle goroutines, and each other one after its task.
+// Close stops the idle goroutines. Busy goroutines exit when they finish their current task.
 func (w *Pool) Close() {
 	w.mu.Lock()
 	for _, next := range w.idle {
@@ -61,5 +61,5 @@ func (w *Pool) Close() {
 	w.mu.Unlock()
 }
 
-// Wait returns when the tasks that were started before Close have ended.
+// Wait waits for the tasks that were started before Close to finish.
 func (w *Pool) Wait() { w.all.Wait() }
