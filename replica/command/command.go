@@ -199,7 +199,8 @@ func decodeHeader(b []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("%w: empty", ErrCorrupt)
 	}
 	if b[0] != Version {
-		return Entry{}, fmt.Errorf("%w: %d, this build knows %d: start the node with the newer release", ErrVersion, b[0], Version)
+		return Entry{},
+			fmt.Errorf("%w: %d, but this build supports %d: start the node with the newer release", ErrVersion, b[0], Version)
 	}
 	if len(b) < headerLen {
 		return Entry{}, fmt.Errorf("%w: header of %d bytes", ErrCorrupt, len(b))
@@ -216,9 +217,11 @@ func decodeHeader(b []byte) (Entry, error) {
 	}
 	switch {
 	case e.Level > release.Latest:
-		return Entry{}, fmt.Errorf("%w: release level %d, this build knows %d: start the node with the newer release", ErrVersion, e.Level, release.Latest)
+		return Entry{}, fmt.Errorf(
+			"%w: release level %d, but this build supports up to %d: start the node with the newer release", ErrVersion,
+			e.Level, release.Latest)
 	case e.Level != release.Named(e.Level):
-		return Entry{}, fmt.Errorf("%w: no entry names release level %d", ErrCorrupt, e.Level)
+		return Entry{}, fmt.Errorf("%w: release level %d is not valid in an entry", ErrCorrupt, e.Level)
 	}
 	if release.ChangeDetails.In(e.Level) {
 		e.Kind, e.Details = e.Kind&^Kind(allDetails), Details(e.Kind)&allDetails
@@ -277,7 +280,7 @@ func (e Entry) checkWrites() error {
 		}
 	}
 	if n == 0 || len(c.rest) > 0 {
-		return fmt.Errorf("%w: %d bytes behind write %d", ErrCorrupt, len(c.rest), n)
+		return fmt.Errorf("%w: %d bytes after write %d", ErrCorrupt, len(c.rest), n)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func DecodePiece(b []byte) (s key.Slots, err error) {
 		s = key.Slots{From: binary.BigEndian.Uint32(b), To: binary.BigEndian.Uint32(b[4:])}
 	}
 	if len(b) > 0 && !s.Valid() {
-		return key.Slots{}, fmt.Errorf("%w: compare with %d bytes that are no range of slots", ErrCorrupt, len(b))
+		return key.Slots{}, fmt.Errorf("%w: the %d bytes of a compare entry are not a valid slot range", ErrCorrupt, len(b))
 	}
 	return s, nil
 }

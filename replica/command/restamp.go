@@ -43,7 +43,7 @@ func DecodeRestamp(b []byte) (Restamp, error) {
 		r.Keys, b = append(r.Keys, b[sizeLen:sizeLen+n]), b[sizeLen+n:]
 	}
 	if len(b) > 0 {
-		return Restamp{}, fmt.Errorf("%w: %d bytes behind key %d of a restamp", ErrCorrupt, len(b), len(r.Keys))
+		return Restamp{}, fmt.Errorf("%w: %d bytes after key %d of a restamp", ErrCorrupt, len(b), len(r.Keys))
 	}
 	return r, nil
 }

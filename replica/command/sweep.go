@@ -109,7 +109,7 @@ func DecodeSweep(b []byte) (s Sweep, err error) {
 		}
 	}
 	if len(b) < 8 {
-		return Sweep{}, fmt.Errorf("%w: sweep cut short", ErrCorrupt)
+		return Sweep{}, fmt.Errorf("%w: truncated sweep", ErrCorrupt)
 	}
 	s.Swept, b = binary.BigEndian.Uint64(b), b[8:]
 	for len(b) > 0 {
@@ -118,7 +118,7 @@ func DecodeSweep(b []byte) (s Sweep, err error) {
 			return Sweep{}, err
 		}
 		if len(b) < changeTailLen {
-			return Sweep{}, fmt.Errorf("%w: change cut short", ErrCorrupt)
+			return Sweep{}, fmt.Errorf("%w: truncated change", ErrCorrupt)
 		}
 		c.Index, c.WriteTimeMS = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
 		c.Expire = binary.BigEndian.Uint32(b[16:])
@@ -132,7 +132,7 @@ func DecodeSweep(b []byte) (s Sweep, err error) {
 func cutBlock(b []byte) (block, rest []byte, err error) {
 	n, w := binary.Uvarint(b)
 	if w <= 0 || (w > 1 && b[w-1] == 0) || n > uint64(len(b)-w) {
-		return nil, nil, fmt.Errorf("%w: block in a sweep", ErrCorrupt)
+		return nil, nil, fmt.Errorf("%w: invalid block in a sweep", ErrCorrupt)
 	}
 	end := w + int(n)
 	return b[w:end:end], b[end:], nil
