@@ -7,15 +7,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// AppendPiece appends the body of such an entry.
+// AppendPiece appends the body of a KindCompare entry that covers the slot range s.
 //
 //	first slot u32 BE │ end of the slots u32 BE
 func AppendPiece(dst []byte, s key.Slots) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, s.From), s.To)
 }
 
-// DecodePiece reads the body of an entry of KindCompare. An empty body stands for the whole shard, and gives
-// no slots. Errors wrap ErrCorrupt.
+// DecodePiece decodes the body of a KindCompare entry. An empty body means the whole shard, and yields the
+// zero range. Errors wrap ErrCorrupt.
 func DecodePiece(b []byte) (s key.Slots, err error) {
 	if len(b) == 8 {
 		s = key.Slots{From: binary.BigEndian.Uint32(b), To: binary.BigEndian.Uint32(b[4:])}

@@ -7,11 +7,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Details say what the change feed is to have beside the results of writes. They are the upper bits of an entry's
-// kind, and need release level 9.
+// Details are flags that select what the change feed records in addition to the results of writes. They are
+// stored in the upper bits of an entry's kind, and require release level 9.
 type Details uint8
 
-// The details. The numbers are on disk.
+// The Details flags. Their values are stored on disk.
 const (
 	OldValues Details = 0x80
 	Expiries  Details = 0x40
@@ -19,15 +19,16 @@ const (
 	allDetails = OldValues | Expiries
 )
 
-// Group replaces the state of a consumer group, if that still has the version which the leader has read.
+// Group is a command that replaces the state of a consumer group, provided that the state still has the
+// version that the leader read.
 //
 //	┌────────────────┬────────────────────────┬───────┐
 //	│ version u64 BE │ length uvarint │ name  │ state │
 //	└────────────────┴────────────────────────┴───────┘
 type Group struct {
-	Version uint64 // 0 for an absent group
+	Version uint64 // 0 if the group does not exist
 	Name    string
-	State   []byte // see package kv/feed/group; empty deletes the group
+	State   []byte // see package kv/feed/group; an empty state deletes the group
 }
 
 // AppendTo appends the payload of a Group.
@@ -36,7 +37,7 @@ func (g Group) AppendTo(dst []byte) []byte {
 	return append(append(dst, g.Name...), g.State...)
 }
 
-// DecodeGroup reads the payload of a Group, which aliases b. Errors wrap ErrCorrupt.
+// DecodeGroup decodes the payload of a Group. The result aliases b. Errors wrap ErrCorrupt.
 func DecodeGroup(b []byte) (Group, error) {
 	if len(b) > 8 {
 		if name, state, err := cutBlock(b[8:]); err == nil && len(name) > 0 {
@@ -46,16 +47,17 @@ func DecodeGroup(b []byte) (Group, error) {
 	return Group{}, fmt.Errorf("%w: group %.64x", ErrCorrupt, b)
 }
 
-// Expire reports the next expiries to the feed, and goes on with the search for records that have a TTL.
+// Expire is a command that adds the next expired records to the change feed, and continues the scan for
+// records that have a TTL.
 //
 //	┌──────────────────┬────────────────┐
 //	│ gone from u32 BE │ records u16 BE │
 //	└──────────────────┴────────────────┘
 type Expire struct {
-	// GoneFrom is the slot from which on records have left the shard for good. Another attempt at a split may
-	// need those between the shard's end and this slot.
+	// GoneFrom is the first slot whose records have permanently left the shard. The records between the shard's
+	// end and this slot may still be needed if a split is retried.
 	GoneFrom uint32
-	// Records bounds each of the two parts of the step.
+	// Records is the maximum number of records that each of the command's two parts processes.
 	Records uint16
 }
 
@@ -66,7 +68,7 @@ func (e Expire) AppendTo(dst []byte) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(dst, e.GoneFrom), e.Records)
 }
 
-// DecodeExpire reads the payload of an Expire. Errors wrap ErrCorrupt.
+// DecodeExpire decodes the payload of an Expire. Errors wrap ErrCorrupt.
 func DecodeExpire(b []byte) (Expire, error) {
 	if len(b) != expireLen || binary.BigEndian.Uint32(b) > key.SlotCount {
 		return Expire{}, fmt.Errorf("%w: expire %.64x", ErrCorrupt, b)

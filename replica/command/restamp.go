@@ -7,15 +7,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Restamp corrects the time of writes that a wrong clock has stamped far ahead, which no other cluster
-// would take.
+// Restamp is a command that corrects the timestamps of records that were written while the clock was far
+// ahead. Other clusters would reject such writes.
 //
 //	0                 8              16
 //	┌─────────────────┬──────────────┬───────────────────────────────┐
 //	│ after ms u64 BE │ to ms u64 BE │ (length u32 BE, stored key) … │
 //	└─────────────────┴──────────────┴───────────────────────────────┘
 type Restamp struct {
-	// AfterMS selects those of the records whose last write is stamped later. They get the time ToMS.
+	// Each record in Keys whose last write has a timestamp after AfterMS gets the timestamp ToMS.
 	AfterMS, ToMS uint64
 	Keys          [][]byte
 }
@@ -29,7 +29,7 @@ func (r Restamp) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// DecodeRestamp reads the payload of a Restamp, whose keys alias b. Errors wrap ErrCorrupt.
+// DecodeRestamp decodes the payload of a Restamp. The returned keys alias b. Errors wrap ErrCorrupt.
 func DecodeRestamp(b []byte) (Restamp, error) {
 	if len(b) < 16 {
 		return Restamp{}, fmt.Errorf("%w: restamp of %d bytes", ErrCorrupt, len(b))

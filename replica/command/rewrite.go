@@ -6,16 +6,17 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Rewrite takes the oldest deferred change of a hash key one step further; see package deferred.
+// Rewrite is a command that performs the next step of a hash key's oldest deferred change; see package
+// deferred.
 //
 //	0           1
 //	┌───────────┬──────────────────────────────────┐
 //	│ flags u8  │ stored key of the empty sort key │
 //	└───────────┴──────────────────────────────────┘
 type Rewrite struct {
-	// Forget says that the hash key has left the shard for good, in a split. The change is dropped then.
+	// Forget means that a split has permanently moved the hash key out of the shard, so the change is dropped.
 	Forget bool
-	// Short has the step take fewer records, so that the writes behind it wait less.
+	// Short makes the step process fewer records, to reduce the delay for subsequent writes.
 	Short  bool
 	Prefix []byte
 }
@@ -34,7 +35,7 @@ func (r Rewrite) AppendTo(dst []byte) []byte {
 	return append(append(dst, flags), r.Prefix...)
 }
 
-// DecodeRewrite reads the payload of a Rewrite, which aliases b. Errors wrap ErrCorrupt.
+// DecodeRewrite decodes the payload of a Rewrite. The result aliases b. Errors wrap ErrCorrupt.
 func DecodeRewrite(b []byte) (Rewrite, error) {
 	if len(b) > 0 && b[0] <= forgetFlag|shortFlag {
 		if _, _, sortKey, err := key.DecodeStored(b[1:]); err == nil && len(sortKey) == 0 {

@@ -2,9 +2,10 @@ package command
 
 import "github.com/arionkv/arion/kv"
 
-// MustSync reports whether an encoded entry has to be synced before it is acknowledged, even where logs are synced
-// at intervals. That holds for an entry on which another shard or cluster acts. In a power failure each shard loses its
-// own last entries, so a commit could otherwise outlast its locks, or a roll its commit.
+// MustSync reports whether an encoded entry must be synced before it is acknowledged, even if the log is
+// otherwise synced at intervals. This applies to entries that another shard or cluster acts on. In a power
+// failure, each shard loses its latest entries independently, so a transaction's commit could otherwise
+// survive without its locks, or a roll forward without its commit.
 func MustSync(b []byte) bool {
 	e, err := decodeHeader(b)
 	if err != nil || e.Kind == KindSplit || e.Kind == KindLoad {
@@ -18,7 +19,7 @@ func MustSync(b []byte) bool {
 	return false
 }
 
-// spansShards reports whether an encoded write is a part of something that involves other shards.
+// spansShards reports whether an encoded write is part of an operation that involves other shards.
 func spansShards(write []byte) bool {
 	kind := kv.Kind(write[0])
 	if kind != kv.KindKeyStep {
