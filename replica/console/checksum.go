@@ -109,7 +109,7 @@ func (c *Console) selected(args []string) (map[string]*host.Replica, error) {
 	}
 	table, index, ok := parseShard(args[0])
 	if !ok {
-		return nil, fmt.Errorf("'%s' is no shard, want table.shard, for example 2.0", args[0])
+		return nil, fmt.Errorf("'%s' is not a shard; expected table.shard, for example 2.0", args[0])
 	}
 	r, ok := c.o.Host.Lookup(table, index)
 	if !ok {

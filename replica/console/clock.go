@@ -24,7 +24,7 @@ const (
 // showClocks answers replica.clock.
 func (c *Console) showClocks(args []string) (string, error) {
 	if len(args) > 0 {
-		return "", errors.New("want no arguments; replica.set-clock-back changes clocks")
+		return "", errors.New("this command takes no arguments; use replica.set-clock-back to change clocks")
 	}
 	return c.eachClockAhead(nil, func(r *host.Replica, ahead time.Duration) string {
 		return fmt.Sprintf("%s is %v ahead", r.Name(), ahead)
@@ -34,7 +34,7 @@ func (c *Console) showClocks(args []string) (string, error) {
 // setClocksBack answers replica.set-clock-back. It wants a confirmation because it deletes records.
 func (c *Console) setClocksBack(args []string) (string, error) {
 	if len(args) != 2 || args[1] != "yes" {
-		return "", errors.New("want `all yes`, or a shard such as `2.0 yes`")
+		return "", errors.New("expected `all yes`, or a shard such as `2.0 yes`")
 	}
 	if args[0] == "all" {
 		args = nil
@@ -72,7 +72,7 @@ func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.D
 func setClockBack(r *host.Replica) error {
 	err := wait.CallbackWithin(context.Background(), clockBackTimeout, r.SetClockBack)
 	if err == context.DeadlineExceeded { //nolint:errorlint // that of the wait, and none that the shard has wrapped
-		return errors.New("under way: it looks at every record; ask again later")
+		return errors.New("still in progress, because every record has to be checked; try again later")
 	}
 	return err
 }

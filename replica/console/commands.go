@@ -56,7 +56,7 @@ func (c *Console) bulkLoads([]string) (string, error) {
 func (c *Console) ingest(args []string) (string, error) {
 	var orders map[int64]ops.LoadOrder
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &orders) != nil {
-		return "", errors.New("want an object with an order for each group")
+		return "", errors.New("expected a JSON object with a bulk load order for each group")
 	}
 	c.o.Host.BulkLoads().Order(orders)
 	return "OK", nil
@@ -116,7 +116,7 @@ const heatMinutes = 24 * 60
 // without requests are omitted.
 func (c *Console) heat(args []string) (string, error) {
 	if len(args) == 0 || len(args) > 2 {
-		return "", errors.New("give a number of minutes, and optionally a table")
+		return "", errors.New("expected a number of minutes, and optionally a table")
 	}
 	minutes, err := strconv.ParseInt(args[0], 10, 64)
 	if err != nil || minutes < 1 || minutes > heatMinutes {

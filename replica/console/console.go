@@ -57,8 +57,9 @@ func New(o Options) *Console { return &Console{o: o} }
 // get JSON.
 func (c *Console) HTTP(h *obs.HTTP) http.Handler {
 	settings.New(settings.OfReplicas, c.o.Config, c.o.Log, c.liveSettings()...).Register(h)
-	h.Route("/replica/manual_compaction", "manual compactions of a table's replicas here: ?app_id=N", http.HandlerFunc(c.manualCompaction))
-	h.Route("/replica/duplication", "duplications of a table here: ?appid=N", http.HandlerFunc(c.duplication))
+	h.Route("/replica/manual_compaction", "manual compactions of a table's replicas on this server: ?app_id=N",
+		http.HandlerFunc(c.manualCompaction))
+	h.Route("/replica/duplication", "duplications of a table on this server: ?appid=N", http.HandlerFunc(c.duplication))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/metrics" && wantsEntities(r.URL.Query()) {
 			c.entities(w, r)

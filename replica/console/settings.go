@@ -17,24 +17,26 @@ func (c *Console) liveSettings() []*settings.Setting {
 	disk, runner := c.o.Host.Disk(), c.o.Host.Compactions()
 	return []*settings.Setting{
 		{
-			Name: "replica.disk_low_water", Kind: "size", Description: "writes are refused while less disk is free",
-			Get: func() string { return config.Size(disk.LowWater()).String() },
+			Name: "replica.disk_low_water", Kind: "size",
+			Description: "writes are rejected while free disk space is below this size",
+			Get:         func() string { return config.Size(disk.LowWater()).String() },
 			Set: func(v string) error {
 				var size config.Size
 				if err := size.UnmarshalText([]byte(v)); err != nil || size < 0 {
-					return fmt.Errorf("want a size such as 512MB")
+					return fmt.Errorf("expected a size such as 512MB")
 				}
 				disk.SetLowWater(int64(size))
 				return nil
 			},
 		},
 		{
-			Name: "replica.max_manual_compactions", Kind: "int", Description: "manual compactions at once on this node",
-			Get: func() string { return strconv.Itoa(runner.Limit()) },
+			Name: "replica.max_manual_compactions", Kind: "int",
+			Description: "maximum number of concurrent manual compactions on this node",
+			Get:         func() string { return strconv.Itoa(runner.Limit()) },
 			Set: func(v string) error {
 				n, err := strconv.Atoi(v)
 				if err != nil || n < 0 || n > maxCompactionsBound {
-					return fmt.Errorf("want a number from 0 to %d", maxCompactionsBound)
+					return fmt.Errorf("expected a number from 0 to %d", maxCompactionsBound)
 				}
 				runner.SetLimit(n)
 				return nil

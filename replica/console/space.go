@@ -14,11 +14,11 @@ import (
 // emptyTrash serves replica.empty-trash.
 func (c *Console) emptyTrash(args []string) (string, error) {
 	if !slices.Equal(args, []string{"yes"}) {
-		return "", errors.New("this deletes the replicas in trash/ for good; to do so, run replica.empty-trash yes")
+		return "", errors.New("this permanently deletes the replicas in trash/; to confirm, run replica.empty-trash yes")
 	}
 	deleted, err := c.o.Host.EmptyTrash()
 	if err != nil {
-		return "", fmt.Errorf("%d replicas deleted, and others not: %w", deleted, err)
+		return "", fmt.Errorf("%d replicas deleted, but others could not be deleted: %w", deleted, err)
 	}
 	return fmt.Sprintf("%d replicas deleted", deleted), nil
 }
@@ -30,7 +30,7 @@ func (c *Console) trash(args []string) (string, error) {
 		text, err := json.Marshal(c.o.Host.Trash())
 		return string(text), err
 	case len(args) != 2 || args[0] != "delete":
-		return "", errors.New("want list, or delete NAME")
+		return "", errors.New("expected list, or delete NAME")
 	}
 	if err := c.o.Host.DeleteFromTrash(args[1]); err != nil {
 		return "", err
