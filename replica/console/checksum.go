@@ -16,23 +16,22 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// checksumTimeout bounds replica.checksum: it reads everything, and its caller has
-// long gone by then.
+// checksumTimeout is the default timeout of replica.checksum. The command reads all data, and by then its
+// caller has most likely given up.
 const checksumTimeout = 5 * time.Minute
 
-// checksumLine is one replica in the answer to replica.checksum.
+// checksumLine is the result for one replica in the reply to replica.checksum.
 type checksumLine struct {
 	Shard     string `json:"shard"` // table.number
 	ReplicaID int64  `json:"replica"`
 	shard.Checksum
 	Error string `json:"error,omitempty"`
-	// TimedOut is set if Error only means that the time limit has passed.
+	// TimedOut is set if Error reports only that the time limit was exceeded.
 	TimedOut bool `json:"timed_out,omitempty"`
 }
 
-// checksum answers replica.checksum with a JSON list. While writes go on, the
-// replicas of a shard are at different indexes and nothing follows from
-// different sums: ask again.
+// checksum serves replica.checksum, and returns a JSON list. While writes are in progress, a shard's replicas
+// are at different log indexes, so different checksums prove nothing and the caller should retry.
 func (c *Console) checksum(args []string) (string, error) {
 	replicas, err := c.selected(args)
 	if err != nil {
@@ -69,7 +68,8 @@ func (c *Console) cancelChecksum(args []string) (string, error) {
 	return "cancelled " + plural.Count(cancelled, "checksum"), nil
 }
 
-// checksumLimit returns the duration in the second argument. Other words there are ignored, as in earlier releases.
+// checksumLimit returns the timeout given as the second argument, or the default. As in earlier releases, an
+// argument that is not a duration is ignored.
 func checksumLimit(args []string) time.Duration {
 	if len(args) > 1 {
 		limit, err := time.ParseDuration(args[1])
@@ -100,7 +100,7 @@ func (c *Console) compare(args []string) (string, error) {
 	return fmt.Sprintf("%d shards are being compared", begun), nil
 }
 
-// selected gives the open replicas that a command is about, by the names of their shards.
+// selected returns the open replicas that a command's arguments select, keyed by shard name.
 func (c *Console) selected(args []string) (map[string]*host.Replica, error) {
 	replicas := map[string]*host.Replica{}
 	if len(args) == 0 {

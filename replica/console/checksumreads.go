@@ -9,8 +9,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// checksumReads lets concurrent callers share one read of a replica. A read can take an hour, and a meta server asks
-// again after a lost connection or an election. The zero value is ready for use.
+// checksumReads lets concurrent callers share one checksum computation per replica. A computation can take an
+// hour, and a meta server repeats its request after a lost connection or an election. The zero value is ready
+// for use.
 type checksumReads struct {
 	mu      sync.Mutex
 	running map[*host.Replica]*checksumRead
@@ -25,7 +26,8 @@ type checksumRead struct {
 	err  error
 }
 
-// checksum waits for the running read of a replica, or starts one. The read stops when its last caller's ctx ends.
+// checksum waits for the replica's checksum computation, starting one if none is running. The computation is
+// cancelled when the contexts of all its callers are done.
 func (c *checksumReads) checksum(ctx context.Context, s *jobs.Scheduler, r *host.Replica) (shard.Checksum, error) {
 	if ctx.Err() != nil {
 		return shard.Checksum{}, ctx.Err()
@@ -75,7 +77,7 @@ func (c *checksumReads) leave(r *host.Replica, read *checksumRead) {
 	}
 }
 
-// endLocked stops a read, and makes the next caller start another one.
+// endLocked cancels a computation and unregisters it, so that the next caller starts a new one.
 func (c *checksumReads) endLocked(r *host.Replica, read *checksumRead) {
 	read.cancel()
 	if c.running[r] == read {
@@ -83,7 +85,7 @@ func (c *checksumReads) endLocked(r *host.Replica, read *checksumRead) {
 	}
 }
 
-// cancel stops the read of a replica, and reports whether one was running.
+// cancel stops a replica's checksum computation, and reports whether one was running.
 func (c *checksumReads) cancel(r *host.Replica) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

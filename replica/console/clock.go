@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// aheadNoticed is how far a shard's clock must be ahead to be reported. Less could be ordinary
-	// skew between nodes.
+	// aheadNoticed is how far a shard's clock must be ahead to be reported. A smaller difference could be
+	// ordinary skew between nodes.
 	aheadNoticed = 10 * time.Second
-	// clockBackTimeout bounds the wait for one shard; it goes on beyond it.
+	// clockBackTimeout limits how long the command waits for one shard. The operation continues after the
+	// timeout.
 	clockBackTimeout = time.Minute
 )
 
-// showClocks answers replica.clock.
+// showClocks serves replica.clock.
 func (c *Console) showClocks(args []string) (string, error) {
 	if len(args) > 0 {
 		return "", errors.New("this command takes no arguments; use replica.set-clock-back to change clocks")
@@ -31,7 +32,7 @@ func (c *Console) showClocks(args []string) (string, error) {
 	})
 }
 
-// setClocksBack answers replica.set-clock-back. It wants a confirmation because it deletes records.
+// setClocksBack serves replica.set-clock-back. It requires confirmation because it deletes records.
 func (c *Console) setClocksBack(args []string) (string, error) {
 	if len(args) != 2 || args[1] != "yes" {
 		return "", errors.New("expected `all yes`, or a shard such as `2.0 yes`")
@@ -47,8 +48,8 @@ func (c *Console) setClocksBack(args []string) (string, error) {
 	})
 }
 
-// eachClockAhead calls visit for the selected shards that are led here and whose clock is ahead,
-// and joins the lines that it returns.
+// eachClockAhead calls visit for each selected shard that this node leads and whose clock is ahead, and joins
+// the returned lines.
 func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
 	replicas, err := c.selected(args)
 	if err != nil {
@@ -67,8 +68,8 @@ func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.D
 	return strings.Join(lines, "\n"), nil
 }
 
-// setClockBack waits until the leader has applied the entry. Giving up the wait does not withdraw
-// it.
+// setClockBack sets a shard's clock back, and waits until the leader has applied the entry. A timeout does
+// not cancel the operation.
 func setClockBack(r *host.Replica) error {
 	err := wait.CallbackWithin(context.Background(), clockBackTimeout, r.SetClockBack)
 	if err == context.DeadlineExceeded { //nolint:errorlint // that of the wait, and none that the shard has wrapped

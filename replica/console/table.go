@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Register adds the remote commands of a replica server. A new command belongs in this list, and in
-// needs.Command if it requires other rights than Control.
+// Register adds the remote commands of a replica server. Add new commands to this list, and also to
+// needs.Command if they require a right other than Control.
 func (c *Console) Register(r *remotecmd.Registry) {
 	for _, cmd := range []remotecmd.Command{
 		{Name: "perf-counters", Help: "all counters as JSON", Run: c.counters(func(string, string) bool { return true })},
