@@ -1,4 +1,4 @@
-// Reads of table files, which can refuse to wait for the disk.
+// Reading of table files, with a mode that fails instead of waiting for the disk.
 #ifndef ARION_ROCKS_TABLEFILE_H
 #define ARION_ROCKS_TABLEFILE_H
 
@@ -10,14 +10,14 @@
 
 namespace arion {
 
-// The default file system, with reads that obey MemoryOnly.
+// Returns a wrapper around the default file system whose reads respect MemoryOnly.
 std::shared_ptr<rocksdb::FileSystem> TableFiles();
 
-// Whether the system has failed to open or read one of these files.
+// Reports whether s is an operating system error from opening or reading a table file.
 bool IsReadFailure(const rocksdb::Status& s);
 
-// While one lives and is on, its thread opens no table and reads only what the page cache holds.
-// Once Missed, whatever RocksDB answers must be discarded. They do not nest.
+// While an enabled MemoryOnly exists, its thread opens no table files and reads only from the page cache.
+// Once Missed returns true, any result from RocksDB must be discarded. Instances cannot be nested.
 class MemoryOnly {
  public:
   explicit MemoryOnly(bool on);
@@ -26,11 +26,11 @@ class MemoryOnly {
   MemoryOnly& operator=(const MemoryOnly&) = delete;
 
   bool Missed() const { return missed_; }
-  static bool Refusing();  // this thread has one that has missed
-  // What the disk has been asked for at the miss. It has no bytes if the system cannot read ahead.
+  static bool Refusing();  // whether this thread's MemoryOnly has missed
+  // The asynchronous disk read that was started on the miss. Its size is 0 if the system cannot read ahead.
   const arion_fetch& Fetch() const { return fetch_; }
 
-  // Notes the first read that is refused.
+  // Records a refused read, and returns an error status. Only the first fetch is kept.
   rocksdb::IOStatus Miss(const arion_fetch& fetch = {});
 
  private:

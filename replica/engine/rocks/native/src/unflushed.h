@@ -1,4 +1,5 @@
-// Tells whether the tables of a database alone decide a key. See direct.go.
+// Tracks the unflushed memtables, to determine whether a key can be read from the table files alone. See
+// direct.go.
 #pragma once
 
 #include <rocksdb/slice.h>
@@ -14,17 +15,19 @@
 
 namespace arion {
 
-// The memtables of one database, oldest first. A memtable leaves once its table is live, and that begins a
-// new epoch. So every write is in one of these memtables, or in the tables of any list that was taken in the
-// present epoch, and no table has a newer version of a key than the memtables.
+// The unflushed memtables of one database, oldest first. A memtable is removed once its flushed table is
+// live, which starts a new epoch. Every write is therefore either in one of these memtables or in any list of
+// tables taken during the current epoch, and no table has a newer version of a key than the memtables.
 class Unflushed {
  public:
   class Member {
    public:
     virtual bool Has(const rocksdb::Slice& key) const = 0;
-    // The value of a key as of a sequence number, if its newest version here up to then is a put.
+    // Returns the key's value as of a sequence number, or nullopt unless its newest version in this memtable
+    // at that point is a put.
     virtual std::optional<rocksdb::Slice> ValueAt(const rocksdb::Slice& key, uint64_t sequence) const = 0;
-    // Shows the keys in [lower, upper) as of a sequence number, until visit returns false. A deleted key has no value.
+    // Visit calls the Visitor for each key in [lower, upper) as of a sequence number, until it returns false.
+    // A deleted key has no value.
     using Visitor = std::function<bool(const rocksdb::Slice& key, const std::optional<rocksdb::Slice>& value)>;
     virtual void Visit(const rocksdb::Slice& lower, const rocksdb::Slice& upper, bool reverse, uint64_t sequence,
                        const Visitor& visit) const = 0;
@@ -34,7 +37,7 @@ class Unflushed {
 
    private:
     friend Unflushed;
-    bool ranges_ = false;  // RocksDB may keep range deletions beside it
+    bool ranges_ = false;  // the memtable may have range deletions, which RocksDB stores separately
   };
 
   void Add(Member* m) {
@@ -48,7 +51,8 @@ class Unflushed {
     epoch_ += std::erase(members_, m);
   }
 
-  // These enclose a write that deletes a range. It may go into a memtable that does not exist yet.
+  // BeginRanges and EndRanges must bracket any write that deletes a range, because the write may go into a
+  // memtable that does not exist yet.
   void BeginRanges() {
     const auto lock = Exclusive();
     range_writers_++;
@@ -71,20 +75,22 @@ class Unflushed {
     return {epoch_, members_.size(), ranges};
   }
 
-  // The present epoch, or 0 if a memtable may decide the key.
+  // Returns the current epoch, or 0 if a memtable may contain the key or a range deletion.
   uint64_t EpochWithout(const rocksdb::Slice& key) const {
     const std::shared_lock lock(mu_);
     const auto decides = [&](const Member* m) { return m->ranges_ || m->Has(key); };
     return std::any_of(members_.begin(), members_.end(), decides) ? 0 : epoch_;
   }
 
-  // Returns what read makes of the newest memtable, or false if a range deletion may hide its records.
+  // Calls read on the newest memtable and returns its result. Returns false if a range deletion may hide that
+  // memtable's records.
   bool ReadNewest(auto read) const {
     const std::shared_lock lock(mu_);
     return !members_.empty() && !members_.back()->ranges_ && read(*members_.back());
   }
 
-  // Calls read with one of the memtables of an epoch, or returns false if the epoch has ended.
+  // Calls read on one of an epoch's memtables, for a read that may take long. Returns false if the epoch has
+  // ended.
   bool ReadAtLength(uint64_t epoch, size_t memtable, auto read) const {
     std::unique_lock turn(turnstile_);
     const std::shared_lock lock(mu_);
@@ -94,12 +100,12 @@ class Unflushed {
     return true;
   }
 
-  // The keys that the memtables have put, less those that they have deleted, until they are flushed.
+  // The number of keys put minus the number deleted in the unflushed memtables.
   std::atomic<int64_t> records{0};
 
  private:
-  // mu_ prefers readers, so long reads that overlap could keep a writer out for good. A waiting writer stops them at
-  // the turnstile.
+  // mu_ prefers readers, so overlapping long reads could starve a writer. A waiting writer therefore holds
+  // turnstile_, which blocks new long reads.
   std::unique_lock<std::shared_mutex> Exclusive() {
     const std::lock_guard turn(turnstile_);
     return std::unique_lock(mu_);
