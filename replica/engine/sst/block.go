@@ -13,28 +13,30 @@ import (
 )
 
 const (
-	// trailerLen follows each block in its file: the kind of compression, and a checksum.
+	// trailerLen is the size of the trailer after each block in a file, which holds the compression type and a
+	// checksum.
 	trailerLen = 5
-	// The kinds of compression.
+	// The compression types.
 	plain, lz4Compressed = 0, 4
-	// compressionMix brings the kind of compression into the checksum.
+	// compressionMix is the multiplier with which the compression type is mixed into the checksum.
 	compressionMix = 0x6b9083d9
 
-	// suffixLen follows each key of a record: its kind in one byte, and a sequence number.
+	// suffixLen is the size of the suffix after each record's key, which holds a one-byte entry kind and a
+	// sequence number.
 	suffixLen           = 8
 	kindDelete, kindPut = 0, 1
 )
 
-// handle locates a block in its file, without the trailer.
+// A handle is the location of a block in its file. size excludes the trailer.
 type handle struct{ offset, size uint64 }
 
-// end is the offset behind the block's trailer.
+// end returns the file offset just after the block's trailer.
 func (h handle) end() uint64 { return h.offset + h.size + trailerLen }
 
 func readHandle(c *cursor.Cursor) handle { return handle{c.Uint(), c.Uint()} }
 
-// readEntry takes a key and a value. A key is stored as its difference from the one before. It is appended to dst,
-// which may be before[:0].
+// readEntry decodes a key and its value from c. Keys are prefix-compressed against the previous key, before.
+// The full key is appended to dst, which may be before[:0].
 func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
 	shared, own, valueLen := readLengths(c)
 	if shared > uint64(len(before)) {
@@ -46,8 +48,8 @@ func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
 	return dst, c.Bytes(valueLen)
 }
 
-// readLengths takes the three varints that begin an entry. Nearly always the key's have one byte each, and the value's
-// has one or two.
+// readLengths decodes the three varints at the start of an entry. It has a fast path for the usual case, in
+// which the two key lengths take one byte each and the value length takes one or two.
 func readLengths(c *cursor.Cursor) (shared, own, valueLen uint64) {
 	const more = 0x80
 	switch b := c.Unread(); {
@@ -62,12 +64,12 @@ func readLengths(c *cursor.Cursor) (shared, own, valueLen uint64) {
 	}
 }
 
-// scratch is the memory of one lookup.
+// scratch holds the reusable buffers of one lookup.
 type scratch struct {
 	stored, content, key []byte
 	hits, misses         uint64 // see Cache.Blocks
 
-	// The block of records that was read last, unless table is nil.
+	// The most recently read data block. It is valid only if table is not nil.
 	table  *Table
 	handle handle
 	block  block
@@ -75,7 +77,8 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// read returns the content of a block of at most limit bytes, which is valid until the next call.
+// read reads a block of at most limit bytes, and returns its contents. The result is valid until the next
+// call.
 func (s *scratch) read(f File, h handle, limit uint64, memoryOnly bool) ([]byte, error) {
 	if h.size > limit {
 		return nil, ErrLargeBlock
@@ -87,7 +90,7 @@ func (s *scratch) read(f File, h handle, limit uint64, memoryOnly bool) ([]byte,
 	return s.unpack(s.stored, limit)
 }
 
-// unpack checks a block with its trailer, and returns its content.
+// unpack verifies the checksum of a raw block with its trailer, and returns the decompressed contents.
 func (s *scratch) unpack(raw []byte, limit uint64) ([]byte, error) {
 	s.misses++
 	stored, trailer := raw[:len(raw)-trailerLen], raw[len(raw)-trailerLen:]
@@ -118,12 +121,13 @@ func checksum(stored []byte, compression byte) uint32 {
 
 func resize(b []byte, n uint64) []byte { return slices.Grow(b[:0], int(n))[:n] }
 
-// block is sorted entries. Its restarts are the offsets of those whose keys are stored whole.
+// A block is a sequence of sorted entries. Its restarts are the offsets of the entries whose keys are stored
+// without prefix compression.
 //
 //	entries │ restarts, u32 each │ optional: hash buckets, u8 each, and their number, u16 │ number of restarts, u32
 type block struct{ entries, restarts []byte }
 
-// hasBuckets is a flag in the number of restarts.
+// hasBuckets is the bit in a block's restart count that indicates a hash index.
 const hasBuckets = 1 << 31
 
 func parseBlock(content []byte) (block, error) {
@@ -145,7 +149,8 @@ func parseBlock(content []byte) (block, error) {
 
 func (b *block) restartCount() int { return len(b.restarts) / 4 }
 
-// offset returns where a restart lies in the entries. Behind the last restart, and for a damaged one, it is their end.
+// offset returns the offset of a restart point within the entries. It returns the end of the entries if
+// restart is one past the last, or if the stored offset is out of range.
 func (b *block) offset(restart int) int {
 	if restart == b.restartCount() {
 		return len(b.entries)
@@ -153,12 +158,13 @@ func (b *block) offset(restart int) int {
 	return min(int(binary.LittleEndian.Uint32(b.restarts[4*restart:])), len(b.entries))
 }
 
-// from returns a cursor from a restart to the end of the entries.
+// from returns a cursor over the entries from the given restart point to the end.
 func (b *block) from(restart int) cursor.Cursor {
 	return cursor.New(b.entries[b.offset(restart):], ErrFormat)
 }
 
-// restartBefore returns the last restart of a block of records whose key is less than key, or else the first.
+// restartBefore returns the last restart point in a data block whose key is less than key, or the first
+// restart point if there is none.
 func (s *scratch) restartBefore(b *block, key []byte) (restart int, err error) {
 	restart = sort.Search(b.restartCount()-1, func(i int) bool {
 		c := b.from(i + 1)
@@ -174,12 +180,13 @@ func (s *scratch) restartBefore(b *block, key []byte) (restart int, err error) {
 
 func userKey(stored []byte) []byte { return stored[:len(stored)-suffixLen] }
 
-// suffixOf returns the sequence number of a key, shifted left by eight, and its kind.
+// suffixOf returns the suffix of a stored key: its sequence number shifted left by eight bits, with the entry
+// kind in the low byte.
 func suffixOf(stored []byte) uint64 {
 	return binary.LittleEndian.Uint64(stored[len(stored)-suffixLen:])
 }
 
-// outcome is what one table knows of a key.
+// An outcome is the result of looking up a key in one table.
 type outcome uint8
 
 const (
@@ -188,7 +195,7 @@ const (
 	present
 )
 
-// find returns the newest entry of a key in a block of records.
+// find returns the newest entry for key in a data block.
 func (s *scratch) find(b *block, key []byte) (value []byte, o outcome, err error) {
 	restart, err := s.restartBefore(b, key)
 	if err != nil {

@@ -6,19 +6,22 @@ import (
 	"sync/atomic"
 )
 
-// Cache bounds the memory and the open files of tables. A lookup finds a partition through its table, without a
-// lock. The oldest partition is evicted first, unless it was used since its last turn (second chance).
+// A Cache holds the filter and index partitions of table files, and limits the memory and the number of open
+// files that tables use. Lookups reach a cached partition through its table, without locking. Eviction uses
+// the second-chance algorithm: the oldest partition is evicted unless it has been used since it was last
+// examined.
 //
-// Blocks of index entries get what the partitions leave, up to half of the memory. They never evict a partition.
+// Data blocks of secondary indexes may use the memory that partitions leave free, up to half of the total.
+// They never cause a partition to be evicted.
 type Cache struct {
 	maxBytes, maxTables int
 	hits, misses        atomic.Uint64
-	crowded             atomic.Bool   // another block of index entries may evict one
-	offered             atomic.Uint32 // counts such blocks
+	crowded             atomic.Bool   // adding a secondary index block may require evicting one
+	offered             atomic.Uint32 // counts the blocks offered while crowded
 
 	mu            sync.Mutex
-	queue         list.List // of *partition, oldest first
-	blockQueue    list.List // the same for blocks of index entries
+	queue         list.List // elements are *partition, oldest first
+	blockQueue    list.List // like queue, for secondary index blocks
 	bytes, tables int
 	blockBytes    int // the part of bytes that is in blockQueue
 	tableBytes    int // the part of bytes that cannot be evicted
@@ -36,10 +39,11 @@ func (c *Cache) Bytes() int {
 	return c.bytes
 }
 
-// Blocks returns how many blocks lookups have found here, and how many they have read from files.
+// Blocks returns the number of blocks that lookups have found in the cache, and the number they have read
+// from files.
 func (c *Cache) Blocks() (hits, misses uint64) { return c.hits.Load(), c.misses.Load() }
 
-// end counts the blocks of a lookup, and releases its memory.
+// end adds a finished lookup's hits and misses to the totals, and returns its buffers to the pool.
 func (c *Cache) end(s *scratch) {
 	c.hits.Add(s.hits)
 	c.misses.Add(s.misses)
@@ -47,34 +51,39 @@ func (c *Cache) end(s *scratch) {
 	scratches.Put(s)
 }
 
-// partition is a piece of a table's filter or of its index, or a block of the entries of secondary indexes.
+// A partition is a cache entry: a piece of a table's filter, a piece of its block index, or a data block that
+// contains secondary index entries.
 type partition struct {
 	used   atomic.Bool
 	filter filter
 	index  index
-	// blocks has a place for each block that index leads to, if some of them have entries of secondary indexes.
+	// blocks has one cache slot for each data block that index points to. It is allocated only if some of those
+	// blocks contain secondary index entries.
 	blocks []atomic.Pointer[partition]
-	// isBlock says that this is one of those. It has only index.block.
+	// isBlock is set if this entry is a data block. Its contents are then in index.block, and the other data
+	// fields are unused.
 	isBlock bool
 
-	home   *atomic.Pointer[partition] // in its table
-	queued *list.Element              // nil unless the Cache has it
+	home   *atomic.Pointer[partition] // the pointer through which its table finds it
+	queued *list.Element              // nil unless the entry is in the Cache
 }
 
 func (p *partition) bytes() int {
 	const pointer = 8
-	const overhead = 224 // this structure and its element of the queue
+	const overhead = 224 // this struct and its list element
 	return overhead + cap(p.filter.lines) + p.index.bytes() + pointer*len(p.blocks)
 }
 
-// touch gives p its second chance. Most calls only read, so processors share the cache line.
+// touch marks p as recently used. It writes only if the flag is clear, so that CPUs can usually share the
+// cache line.
 func (p *partition) touch() {
 	if !p.used.Load() {
 		p.used.Store(true)
 	}
 }
 
-// hasRoom reports whether another table may be opened. Tables may take half of the memory for themselves.
+// hasRoom reports whether another table may be opened. The tables' own metadata may use at most half of the
+// cache's memory.
 func (c *Cache) hasRoom() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +106,7 @@ func (c *Cache) removeTable(t *Table) {
 	c.removeAllLocked(t.indexes.loaded)
 }
 
-// add keeps a partition of t, unless another lookup was faster or t is closed.
+// add caches a partition of t, unless another lookup has already cached it or t is closed.
 func (c *Cache) add(t *Table, p *partition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,14 +116,16 @@ func (c *Cache) add(t *Table, p *partition) {
 	}
 }
 
-// admitsBlock reports whether a block of index entries is worth a copy. A full cache takes few, so that an index which
-// is far larger costs little. A block that is read often still gets in soon.
+// admitsBlock reports whether a secondary index block should be copied into the cache. A full cache admits
+// only a small fraction of blocks, so that an index much larger than the cache causes little overhead. A
+// frequently read block is still admitted soon.
 func (c *Cache) admitsBlock() bool {
 	const oneIn = 31
 	return !c.crowded.Load() || c.offered.Add(1)%oneIn == 0
 }
 
-// addBlock keeps block i of a partition of an index, at most for as long as the partition.
+// addBlock caches b as data block i of the index partition of. The block is evicted no later than that
+// partition.
 func (c *Cache) addBlock(of *partition, i int, b block) {
 	p := &partition{index: index{block: b}, isBlock: true, home: &of.blocks[i]}
 	c.mu.Lock()
@@ -126,11 +137,12 @@ func (c *Cache) addBlock(of *partition, i int, b block) {
 	}
 }
 
-// roomLocked returns how many more bytes the blocks may take. It is negative if anything must be evicted.
+// roomLocked returns how many more bytes data blocks may use. A negative result means that something must be
+// evicted.
 func (c *Cache) roomLocked() int { return min(c.maxBytes-c.bytes, c.maxBytes/2-c.blockBytes) }
 
 func (c *Cache) evictLocked() {
-	const maxChances = 64 // bounds the time under the lock
+	const maxChances = 64 // limits the time for which the lock is held
 	for turn := 0; c.roomLocked() < 0 && c.queue.Len() > 0; turn++ {
 		queue := &c.blockQueue
 		if queue.Len() == 0 {

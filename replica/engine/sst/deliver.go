@@ -7,14 +7,16 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// This file hands the rows of a Walk to its consumer or its page.
+// This file delivers the rows of a Walk to its consumer or its page.
 
-// row returns a key and its value. Appending to them cannot change their block.
+// row returns an entry's key and value. Their capacity is clipped, so appending to them cannot overwrite the
+// block.
 func (w *Walk) row(e *entry) (key, value []byte) {
 	return slices.Clip(e.key), slices.Clip(e.value[:min(len(e.value), w.ValueBytes)])
 }
 
-// deliver gives a row to the consumer, or else copies it into p.
+// deliver passes a row to the consumer, or copies it into p if there is no consumer or the consumer declines
+// it.
 func (w *Walk) deliver(e *entry, p *engine.Page) {
 	key, value := w.row(e)
 	if w.consumer != nil && w.consumer.Consume(key, value) {
@@ -25,7 +27,8 @@ func (w *Walk) deliver(e *entry, p *engine.Page) {
 	p.Append(key, value)
 }
 
-// deliverAll is deliver for several rows, until they have so many bytes. It returns their number.
+// deliverAll delivers entries like deliver, stopping once they total maxBytes. It returns the number of rows
+// delivered.
 func (w *Walk) deliverAll(entries []entry, maxBytes int, p *engine.Page) (rows int) {
 	size := 0
 	for ; w.consumer != nil && rows < len(entries) && size < maxBytes; rows++ {
@@ -54,8 +57,9 @@ func (w *Walk) noteConsumed(rows, size int, lastKey []byte, p *engine.Page) {
 	p.Consumed.LastKey = w.lastConsumed
 }
 
-// takeStreak spares takeKey the rows that need no merging: puts with one version, which follow each other in a group,
-// ahead of all other sources. It leaves the last of them, so the heads stay in order. It reports whether p is full.
+// takeStreak is a fast path that delivers rows without going through takeKey. It handles consecutive
+// single-version puts in the current group that sort before all other sources, and so need no merging. It
+// leaves the last such row undelivered, so that the heads stay in order. It reports whether p is full.
 func (w *Walk) takeStreak(maxRows, maxBytes int, p *engine.Page) (full bool) {
 	h := &w.heads[0]
 	r, isRun := h.source.(*runCursor)
@@ -80,7 +84,8 @@ func (w *Walk) takeStreak(maxRows, maxBytes int, p *engine.Page) (full bool) {
 	return p.WalkedRows() >= maxRows || p.WalkedBytes() >= maxBytes
 }
 
-// below returns the first entry, and those behind it whose keys are below a bound. Mostly these are none or all.
+// below returns the first entry and the following entries whose keys are less than bound. It is optimised for
+// the usual cases, in which none or all of the following entries qualify.
 func below(entries []entry, bound []byte) []entry {
 	if len(entries) == 1 || bytes.Compare(entries[1].key, bound) >= 0 {
 		return entries[:1]
@@ -96,7 +101,7 @@ func below(entries []entry, bound []byte) []entry {
 	return entries[:low]
 }
 
-// sameKey is bytes.Equal for neighbours, which mostly differ near their end.
+// sameKey is bytes.Equal optimised for adjacent keys, which usually differ near the end.
 func sameKey(a, b []byte) bool {
 	const tail = 8
 	n := len(a)

@@ -1,11 +1,13 @@
-// Package sst looks up keys and walks over ranges in RocksDB's table files, without RocksDB.
+// Package sst performs point lookups and range scans directly on RocksDB's table files, without calling
+// RocksDB.
 //
-// It knows only the format that Arion writes (docs/formats/tables.md), and answers only what is certain. For anything
-// else, damage included, it fails with ErrUndecided, and the caller asks RocksDB.
+// It supports only the format that Arion writes (docs/formats/tables.md), and returns a result only when it
+// is certain to be correct. In all other cases, including corruption, it returns ErrUndecided and the caller
+// falls back to RocksDB.
 //
-// A View holds the tables of a database at one moment. Their filters and indexes are read in partitions, which
-// a Cache keeps, as it does some blocks of index entries. Blocks of records are left to the page cache.
-// See docs/design/0050-direct-gets.md.
+// A View is the set of a database's tables at one point in time. Their filters and indexes are read in
+// partitions and kept in a Cache, along with some blocks of secondary index entries. Blocks of records are
+// cached only by the page cache. See docs/design/0050-direct-gets.md.
 package sst
 
 import (
@@ -13,13 +15,13 @@ import (
 	"fmt"
 )
 
-// ErrUndecided says that only RocksDB can answer a lookup.
+// ErrUndecided means that this package cannot answer a lookup, and the caller must ask RocksDB.
 var ErrUndecided = errors.New("the lookup is left to RocksDB")
 
-// ErrFormat is the ErrUndecided of a table that is damaged or has another format.
+// ErrFormat wraps ErrUndecided. It is returned for a table that is corrupt or in an unsupported format.
 var ErrFormat = fmt.Errorf("%w: the table is damaged or has another format", ErrUndecided)
 
-// Further causes of ErrUndecided.
+// Other errors that wrap ErrUndecided.
 var (
 	ErrLargeBlock   = fmt.Errorf("%w: a block is too large", ErrFormat)
 	ErrDeletedRange = fmt.Errorf("%w: a range deletion may hide a row", ErrUndecided)
@@ -28,7 +30,7 @@ var (
 
 // File is an open table file. It is safe for concurrent use, also during and after Close.
 type File interface {
-	// Read fills b. With memoryOnly it fails instead of waiting for the disk.
+	// Read fills b from the given offset. If memoryOnly is set, it fails instead of waiting for the disk.
 	Read(b []byte, offset uint64, memoryOnly bool) error
 	Close()
 }

@@ -1,6 +1,6 @@
 package sst
 
-// filter is a bloom filter in which all bits of a key lie in one line of 64 bytes.
+// A filter is a Bloom filter in which all bits for a key are in the same 64-byte line.
 type filter struct {
 	lines  []byte
 	probes int
@@ -8,14 +8,15 @@ type filter struct {
 
 const (
 	lineBytes = 64
-	// filterTail follows the lines: 0xff, 0, the number of probes, 0, 0.
+	// filterTail is the size of the trailer after the lines, whose bytes are 0xff, 0, the number of probes, 0, 0.
 	filterTail = 5
 	maxProbes  = 30
-	// probeMix leads from one probe of a key to the next.
+	// probeMix is the multiplier that derives each probe of a key from the previous one.
 	probeMix = 0x9e3779b9
 )
 
-// parseFilter keeps content. A filter of another kind passes every key.
+// parseFilter parses a filter block, and retains content. For an unsupported kind of filter, it returns a
+// filter that passes every key.
 func parseFilter(content []byte) filter {
 	n := len(content) - filterTail
 	if n <= 0 || n%lineBytes != 0 {
@@ -28,7 +29,8 @@ func parseFilter(content []byte) filter {
 	return filter{content[:n], int(probes)}
 }
 
-// passes reports whether the table may have a key. The lower half of its hash selects the line, and the upper half the bits.
+// passes reports whether the table may contain the key with the given hash. The low 32 bits of the hash
+// select the line, and the high 32 bits select the bits within it.
 func (f *filter) passes(hash uint64) bool {
 	line := f.lines[(uint64(uint32(hash))*uint64(len(f.lines)/lineBytes))>>32*lineBytes:]
 	probe := uint32(hash >> 32)

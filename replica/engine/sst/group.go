@@ -7,21 +7,22 @@ import (
 )
 
 const (
-	// maxGroupEntries is RocksDB's block_restart_interval. It bounds the memory of a group's keys.
+	// maxGroupEntries is RocksDB's block_restart_interval. It limits the memory needed for a group's keys.
 	maxGroupEntries = 16
-	// shortKeyLen is the room for a key and its suffix in decodeShort. Lengths below it take one byte.
+	// shortKeyLen is the buffer space per key, including its suffix, in decodeShort. Any smaller length fits in
+	// a one-byte varint.
 	shortKeyLen = 0x80
 	chunkLen    = 32
 )
 
-// group is the entries of a block from one restart to the next. It is decoded at once, since entries can only be read
-// forwards. The values stay in the block.
+// A group holds the entries of a block between two restart points. It is decoded in one go, because
+// prefix-compressed entries can only be read forwards. The values alias the block.
 type group struct {
 	entries []entry
 	keys    []byte
 }
 
-// entry is a version of a key.
+// An entry is one version of a key.
 type entry struct {
 	key, value []byte
 	suffix     uint64
@@ -50,10 +51,10 @@ func (g *group) decodeAny(b []byte) error {
 	return nil
 }
 
-// decodeShort is decodeAny for short keys, whose copying would mostly consist of calls. It copies whole chunks instead.
-// It reports false for other keys, and for damage.
+// decodeShort is a fast path of decodeAny for short keys, where call overhead would dominate the cost of
+// copying. It copies fixed-size chunks inline instead. It returns false for longer keys and for corrupt data.
 func (g *group) decodeShort(b []byte) bool {
-	const more = 0x80 // a varint has another byte
+	const more = 0x80 // the continuation bit of a varint
 	const keysLen = (maxGroupEntries + 2) * shortKeyLen
 	g.keys = resize(g.keys, keysLen)
 	g.entries = slices.Grow(g.entries[:0], maxGroupEntries)
@@ -72,7 +73,7 @@ func (g *group) decodeShort(b []byte) bool {
 		if keyLen >= shortKeyLen || keyLen < suffixLen || own+valueLen > len(rest) {
 			return false
 		}
-		room := (*[3 * shortKeyLen]byte)(keys[n*shortKeyLen:]) // of the key before, this one, and the next
+		room := (*[3 * shortKeyLen]byte)(keys[n*shortKeyLen:]) // space for the previous, current and next key
 		key := room[shortKeyLen:]
 		for i := 0; i < shared; i += chunkLen {
 			copyChunk(key[i:], room[i:])
@@ -96,7 +97,7 @@ func (g *group) decodeShort(b []byte) bool {
 	return false
 }
 
-// copyChunk copies chunkLen bytes in two halves, for which the compiler makes no call.
+// copyChunk copies chunkLen bytes. It copies two halves, because the compiler inlines copies of that size.
 func copyChunk(to, from []byte) {
 	const half = chunkLen / 2
 	t, f := (*[chunkLen]byte)(to), (*[chunkLen]byte)(from)

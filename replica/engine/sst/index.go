@@ -9,11 +9,12 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// index leads from keys to blocks. Each entry is a restart, and has a handle and a key that is not
-// less than any key of that block.
+// An index maps keys to blocks. Each entry is a restart point, and holds a block's handle and a key that is
+// greater than or equal to every key in that block.
 type index struct {
 	block
-	// slots are the first two bytes of the keys. They narrow a search within a few cache lines.
+	// slots holds the first two bytes of each key, so that a search can be narrowed down by reading only a few
+	// cache lines.
 	slots     []uint16
 	suffixLen int // see Table.indexSuffixLen
 }
@@ -24,7 +25,7 @@ func slotOf(key []byte) uint16 {
 	return uint16(head[0])<<8 | uint16(head[1])
 }
 
-// parseIndex keeps content.
+// parseIndex parses and validates an index block, and retains content.
 func parseIndex(content []byte, suffixLen int) (x index, err error) {
 	if x.block, err = parseBlock(content); err != nil {
 		return index{}, err
@@ -50,7 +51,8 @@ func parseIndex(content []byte, suffixLen int) (x index, err error) {
 
 func (x *index) bytes() int { return cap(x.entries) + 2*len(x.slots) }
 
-// entry returns a key, and the bytes from its handle on. parseIndex has checked them.
+// entry returns the key of entry i, and the remaining bytes, starting with its handle. parseIndex has already
+// validated them.
 func (x *index) entry(i int) (key, rest []byte) {
 	rest = x.entries[x.offset(i)+1:]
 	size, n := binary.Uvarint(rest)
@@ -64,13 +66,14 @@ func (x *index) handle(i int) handle {
 	return readHandle(&c)
 }
 
-// reaches reports whether the last block may have keys from key on.
+// reaches reports whether the last block may contain keys greater than or equal to key.
 func (x *index) reaches(key []byte) bool {
 	bound, _ := x.entry(len(x.slots) - 1)
 	return bytes.Compare(bound, key) >= 0
 }
 
-// search returns the first entry whose block may have key. For a key behind all blocks it returns the last.
+// search returns the first entry whose block may contain key. If key is past all blocks, it returns the last
+// entry.
 func (x *index) search(key []byte) int {
 	slot, slots := slotOf(key), x.slots[:len(x.slots)-1]
 	first, _ := slices.BinarySearch(slots, slot)

@@ -28,7 +28,7 @@ const (
 	dictionaryBlock = "rocksdb.compression_dict"
 )
 
-// wantedProperties are what lookups rely on.
+// wantedProperties lists the table properties, with their required values, that lookups depend on.
 var wantedProperties = map[string]string{
 	"rocksdb.comparator":                            "leveldb.BytewiseComparator",
 	"rocksdb.block.based.table.index.type":          "\x02\x00\x00\x00", // partitioned
@@ -37,12 +37,14 @@ var wantedProperties = map[string]string{
 	"rocksdb.index.value.is.delta.encoded":          "\x01",
 }
 
-// maxMetaBytes bounds the blocks that hold no records. RocksDB 7.8 may make a partition of a filter far larger than 4 KB.
+// maxMetaBytes is the maximum size of a block other than a data block. It is generous because RocksDB 7.8 can
+// write filter partitions much larger than 4 KB.
 const maxMetaBytes = 1 << 20
 
 var errNoRoom = fmt.Errorf("%w: too many tables are open", ErrUndecided)
 
-// Open reads what every lookup needs of a file of so many bytes, and waits for the disk. It takes f over, also if it fails.
+// Open opens a table file of the given size, and reads the metadata that every lookup needs. It may wait for
+// the disk. It takes ownership of f, even if it fails.
 func (c *Cache) Open(f File, size uint64) (*Table, error) {
 	t, err := &Table{file: f, cache: c}, errNoRoom
 	if c.hasRoom() {
@@ -122,7 +124,7 @@ func (t *Table) checkProperties(h handle) error {
 	return err
 }
 
-// readEntries visits the entries of a meta block.
+// readEntries calls visit for each entry of a meta block.
 func (t *Table) readEntries(h handle, visit func(key, value []byte)) error {
 	content, err := new(scratch).read(t.file, h, maxMetaBytes, false)
 	if err != nil {

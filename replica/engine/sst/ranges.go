@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// ranges are the keys that the range deletions of a table cover.
+// ranges lists the key ranges covered by a table's range deletions.
 type ranges []keyRange
 
 type keyRange struct {
 	from, to string // to is exclusive
-	newest   uint64 // the highest suffix among its deletions
+	newest   uint64 // the highest key suffix (sequence number and kind) among its deletions
 }
 
-// add takes an entry of the block of range deletions. join must follow the last.
+// add adds an entry from the range deletion block. Call join after the last entry.
 func (r *ranges) add(key, value []byte) {
 	k := keyRange{to: string(value), newest: math.MaxUint64}
 	if len(key) >= suffixLen {
@@ -24,7 +24,7 @@ func (r *ranges) add(key, value []byte) {
 	*r = append(*r, k)
 }
 
-// join sorts the ranges, and unites those that touch.
+// join sorts the ranges, and merges those that overlap or touch.
 func (r *ranges) join() {
 	slices.SortFunc(*r, func(a, b keyRange) int { return strings.Compare(a.from, b.from) })
 	var joined ranges
@@ -39,14 +39,14 @@ func (r *ranges) join() {
 	*r = joined
 }
 
-// mayHide reports whether the version of a key with this suffix may be deleted. Sequence numbers in files are
-// never too high, but may be 0.
+// mayHide reports whether a range deletion may cover the version of key that has the given suffix. A sequence
+// number in a file is never higher than the true one, but may have been reset to 0.
 func (r *ranges) mayHide(key []byte, suffix uint64) bool {
 	after := sort.Search(len(*r), func(i int) bool { return (*r)[i].from > string(key) })
 	return after > 0 && string(key) < (*r)[after-1].to && suffix <= (*r)[after-1].newest
 }
 
-// within returns those that overlap the keys from lower on and below upper.
+// within returns the ranges that overlap [lower, upper).
 func (r *ranges) within(lower, upper []byte) ranges {
 	rest := (*r)[sort.Search(len(*r), func(i int) bool { return (*r)[i].to > string(lower) }):]
 	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].from >= string(upper) })]

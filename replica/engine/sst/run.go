@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// A run is a tree of this depth.
+// The depths of the tree that a sorted run forms, from tables down to entries.
 const (
 	amongTables = iota
 	amongPartitions
@@ -15,27 +15,30 @@ const (
 	depths
 )
 
-// maxAheadBytes bounds what a walk reads of one run at once.
+// maxAheadBytes is the maximum size of a single read from one run during a walk.
 const maxAheadBytes = 64 << 10
 
-// runCursor goes over the entries of one run in the direction of its walk. It keeps its buffers for the next walk.
+// A runCursor iterates over the entries of one sorted run in the direction of its Walk. It keeps its buffers
+// for reuse by the next walk.
 type runCursor struct {
 	w      *Walk
-	tables []Member // those that overlap the range
-	// At each depth, the cursor is at one of so many nodes.
+	tables []Member // the run's tables that overlap the range
+	// At each depth, the cursor is at node number at, out of count nodes.
 	at, count [depths]int
 
 	table *Table
-	part  *partition // of its index
+	part  *partition // the current partition of table's index
 	group
 	scratch
 
-	// scratch.stored has these bytes of table. Each read takes twice as many blocks as the one before.
+	// scratch.stored holds this byte range of table. Each read fetches twice as many blocks as the previous
+	// one.
 	storedFrom, storedTo uint64
 	aheadBlocks          int
 }
 
-// first goes to the first entry that is not before the start of the walk. Like next, it returns nil at the end.
+// first positions the cursor at the first entry at or after the start of the walk, in the walk's direction.
+// Like next, it returns nil at the end.
 func (r *runCursor) first() (*entry, error) {
 	r.aheadBlocks = 1
 	r.enter(amongTables, len(r.tables))
@@ -70,7 +73,7 @@ func (r *runCursor) next() (*entry, error) {
 	return &r.entries[r.at[amongEntries]], nil
 }
 
-// step goes to the next node at a depth, and reports whether there is one.
+// step moves to the next node at the given depth, and reports whether there is one.
 func (r *runCursor) step(depth int) bool {
 	if r.w.Reverse {
 		r.at[depth]--
@@ -80,7 +83,8 @@ func (r *runCursor) step(depth int) bool {
 	return r.at[depth] < r.count[depth]
 }
 
-// enter goes to the first of count nodes, in the direction of the walk.
+// enter positions the cursor at the first of count nodes at the given depth, or at the last if the walk is in
+// reverse.
 func (r *runCursor) enter(depth, count int) {
 	r.at[depth], r.count[depth] = 0, count
 	if r.w.Reverse {
@@ -88,7 +92,7 @@ func (r *runCursor) enter(depth, count int) {
 	}
 }
 
-// open loads the node above a depth, and enters its children. Every node has some.
+// open loads the current node at depth-1, and enters its children. Every node has at least one child.
 func (r *runCursor) open(depth int) error {
 	switch parent := r.at[depth-1]; depth {
 	case amongPartitions:
@@ -118,7 +122,8 @@ func (r *runCursor) open(depth int) error {
 	return nil
 }
 
-// search goes to the node where the entries below key end and the others begin.
+// search positions the cursor, at the given depth, on the node that contains the boundary between the entries
+// less than key and the rest.
 func (r *runCursor) search(depth int, key []byte) (err error) {
 	switch depth {
 	case amongPartitions:
@@ -133,8 +138,8 @@ func (r *runCursor) search(depth int, key []byte) (err error) {
 	return err
 }
 
-// readBlock goes to block i of the partition. Every query by an index seeks its entries in each run of each shard, so
-// the Cache may keep the first such block that a walk has to read.
+// readBlock loads block i of the current partition. Every query on a secondary index seeks in each run of
+// each shard, so the first block of index entries that a walk reads may be kept in the Cache.
 func (r *runCursor) readBlock(i int) error {
 	cacheable := r.w.overEntries && r.part.blocks != nil && r.aheadBlocks == 1
 	if cacheable {
@@ -176,7 +181,8 @@ func (r *runCursor) readContent(i int) ([]byte, error) {
 	return r.unpack(r.stored[h.offset-r.storedFrom:h.end()-r.storedFrom], maxBlockBytes)
 }
 
-// extent returns the bytes to read for block i: its own, and the blocks ahead of it as far as the range goes.
+// extent returns the byte range to read for block i: the block itself, plus read-ahead of the next blocks
+// within the walk's range.
 func (r *runCursor) extent(i int, h handle) (from, to uint64) {
 	if r.aheadBlocks == 1 {
 		return h.offset, h.end()

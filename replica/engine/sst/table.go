@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// maxBlockBytes bounds the blocks of records that a lookup reads. For larger ones, the copy and the checksum that
-// RocksDB's block cache can save outweigh its longer path.
+// maxBlockBytes is the maximum size of a data block that is read directly. For larger blocks RocksDB is
+// faster despite its longer code path, because its block cache avoids the copy and the checksum.
 const maxBlockBytes = 16 << 10
 
 // Table is an open table file. It is safe for concurrent use.
@@ -17,19 +17,20 @@ type Table struct {
 	cache            *Cache
 	filters, indexes directory
 	deletedRanges    ranges
-	// indexSuffixLen follows each key of its indexes. It is suffixLen if the versions of a key that a snapshot has
-	// kept lie in two blocks, and otherwise 0.
+	// indexSuffixLen is the size of the suffix on each key in the table's indexes. It is suffixLen if a
+	// snapshot has preserved several versions of a key and they span two blocks, and otherwise 0.
 	indexSuffixLen int
-	closed         bool // cache.mu guards it
+	closed         bool // guarded by cache.mu
 }
 
-// directory is an index of partitions.
+// A directory is the top-level index of a table's filter partitions or index partitions.
 type directory struct {
 	index
-	loaded []atomic.Pointer[partition] // for each entry; nil unless the Cache has it
+	loaded []atomic.Pointer[partition] // one per entry; nil unless the partition is in the Cache
 }
 
-// Close must be called once. Lookups that are under way or come later are right or fail.
+// Close closes the table, and must be called exactly once. Concurrent and later lookups either return a
+// correct result or fail.
 func (t *Table) Close() {
 	t.cache.removeTable(t)
 	t.file.Close()
@@ -40,10 +41,11 @@ func (t *Table) bytes() int {
 	return t.filters.bytes() + t.indexes.bytes() + pointer*(len(t.filters.loaded)+len(t.indexes.loaded)) + t.deletedRanges.bytes()
 }
 
-// get returns a value that lies in s.
+// get looks up key in the table. The returned value aliases s.
 //
-// With expected, the key is probably here. A partition of the filter is then loaded only after a lookup that it
-// would have saved. So where all gets find their records, the largest filters take no memory.
+// If expected is set, the key is probably in this table, so a filter partition is loaded only after a lookup
+// that the filter would have avoided. If all gets find their records, the largest filters therefore use no
+// memory.
 func (t *Table) get(s *scratch, key []byte, hash uint64, expected bool) ([]byte, outcome, error) {
 	if t.deletedRanges.mayHide(key, 0) {
 		return nil, absent, ErrUndecided
@@ -56,7 +58,7 @@ func (t *Table) get(s *scratch, key []byte, hash uint64, expected bool) ([]byte,
 	}
 	value, o, err := t.search(s, key)
 	if o == absent && err == nil {
-		_, _ = t.partition(s, &t.filters, at) // the next such lookup tries again
+		_, _ = t.partition(s, &t.filters, at) // on failure, the next such lookup tries again
 	}
 	return value, o, err
 }
@@ -79,7 +81,7 @@ func (t *Table) search(s *scratch, key []byte) ([]byte, outcome, error) {
 	return s.find(&s.block, key)
 }
 
-// partition returns the partition of an entry of d, from the Cache or the page cache.
+// partition returns the partition for entry at of d, from the Cache or else from the page cache.
 func (t *Table) partition(s *scratch, d *directory, at int) (*partition, error) {
 	if p := d.loaded[at].Load(); p != nil {
 		s.hits++

@@ -2,24 +2,24 @@ package sst
 
 import "sort"
 
-// View is the tables of a database at one moment. It is safe for concurrent use.
+// A View is the set of a database's tables at one point in time. It is safe for concurrent use.
 type View struct {
 	cache         *Cache
 	runs          [][]Member // newest first
-	deletedRanges ranges     // of all tables
+	deletedRanges ranges     // the range deletions of all tables
 }
 
-// Member is a table in a View.
+// A Member is one table in a View.
 type Member struct {
-	// Table is nil if it could not be opened. The keys that it may have are then undecided.
+	// Table is nil if the file could not be opened. Lookups of keys in its range then return ErrUndecided.
 	Table *Table
 	Level int
-	// Smallest and Largest bound its keys and range deletions, both inclusive.
+	// Smallest and Largest are the inclusive bounds of the table's keys and range deletions.
 	Smallest, Largest string
 }
 
-// NewView takes tables that c has opened, in RocksDB's order: level 0 from the newest on, and then each level by
-// its keys.
+// NewView returns a View of tables that c has opened. They must be in RocksDB's order: level 0 newest first,
+// followed by each other level in key order.
 func (c *Cache) NewView(members ...Member) View {
 	v := View{cache: c}
 	for _, m := range members {
@@ -36,13 +36,14 @@ func (c *Cache) NewView(members ...Member) View {
 	return v
 }
 
-// Lookup is some gets in a row, by one goroutine. Those that need the same block read it once.
+// A Lookup is a sequence of gets by one goroutine. Consecutive gets that need the same block read it only
+// once.
 type Lookup struct {
 	view    *View
 	scratch *scratch // nil before the first get
 }
 
-// Begin starts a lookup. End must follow.
+// Begin starts a lookup. The caller must call End when done.
 func (v *View) Begin() Lookup { return Lookup{view: v} }
 
 // End releases the lookup's memory.
@@ -52,15 +53,16 @@ func (l *Lookup) End() {
 	}
 }
 
-// Get appends the newest value of a key to dst. hash is RocksDB's 64-bit hash of the key. Get never waits for
-// the disk. It fails with ErrUndecided, or with the error of a File.
+// Get appends the newest value of key to dst. hash is RocksDB's 64-bit hash of the key. Get never waits for
+// the disk. Its errors are ErrUndecided and the errors that File returns.
 func (l *Lookup) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
 	if l.scratch == nil {
 		l.scratch = scratches.Get().(*scratch)
 	}
 	v, s := l.view, l.scratch
 	for n, run := range v.runs {
-		// A range deletion may end at the first key of the next table, so two tables can reach a key.
+		// A range deletion may end at the first key of the next table, so the bounds of two tables can include
+		// the same key.
 		i := sort.Search(len(run), func(i int) bool { return run[i].Largest >= string(key) })
 		for ; i < len(run) && run[i].Smallest <= string(key); i++ {
 			if run[i].Table == nil {

@@ -9,20 +9,23 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Memtable gives a walk the rows of its range that are newer than all tables.
+// A Memtable supplies a Walk with the rows in its range that are newer than all table files.
 type Memtable interface {
-	// Next returns further rows in the order of the walk, or an empty page. A row that is not Found is a delete.
+	// Next returns the next rows in the walk's order, or an empty page at the end. A row for which Page.Found
+	// is false is a delete.
 	Next() (*engine.Page, error)
 }
 
-// Range is what a Walk goes over. Its keys must not change meanwhile.
+// A Range describes the keys that a Walk iterates over. Its key slices must not be modified during the walk.
 type Range struct {
 	Lower, Upper []byte
 	Reverse      bool
-	// OneHashKey says that all keys have the prefix of one hash key. PrefixHash is then RocksDB's hash of it.
+	// OneHashKey is set if all keys in the range have the same hash key prefix. PrefixHash is then RocksDB's
+	// hash of that prefix.
 	OneHashKey bool
 	PrefixHash uint64
-	// ValueBytes cuts values, and MaxPassed is as in engine.IterOptions. Both must be positive.
+	// ValueBytes is the length to which values are truncated. MaxPassed is as in engine.IterOptions. Both must
+	// be positive.
 	ValueBytes, MaxPassed int
 }
 
@@ -34,39 +37,43 @@ func (r *Range) ends() (start, end []byte) {
 }
 
 const (
-	// maxRuns bounds the memory of a walk. There are more only while merges are paused or far behind.
+	// maxRuns is the maximum number of sorted runs in a walk, which limits its memory. A database has more runs
+	// only while merges are paused or far behind.
 	maxRuns = 32
-	// longRun is the least number of dead entries that a page reports. Passing them takes about as long as a seek.
+	// longRun is the minimum number of consecutive dead entries that a page reports. Skipping that many takes
+	// about as long as a seek.
 	longRun = 32
 )
 
-// WalkBytes returns about the most memory that a Walk of v takes.
+// WalkBytes returns an approximate upper bound on the memory that a Walk of v uses.
 func (v *View) WalkBytes() int { return min(len(v.runs), maxRuns) * (maxAheadBytes + maxBlockBytes) }
 
-// Walk merges memtables and the runs of a View. It never waits for the disk. After an error, only Seek and End may
-// be called. The zero Walk is ready, and one that is used again keeps its buffers.
+// A Walk is an iterator that merges memtables with the sorted runs of a View. It never waits for the disk.
+// After an error, only Seek and End may be called. The zero value is ready to use, and a reused Walk keeps
+// its buffers.
 type Walk struct {
 	Range
-	overEntries   bool // of secondary indexes
+	overEntries   bool // the range contains secondary index entries
 	cache         *Cache
-	scratch       *scratch // for partitions
+	scratch       *scratch // used to read partitions
 	deletedRanges ranges
-	heads         []head // in the order of the walk; of equal keys, the newest source comes first
+	heads         []head // sorted in the walk's order; for equal keys, the newest source comes first
 	runs          []*runCursor
 	memtables     []memtableCursor
 	key           []byte
-	consumer      engine.Consumer // of the page at hand, while that is empty; may be nil
+	consumer      engine.Consumer // receives rows while the current page is still empty; may be nil
 	lastConsumed  []byte
 }
 
-// head is a source with the entry that it has come to.
+// A head is one source of a walk, together with its current entry.
 type head struct {
 	*entry
 	source interface{ next() (*entry, error) }
 	age    int
 }
 
-// Seek begins a range, which must not be empty. The memtables are in order from the newest on. End must follow.
+// Seek starts iterating over r, which must not be empty. memtables must be ordered newest first. The caller
+// must call End when done.
 func (w *Walk) Seek(v *View, r Range, memtables []Memtable) error {
 	w.Range, w.heads = r, w.heads[:0]
 	w.overEntries = bytes.Compare(r.Lower, engine.IndexPrefix) >= 0
@@ -109,8 +116,8 @@ func (w *Walk) Seek(v *View, r Range, memtables []Memtable) error {
 	return nil
 }
 
-// narrow returns the tables of a run that may have keys of the range. The oldest run most likely has some, so its
-// filter is not loaded.
+// narrow returns the tables of a run that may contain keys in the range. It does not load the filter of the
+// oldest run, which almost always contains some.
 func (w *Walk) narrow(run []Member, oldest bool) ([]Member, error) {
 	run = run[sort.Search(len(run), func(i int) bool { return run[i].Largest >= string(w.Lower) }):]
 	run = run[:sort.Search(len(run), func(i int) bool { return run[i].Smallest >= string(w.Upper) })]
@@ -130,7 +137,7 @@ func (w *Walk) add(h head) {
 	w.settle()
 }
 
-// settle moves the first head to its place, or removes it at the end of its source.
+// settle moves the first head to its sorted position, or removes it if its source is exhausted.
 func (w *Walk) settle() {
 	heads := w.heads
 	if heads[0].entry == nil {
@@ -160,13 +167,15 @@ func (w *Walk) ended() bool {
 	return bytes.Compare(w.heads[0].key, w.Upper) >= 0
 }
 
-// Next is engine.InPlaceIter.NextInPlace with positive limits; c may be nil. After an error, only p.Consumed counts.
+// Next works like engine.InPlaceIter.NextInPlace, but the limits must be positive and c may be nil. After an
+// error, only p.Consumed is valid.
 func (w *Walk) Next(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	p.Reset()
 	w.consumer = c
-	passed := 0 // since the last row
+	passed := 0 // dead entries since the last row
 	for p.WalkedRows() < maxRows && p.WalkedBytes() < maxBytes && !w.ended() {
-		if w.Reverse || passed >= longRun { // takeKey may take its row back, or p.Passed must point to it
+		// the row must go into p, because takeKey may retract it or p.Passed must refer to it
+		if w.Reverse || passed >= longRun {
 			w.consumer = nil
 		}
 		if passed == 0 && w.takeStreak(maxRows, maxBytes, p) {
@@ -195,13 +204,14 @@ func (w *Walk) Next(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) er
 	return nil
 }
 
-// takeKey goes over all versions of the next key, and delivers the newest unless it is a delete.
+// takeKey advances past all versions of the next key, and delivers the newest version unless it is a delete.
 func (w *Walk) takeKey(p *engine.Page) (versions int, err error) {
 	h := &w.heads[0]
 	newest, rows := h.age, p.Len()
 	w.key = append(w.key[:0], h.key...)
 	for more := true; more; versions++ {
-		// A run has several versions if a snapshot has kept them. Backwards, the newest of these comes last.
+		// A run contains several versions of a key if a snapshot preserved them. In reverse order, the newest one
+		// comes last.
 		if versions == 0 || w.Reverse && h.age == newest {
 			if len(w.deletedRanges) > 0 && w.deletedRanges.mayHide(h.key, h.suffix) {
 				return 0, ErrDeletedRange
@@ -223,7 +233,7 @@ func (w *Walk) takeKey(p *engine.Page) (versions int, err error) {
 	return versions, nil
 }
 
-// End counts the blocks that the walk has read, and lets go of its view.
+// End records the walk's block statistics, and releases its reference to the View.
 func (w *Walk) End() {
 	if w.scratch == nil {
 		return
@@ -238,11 +248,11 @@ func (w *Walk) End() {
 	w.consumer = nil
 }
 
-// memtableCursor goes over the rows of a Memtable.
+// A memtableCursor iterates over the rows of a Memtable.
 type memtableCursor struct {
 	Memtable
 	page  *engine.Page
-	row   int // the next
+	row   int // index of the next row in page
 	entry entry
 }
 

@@ -8,12 +8,13 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// Some processors lower their clock for a while after any instruction of AVX-512, so a few of them for each block slow
-// down the whole server. The library uses them for long inputs and has no switch. This file hashes those with AVX2.
+// Some CPUs reduce their clock speed for a while after any AVX-512 instruction, so even a few such
+// instructions per block slow down the whole server. The xxh3 library uses AVX-512 for long inputs, with no
+// option to disable it. This file hashes long inputs with AVX2 instead.
 
 // The constants of the XXH3 algorithm.
 const (
-	longestShortInput = 240 // up to here, it has no use for vectors
+	longestShortInput = 240 // inputs up to this length are hashed without vector instructions
 	stripeLen         = 64
 	roundLen          = 16 * stripeLen
 
@@ -22,7 +23,7 @@ const (
 	prime64d, prime64e           = 0x85ebca77c2b2ae63, 0x27d4eb2f165667c5
 	avalanchePrime               = 0x165667919e3779f9
 
-	// These steps use the secret from these offsets on.
+	// The offset into the secret for each of these steps of the algorithm.
 	mergeAt, lastStripeAt, scrambleAt = 11, 121, 128
 )
 
@@ -68,8 +69,8 @@ func hashBlock(b []byte) uint64 {
 
 func secretWord(offset, lane int) uint64 { return binary.LittleEndian.Uint64(secret[offset+8*lane:]) }
 
-// accumulate adds the whole stripes of b to the lanes. Each stripe takes 64 bytes of the secret, which begin eight
-// bytes behind those of the stripe before.
+// accumulate adds the complete stripes of b to the lanes. Each stripe uses 64 bytes of the secret, starting
+// eight bytes further on than the previous stripe.
 //
 //go:noescape
 func accumulate(lanes *[8]uint64, b []byte, secret *byte)
