@@ -88,7 +88,7 @@ class BatchSteps(Operations[V]):
         run = self._failed
         if run is None or self._operations:
             if run:
-                log.warning("%s: discarding the unfinished operations of a failed batch because new operations were added", self._table.path)
+                log.warning("%s: new operations discard the unfinished ones of a failed batch", self._table.path)
             run = BatchRun(self._table, self._operations, self._table_id, self._missing)
         elif run.unfinished.spoiled:
             keys = tuple(map(key_text, min(run.unfinished.spoiled)))

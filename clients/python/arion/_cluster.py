@@ -108,7 +108,7 @@ class Cluster:
         if not 0 < self.max_batch_bytes <= MAX_BODY:
             raise errors.InvalidArgument(f"max_batch_bytes must be between 1 and {MAX_BODY}")
         if self.authorization and not all(name.given.tls for name in self.servers.names):
-            raise errors.InvalidArgument("passwords and tokens are sent only over TLS: pass tls= or use https addresses")
+            raise errors.InvalidArgument("passwords and tokens are sent only over TLS: pass tls= or https addresses")
         self.patience = QUICK
         self.table_ids: dict[str, int] = {}  # keyed by the table's URL path
 

@@ -197,7 +197,7 @@ class Worker(OnTable):
             yield
         except Exception as error:
             record = f"{change.hash_key!r:.60} : {change.sort_key!r:.60}"
-            self._failure = f"the {change.kind} of {record} ({change.id}) has failed: {error!a:.250}"
+            self._failure = f"handling the {change.kind} of {record} ({change.id}) failed: {error!a:.250}"
             raise
 
     def _adjust_limit(self, handled: int, seconds: float) -> None:

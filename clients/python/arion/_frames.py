@@ -35,7 +35,7 @@ def row_of(record: Record, keys: bool) -> Object:
     fields = value if isinstance(value, dict) else {"value": value}
     for name, key in row.items():
         if fields.get(name, key) != key:
-            raise InvalidArgument(f"a document's field {name} differs from its record's key; give keys=False")
+            raise InvalidArgument(f"the document's field {name} differs from the record's key; pass keys=False")
     return row | fields
 
 

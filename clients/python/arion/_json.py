@@ -13,7 +13,7 @@ from uuid import UUID
 
 from .errors import InvalidArgument
 
-_HINTS: dict[type, str] = {bytes: "; to store bytes, use db.table(name, arion.BYTES)", set: "; give a list"}
+_HINTS: dict[type, str] = {bytes: "; to store bytes, use db.table(name, arion.BYTES)", set: "; use a list"}
 
 
 class Envelope:
@@ -23,9 +23,9 @@ class Envelope:
 def _time_text(time: datetime) -> str:
     """Return the form of Go's typed.TimeKey, which sorts as the times do."""
     if time != time:
-        raise InvalidArgument(f"JSON has no {time}; give None for a missing time")  # pandas.NaT
+        raise InvalidArgument(f"cannot encode {time} as JSON; use None for a missing time")  # pandas.NaT
     if time.utcoffset() is None:
-        raise InvalidArgument(f"the time {time} has no zone")
+        raise InvalidArgument(f"the datetime {time} has no time zone")
     nanoseconds = getattr(time, "nanosecond", 0)  # pandas.Timestamp
     return time.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + f"{nanoseconds:03d}Z"
 
@@ -59,7 +59,7 @@ def _dump_pydantic(model: Any) -> Any:
         if isinstance(value, set | frozenset):
             return map_leaves(list(value), convert)
         if hasattr(value, "get_secret_value"):
-            raise TypeError(f"a {type(value).__name__} would be stored as asterisks; give its field a serializer")
+            raise TypeError(f"a {type(value).__name__} would be stored as asterisks; add a serializer to its field")
         return sys.modules["pydantic_core"].to_jsonable_python(value, bytes_mode=config.get("ser_json_bytes", "utf8"))
 
     cls: type = type(model)
@@ -77,7 +77,7 @@ def simplify(value: Any) -> Any:
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, Envelope):
-        raise TypeError(f"JSON has no {type(value).__name__}; give its value")
+        raise TypeError(f"cannot encode {type(value).__name__} as JSON; pass its value instead")
     if is_pydantic(type(value)):
         return _dump_pydantic(value)
     if dataclasses.is_dataclass(type(value)):
@@ -90,7 +90,7 @@ def simplify(value: Any) -> Any:
             return value.item()
         if value.dtype.kind == "f":
             return Decimal(str(value))  # item() would widen a float32 of 0.1 to 0.10000000149011612.
-    raise TypeError(f"JSON has no {type(value).__name__}{_HINTS.get(type(value), '')}")
+    raise TypeError(f"cannot encode {type(value).__name__} as JSON{_HINTS.get(type(value), '')}")
 
 
 class _HasDecimal(Exception):
@@ -126,7 +126,7 @@ def _json_text(value: Any) -> str:
     if not isinstance(value, Decimal):
         return _json_text(simplify(value))
     if not value.is_finite():
-        raise InvalidArgument(f"JSON has no {value}")
+        raise InvalidArgument(f"cannot encode {value} as JSON")
     return str(value)
 
 

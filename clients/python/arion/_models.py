@@ -32,7 +32,7 @@ def model_codec(model: type[V]) -> Codec[V]:
     Times and decimals are written as `arion.JSON` writes them, so that filters, indexes and updates work on them.
     """
     if not isinstance(model, type) or not (is_pydantic(model) or dataclasses.is_dataclass(model)):
-        raise TypeError(f"model_codec takes a dataclass or a model class of pydantic 2, not {model!r}")
+        raise TypeError(f"model_codec requires a dataclass or a pydantic 2 model class, got {model!r}")
     _reader(model, {})  # Reject a field that cannot be read back before anything is stored.
     return ModelCodec(partial(_encode, model), partial(_decode, model), _stored_names(model))
 
@@ -53,7 +53,7 @@ def _stored_names(model: Any) -> tuple[str, ...]:
 
 def _encode(model: type, value: object) -> bytes:
     if not isinstance(value, model):
-        raise TypeError(f"the table stores {model.__name__}, not {type(value).__name__}")
+        raise TypeError(f"this table handle stores {model.__name__}, not {type(value).__name__}")
     return to_json(value)
 
 
@@ -107,7 +107,7 @@ def _reader(hint: Any, known: dict[type, Reader]) -> Reader:
         return lambda value: kind(_read_plain(value))
     elif isinstance(kind, type) and dataclasses.is_dataclass(kind):
         return known.get(kind) or _dataclass_reader(kind, known)
-    raise TypeError(f"model_codec cannot read {hint} in a dataclass; use another type, or a pydantic model")
+    raise TypeError(f"model_codec cannot decode {hint} in a dataclass; use another type or a pydantic model")
 
 
 def _expect(kind: type, value: Any) -> Any:
@@ -142,7 +142,7 @@ def _dict_reader(args: tuple[Any, ...], known: dict[type, Reader]) -> Reader:
 def _pydantic_reader(model: type) -> Reader:
     validate = pydantic_adapter(model).validate_python
     if "by_name" not in inspect.signature(validate).parameters:
-        raise TypeError("model_codec needs pydantic 2.11 or later")
+        raise TypeError("model_codec requires pydantic 2.11 or later")
     # A strict model would reject the text of a time, and one with aliases the field names that were stored.
     return partial(validate, strict=False, by_name=True)
 

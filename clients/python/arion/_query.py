@@ -115,14 +115,14 @@ def members_of(options: Selection, **fixed: Any) -> Object:
     given: Object = {**options}
     for name, value in dict(**given, **fixed).items():
         if name == "hash_key" and value is None:
-            raise TypeError("hash_key is None; give a key, or leave it out to select all hash keys")
+            raise TypeError("hash_key is None; pass a key, or omit the argument to select all hash keys")
         if name.startswith(("hash_key", "sort_key")) and value is not None:
             put_member(members, name, value)
         else:
             members[name] = deepcopy(_as_list(value) if name in ("order_by", "fields") else value)
     limit = options.get("limit")
     if limit is not None and not (isinstance(limit, Integral) and int(limit) >= 1):
-        raise InvalidArgument(f"the limit must be a positive integer, unlike {limit!r}")
+        raise InvalidArgument(f"the limit must be a positive integer, got {limit!r}")
     return members
 
 
@@ -142,7 +142,7 @@ class QuerySteps(OnTable, Generic[V]):
 
     def _split(self, parts: int) -> Steps[list[Self]]:
         if parts < 1 or self._members.keys() & {"parts", "limit"}:
-            raise InvalidArgument("a query without a limit can be split once, into one part or more")
+            raise InvalidArgument("parts must be at least 1, and the query must not have a limit or already be split")
         table_id = yield from self._current_table_id()
         members = (self._members | dict.fromkeys(self._unset) | {"part": part, "parts": parts} for part in range(parts))
         return [type(self)(self._table, each, table_id) for each in members]
@@ -265,7 +265,7 @@ class QuerySteps(OnTable, Generic[V]):
         """Refuse a None that could widen the change, and a callback that this client cannot run."""
         for name in self._unset:
             if name not in SHAPING or ("limit" in self._members and name in ("order_by", "reverse")):
-                raise InvalidArgument(f"{name} is None; for a change by filter, give it a value or leave it out")
+                raise InvalidArgument(f"{name} is None; in a filtered update or delete, set it or omit it")
         if isinstance(self, Blocking) and inspect.iscoroutinefunction(progress):
             raise TypeError(NEEDS_AIO)
 
@@ -284,17 +284,17 @@ class QuerySteps(OnTable, Generic[V]):
     def _change_first(self, operation: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
         """The client chooses the records of a limit, since a server would find further ones for a repeated request."""
         if "where" not in self._members:
-            raise InvalidArgument("a change by filter needs a filter; exists($value) matches every record")
+            raise InvalidArgument("a filtered update or delete requires a filter; exists($value) matches every record")
         for name, value in self._members.items():
             if name.startswith(("hash_key", "sort_key")) and not value:
-                raise InvalidArgument(f"{name} is empty; give it a value, or leave it out")
+                raise InvalidArgument(f"{name} is empty; set it or omit it")
         operation |= {"if": self._members["where"], "if_args": self._members["args"]}
         batch = BatchSteps(self._table)
         batch._table_id = self._table_id or (yield from self._current_table_id())
         keys = yield from self._first_keys(batch._table_id)
         for hash_key, sort_key in keys:
             if not hash_key:
-                raise InvalidArgument("records with an empty hash key can be changed by filter only without a limit")
+                raise InvalidArgument("a filtered update or delete with a limit cannot change an empty hash key")
             batch._add(operation.copy(), hash_key, sort_key)
         try:
             results = yield from BatchSteps.execute.steps(batch)
@@ -307,7 +307,7 @@ class QuerySteps(OnTable, Generic[V]):
         if progress:
             yield Returned(progress(replace(tally)))
         if failures:
-            raise PartialError(f"{tally.failed} records have failed, first: {failures[0]}", tally) from failures[0]
+            raise PartialError(f"{tally.failed} records failed; first error: {failures[0]}", tally) from failures[0]
         return tally
 
     def _change(self, resource: str, members: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
@@ -324,7 +324,7 @@ class QuerySteps(OnTable, Generic[V]):
                 if "cursor" not in members:
                     raise
                 tally.exact &= not call.in_doubt
-                raise PartialError(f"stopped after {tally.changed} changed records: {error}", tally) from error
+                raise PartialError(f"stopped after changing {tally.changed} records: {error}", tally) from error
             table_id = call.table_id
             tally.changed += answer["changed"]
             tally.skipped += answer["skipped"]
@@ -333,7 +333,7 @@ class QuerySteps(OnTable, Generic[V]):
             tally.may_have_missed |= answer.get("may_have_missed", False)
             if answer.get("stopped"):
                 failure = _error_of(answer)
-                raise PartialError(f"stopped after {tally.changed} changed records: {failure}", tally) from failure
+                raise PartialError(f"stopped after changing {tally.changed} records: {failure}", tally) from failure
             if "code" in answer:
                 failure = failure or _error_of(answer)
             if progress:
@@ -342,7 +342,7 @@ class QuerySteps(OnTable, Generic[V]):
                 break
             members["cursor"] = answer["cursor"]
         if failure:
-            raise PartialError(f"{tally.failed} records were not changed, first {failure}", tally) from failure
+            raise PartialError(f"{tally.failed} records were not changed; first error: {failure}", tally) from failure
         return tally
 
 

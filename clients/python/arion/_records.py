@@ -111,7 +111,7 @@ def _precondition(version: int | None) -> str:
 def _document_of(response: Response) -> bytes:
     """Return the result of an update. Without this check, a proxy's page would be reported as an applied update."""
     if not response.body.startswith(b"{") and not version_of(response):
-        raise ValueError("it has neither a document nor a version")
+        raise ValueError("the response contains neither a document nor a version")
     return response.body
 
 
@@ -223,7 +223,7 @@ class RecordSteps(OnTable, Generic[V]):
     def delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
         """Delete within a hash key atomically: by sort_key_from, sort_key_below and sort_key_prefix, or everything."""
         if bool(everything) == bool(bounds):
-            raise TypeError("give either bounds of the sort keys, or everything=True")
+            raise TypeError("pass either sort key bounds or everything=True")
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
         target = f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}"
         request = Request("DELETE", target, headers=_key_check(hash_key))

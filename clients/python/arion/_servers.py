@@ -23,7 +23,7 @@ class Name:
         url = urlsplit(address if "://" in address else "//" + address)
         has_more = url.path.strip("/") or url.username or url.query
         if not url.hostname or url.scheme not in ("", "http", "https") or has_more:
-            raise InvalidArgument("the address of a server is HOST:PORT or https://HOST:PORT")
+            raise InvalidArgument("a server address must be HOST:PORT or https://HOST:PORT")
         if url.scheme == "https":
             tls = tls or ssl.create_default_context()
         self.given = Server(url.hostname, url.port or DEFAULT_PORT, url.netloc, tls, url.hostname)
@@ -47,7 +47,7 @@ class Name:
         except OSError as error:
             if self.servers:
                 return
-            raise NotSent(str(error) or "the lookup of the name has timed out") from error
+            raise NotSent(str(error) or "the DNS lookup timed out") from error
         found = []
         for *_, (ip, port, *ipv6) in answers:
             scope = f"%{ipv6[1]}" if ipv6 and ipv6[1] else ""
@@ -68,7 +68,7 @@ class Servers:
     def __init__(self, addresses: Iterable[str], tls: ssl.SSLContext | None) -> None:
         self.names = [Name(address.strip(), tls) for address in addresses]
         if not self.names:
-            raise InvalidArgument("give the address of at least one replica server")
+            raise InvalidArgument("at least one replica server address is required")
         self.current = secrets.randbelow(len(self.names))  # so that many clients spread over the servers
         self.clock_offset = 0.0  # from time.monotonic to the cluster's time
 

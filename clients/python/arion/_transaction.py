@@ -43,7 +43,7 @@ class TransactionSteps(Operations[V]):
         if operation["op"] == "update" and record in self._written:
             # Before release level 11, the server would test whether the record existed before the transaction.
             if self._written[record]["op"] == "delete" and not operation["create"]:
-                raise ConditionFailed("the transaction has deleted the record that it updates")
+                raise ConditionFailed("cannot update a record that this transaction has deleted")
             operation["create"] = True
         super()._add(operation, hash_key, sort_key, ttl, version)
         self._written[record] = operation
@@ -58,7 +58,7 @@ class TransactionSteps(Operations[V]):
         record = key_bytes(hash_key), key_bytes(sort_key)
         if record in self._written:
             if self._written[record]["op"] not in ("put", "delete"):
-                raise InvalidArgument("a record cannot be read after an increment or an update; read it first")
+                raise InvalidArgument("cannot read a record after incrementing or updating it; read it first")
             return bytes_member(self._written[record], "value")
         if record not in self._seen:
             try:
@@ -105,8 +105,8 @@ class TransactionSteps(Operations[V]):
         if stands:
             return True
         if time.monotonic() > self._deadline:
-            raise Conflict("others kept changing the records of the transaction until its timeout")
-        log.debug("%s: a transaction runs again after a conflict", self._table.path)
+            raise Conflict("the transaction timed out after repeated conflicts with other writers")
+        log.debug("%s: retrying a transaction after a conflict", self._table.path)
         yield random.uniform(0, self._pause)
         return False
 

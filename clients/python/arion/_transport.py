@@ -27,7 +27,7 @@ CONNECT_TIMEOUT = 2.0
 # A connection is dead if its peer acknowledges nothing for so long, however slow the request may be.
 UNACKNOWLEDGED_MS = 5000
 READ_BYTES = 1 << 16
-NEEDS_AIO = "an async function needs the client of arion.aio"
+NEEDS_AIO = "an async function requires the arion.aio client"
 
 
 class Server(NamedTuple):
@@ -133,7 +133,7 @@ class Reader:
         try:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
-            raise ConnectionError(f"the answer is not HTTP: {error}") from error
+            raise ConnectionError(f"the response is not valid HTTP: {error}") from error
 
 
 def finished(result: T) -> T:
@@ -176,7 +176,7 @@ def probing() -> Iterator[None]:
         yield
     except OSError as error:
         raise_if_from_signal(error)
-        raise TimeoutError(f"the server has stopped answering: {error}") from error
+        raise TimeoutError(f"the server has stopped responding: {error}") from error
 
 
 class Transport:

@@ -67,7 +67,7 @@ def decode(codec: Codec[V], raw: bytes) -> V:
         return codec.decode(raw)
     except Exception as error:
         raise_if_from_signal(error)
-        message = f"the value does not fit the codec ({error}); db.table(name, arion.BYTES) reads any value"
+        message = f"the codec cannot decode the value ({error}); db.table(name, arion.BYTES) reads any value"
         raise _decode_error(type(error), message, vars(error)) from error
 
 
@@ -76,7 +76,7 @@ def key_bytes(key: Key) -> bytes:
         return key.encode("utf-8", "surrogateescape")
     if isinstance(key, bytes):
         return key
-    raise TypeError(f"a key is str or bytes, not {type(key).__name__}")
+    raise TypeError(f"a key must be str or bytes, not {type(key).__name__}")
 
 
 def key_text(key: Key) -> str:
@@ -121,7 +121,7 @@ def seconds(duration: Duration) -> float:
 def ttl_seconds(ttl: Duration) -> int:
     """Round up, so that a record never expires early."""
     if seconds(ttl) <= 0:
-        raise InvalidArgument(f"a TTL must be positive, unlike {ttl}")
+        raise InvalidArgument(f"a TTL must be positive, got {ttl}")
     return math.ceil(seconds(ttl))
 
 
