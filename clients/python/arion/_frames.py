@@ -1,4 +1,4 @@
-"""Turns records into the columns of a data frame."""
+"""Converts records to pandas and Polars data frames."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -11,23 +11,23 @@ from ._json import map_leaves, simplify
 from ._values import Object, Record
 from .errors import InvalidArgument
 
-# A float holds every integer up to this size exactly.
+# A float represents every integer up to this magnitude exactly.
 _MAX_EXACT_INTEGER = 2**53
 
 
 def _cell(value: Any) -> Any:
-    """Take models apart, but keep the types that data frames support, such as times and decimals."""
+    """Convert models to dicts, but keep the types that data frames support natively, such as times and decimals."""
     if value is None or (isinstance(value, str | bytes | int | float | Decimal | date) and not isinstance(value, Enum)):
         return value
     try:
         simpler = simplify(value)
-    except TypeError:  # It comes from the program's own codec.
+    except TypeError:  # An unknown type, produced by a user-defined codec.
         return value
     return map_leaves(simpler, _cell)
 
 
 def row_of(record: Record, keys: bool) -> Object:
-    """Return a record's keys and the fields of its document. Any other value goes into the column `value`."""
+    """Return a row with a record's keys and document fields. A non-document value goes in the column `value`."""
     row: Object = {"hash_key": record.hash_key, "sort_key": record.sort_key} if keys else {}
     if record.raw is None:
         return row
@@ -40,7 +40,9 @@ def row_of(record: Record, keys: bool) -> Object:
 
 
 def column_names(rows: Iterable[Object], keys: bool) -> list[str]:
-    """Return the names that occur in any row, in order of appearance. An empty frame still has its keys."""
+    """Return all column names in order of first appearance. With `keys`, even an empty frame has the key
+    columns.
+    """
     names = dict.fromkeys(("hash_key", "sort_key") if keys else ())
     for row in rows:
         names |= dict.fromkeys(row)
@@ -48,12 +50,15 @@ def column_names(rows: Iterable[Object], keys: bool) -> list[str]:
 
 
 def selected_names(names: Iterable[str], paths: Sequence[str] | None) -> list[str]:
-    """Return the names with which the paths of a query's `fields` begin, or all names if it has none."""
+    """Return the names that are the first component of one of `paths`, or all names if there are no paths."""
     return [name for name in names if not paths or any(re.match(rf"\W*{re.escape(name)}\b", path) for path in paths)]
 
 
 def pandas_frame(pandas: Any, rows: list[Object], names: list[str]) -> Any:
-    """Return a DataFrame in which no integer is rounded. pandas makes floats of those beside a null or a fraction."""
+    """Return a DataFrame that preserves large integers.
+
+    By default, pandas converts integers to floats if their column also contains a null or a fraction.
+    """
     frame = pandas.DataFrame(rows, columns=names)
     for name in frame.select_dtypes("float").columns:
         cells = [row.get(name) for row in rows]
@@ -63,15 +68,16 @@ def pandas_frame(pandas: Any, rows: list[Object], names: list[str]) -> Any:
 
 
 def polars_frame(polars: Any, rows: list[Object], names: list[str]) -> Any:
-    """Return a DataFrame whose types fit all rows. By default, Polars would infer them from the first 100 only."""
+    """Return a DataFrame whose column types are inferred from all rows, not just Polars's default of the first 100."""
     try:
         return polars.DataFrame(rows, schema=names, infer_schema_length=None)
-    except TypeError:  # Polars rejects [1, 2.5]. Its strict=False accepts that, but turns other values into nulls.
+    # Polars rejects [1, 2.5]. strict=False would accept it, but also turns other values into nulls.
+    except TypeError:
         return polars.DataFrame(_widen_integers(rows), schema=names, infer_schema_length=None)
 
 
 def _widen_integers(rows: list[Object]) -> Any:
-    """Convert the integers of each field that also has floats or decimals, at any depth."""
+    """Convert integers to float or Decimal in every field, at any depth, that also contains values of that type."""
     fractions: dict[tuple[object, ...], type] = {}
 
     def widen(value: Any, path: tuple[object, ...]) -> Any:
@@ -83,5 +89,5 @@ def _widen_integers(rows: list[Object]) -> Any:
             fractions[path] = type(value)
         return fractions.get(path, int)(value) if type(value) is int else value
 
-    widen(rows, ())  # The first pass finds the fractions.
+    widen(rows, ())  # The first pass only fills `fractions`.
     return widen(rows, ())

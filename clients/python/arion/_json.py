@@ -1,4 +1,6 @@
-"""Writes Python values as JSON. Documents and query parameters share this encoding, so that they compare equal."""
+"""Encodes Python values as JSON. Documents and query parameters use the same encoding so that they compare
+equal.
+"""
 
 import dataclasses
 import json
@@ -17,11 +19,11 @@ _HINTS: dict[type, str] = {bytes: "; to store bytes, use db.table(name, arion.BY
 
 
 class Envelope:
-    """The base of Record and Change. Although they are dataclasses, storing one in place of its value is a mistake."""
+    """Base class of Record and Change. The encoder rejects them, because the caller meant to store their value."""
 
 
 def _time_text(time: datetime) -> str:
-    """Return the form of Go's typed.TimeKey, which sorts as the times do."""
+    """Format a time like Go's typed.TimeKey, so that the strings sort chronologically."""
     if time != time:
         raise InvalidArgument(f"cannot encode {time} as JSON; use None for a missing time")  # pandas.NaT
     if time.utcoffset() is None:
@@ -31,7 +33,7 @@ def _time_text(time: datetime) -> str:
 
 
 def is_pydantic(cls: object) -> bool:
-    """Return whether a class is a model or a dataclass of pydantic 2."""
+    """Return whether a class is a pydantic 2 model or dataclass."""
     return hasattr(cls, "__pydantic_validator__") and "pydantic" in sys.modules
 
 
@@ -41,7 +43,7 @@ def pydantic_adapter(cls: type) -> Any:
 
 
 def map_leaves(value: Any, convert: Callable[[Any], Any]) -> Any:
-    """Copy nested dicts and sequences, and convert all other values in them."""
+    """Copy nested dicts, lists and tuples, applying `convert` to every other value in them."""
     if isinstance(value, dict):
         return {name: map_leaves(item, convert) for name, item in value.items()}
     if isinstance(value, list | tuple):
@@ -50,7 +52,9 @@ def map_leaves(value: Any, convert: Callable[[Any], Any]) -> Any:
 
 
 def _dump_pydantic(model: Any) -> Any:
-    """Return a model's fields. Times and decimals stay objects, because pydantic's own JSON spells them differently."""
+    """Return a model's fields. Times and decimals are left as objects, because pydantic would format them
+    differently.
+    """
     config = getattr(model, "model_config", {})
 
     def convert(value: Any) -> Any:
@@ -67,7 +71,10 @@ def _dump_pydantic(model: Any) -> Any:
 
 
 def simplify(value: Any) -> Any:
-    """Convert a value that the json module rejects by one step towards JSON's types, or raise TypeError."""
+    """Convert a value that the json module rejects to a simpler type, or raise TypeError.
+
+    The result may need further conversion.
+    """
     if isinstance(value, datetime):
         return _time_text(value)
     if isinstance(value, date):
@@ -94,7 +101,7 @@ def simplify(value: Any) -> Any:
 
 
 class _HasDecimal(Exception):
-    """The json module cannot write a Decimal without rounding it."""
+    """Raised to switch to the slow encoder, because the json module cannot write a Decimal without rounding it."""
 
 
 def _default(value: object) -> Any:
@@ -107,7 +114,7 @@ _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",",
 
 
 def _member_name(key: object) -> str:
-    """Return the key of a dict as a JSON string."""
+    """Encode a dict key as a JSON string."""
     text = _json_text(key)
     if text[0] in "[{":
         raise TypeError(f"a {type(key).__name__} cannot be the key of a JSON object")

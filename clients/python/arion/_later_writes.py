@@ -1,7 +1,7 @@
-"""Notices the writes that a thread or task makes after one of its batches has failed.
+"""Tracks the writes that a thread or task makes after one of its batches has failed.
 
-A program may give a failed batch up, write its records in another way, and later call `execute` as a matter of routine.
-That call must not undo or repeat those writes.
+A program may abandon a failed batch, write the same records some other way, and later call `execute` on the
+batch again as part of its normal flow. That call must not undo or repeat the newer writes.
 """
 
 import asyncio
@@ -35,8 +35,8 @@ def _is_in_range(record: RecordKey, bounds: Object) -> bool:
 
 
 def _would_spoil(unfinished: Object, later: Object) -> bool:
-    """Return whether a write of a failed batch would undo or repeat a later write of its record."""
-    if "if_version" in unfinished:  # The server tests whether the record has changed.
+    """Return whether resending a failed batch's write would undo or repeat a later write to the same record."""
+    if "if_version" in unfinished:  # The server checks whether the record has changed.
         return False
     match unfinished["op"], later["op"]:
         case "delete", "delete" | "delete_range":
@@ -50,7 +50,7 @@ def _would_spoil(unfinished: Object, later: Object) -> bool:
 
 
 class UnfinishedWrites:
-    """The writes that a failed batch would send again. `spoiled` has the records for which it must not do so."""
+    """The writes that a failed batch would resend. `spoiled` contains the records for which resending is unsafe."""
 
     def __init__(self, cluster: Cluster, path: str) -> None:
         self._cluster = cluster
@@ -77,7 +77,7 @@ class UnfinishedWrites:
 
 
 class Writer:
-    """A thread or a task, with its failed batches in the order of their first failures."""
+    """The state of one thread or task: its failed batches, in the order in which they first failed."""
 
     def __init__(self, task: object) -> None:
         self.task = weakref.ref(task) if task else lambda: None
@@ -90,7 +90,11 @@ class Writer:
     def note(
         self, cluster: Cluster, path: str, writes: Callable[[], Iterable[Object]], by: UnfinishedWrites | None = None
     ) -> None:
-        """Tell the failed batches of some writes. Those of a failed batch come before all batches that failed later."""
+        """Record new writes in the failed batches.
+
+        If the writes come from the failed batch `by`, they are recorded only in batches that failed before
+        it.
+        """
         batches = [batch for reference in self.failed if (batch := reference())]
         if not batches:
             self.failed = []
@@ -105,7 +109,7 @@ _writer: ContextVar[Writer | None] = ContextVar("arion_writer", default=None)
 
 
 def _own_task() -> object:
-    """Return the running task, unless it only wraps one call of this package, as those of wait_for and gather do."""
+    """Return the current task, or None if it merely wraps a call of this package, as in wait_for and gather."""
     try:
         task = asyncio.current_task()
     except RuntimeError:
@@ -123,7 +127,9 @@ def current_writer() -> Writer:
 
 
 def noting(steps: Steps[T], cluster: Cluster, path: str, writes: Callable[[], Iterable[Object]]) -> Steps[T]:
-    """Return the steps of a call that makes some writes. It costs next to nothing unless a batch has failed."""
+    """Wrap the steps of a write call so that failed batches record its writes. Does nothing if no batch has
+    failed.
+    """
     writer = _writer.get()
     return _noting(steps, cluster, path, writes) if writer and writer.failed else steps
 

@@ -15,13 +15,13 @@ from uuid import UUID
 from ._json import is_pydantic, map_leaves, pydantic_adapter, to_json
 from ._values import Codec, V
 
-# A Reader converts parsed JSON to the type of a field.
+# A Reader converts a parsed JSON value to a field's declared type.
 Reader = Callable[[Any], Any]
 
 
 @dataclasses.dataclass(frozen=True)
 class ModelCodec(Codec[V]):
-    """A result of `model_codec`. Its tables read the fractions of aggregates as Decimal."""
+    """The codec that `model_codec` returns. With it, fractional results of aggregates are returned as Decimal."""
 
     field_names: tuple[str, ...]
 
@@ -29,11 +29,12 @@ class ModelCodec(Codec[V]):
 def model_codec(model: type[V]) -> Codec[V]:
     """Return a codec that stores instances of a pydantic model or a dataclass as JSON documents.
 
-    Times and decimals are written as `arion.JSON` writes them, so that filters, indexes and updates work on them.
+    Times and decimals are encoded in the same way as by `arion.JSON`, so filters, indexes and updates work on
+    them.
     """
     if not isinstance(model, type) or not (is_pydantic(model) or dataclasses.is_dataclass(model)):
         raise TypeError(f"model_codec requires a dataclass or a pydantic 2 model class, got {model!r}")
-    _reader(model, {})  # Reject a field that cannot be read back before anything is stored.
+    _reader(model, {})  # Fail now, before anything is stored, if a field's type cannot be decoded.
     return ModelCodec(partial(_encode, model), partial(_decode, model), _stored_names(model))
 
 
@@ -62,7 +63,10 @@ def _decode(model: type, raw: bytes) -> Any:
 
 
 def _exact_number(text: str) -> float | Decimal:
-    """Return a float if it preserves every digit, so that fields without a declared type get their floats back."""
+    """Parse a number as a float if that loses no digits, and as a Decimal otherwise.
+
+    This lets floats round-trip in fields that have no declared type.
+    """
     number = float(text)
     return number if repr(number) == text else Decimal(text)
 
@@ -86,8 +90,8 @@ _SCALAR_READERS: dict[object, Reader] = {
 
 
 def _reader(hint: Any, known: dict[type, Reader]) -> Reader:
-    """Return the reader for a type hint. `known` has the dataclasses seen so far, which may refer to themselves."""
-    hint = getattr(hint, "__supertype__", getattr(hint, "__value__", hint))  # NewType, or the type statement
+    """Return the reader for a type hint. `known` caches the readers of dataclasses, which may be recursive."""
+    hint = getattr(hint, "__supertype__", getattr(hint, "__value__", hint))  # Unwrap a NewType or a type alias.
     kind, args = get_origin(hint) or hint, get_args(hint)
     if kind is Literal or isinstance(kind, TypeVar):
         return _read_plain
@@ -130,7 +134,7 @@ def _dict_reader(args: tuple[Any, ...], known: dict[type, Reader]) -> Reader:
     key_hint, item_hint = args or (str, Any)
     key_hint = getattr(key_hint, "__supertype__", key_hint)
     read_key, read_item = _reader(key_hint, known), _reader(item_hint, known)
-    # JSON's keys are strings, so those that were numbers have to be parsed.
+    # JSON object keys are always strings, so numeric keys must be parsed.
     samples = [member.value for member in key_hint] if isinstance(key_hint, type(Enum)) else get_args(key_hint)
     numeric = key_hint in (int, float, bool) or (samples and all(isinstance(key, int | float) for key in samples))
     if not numeric and read_key is read_item is _read_plain:
@@ -143,7 +147,8 @@ def _pydantic_reader(model: type) -> Reader:
     validate = pydantic_adapter(model).validate_python
     if "by_name" not in inspect.signature(validate).parameters:
         raise TypeError("model_codec requires pydantic 2.11 or later")
-    # A strict model would reject the text of a time, and one with aliases the field names that were stored.
+    # Without these options, a strict model would reject times stored as strings, and a model with aliases
+    # would reject the stored field names.
     return partial(validate, strict=False, by_name=True)
 
 

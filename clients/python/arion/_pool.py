@@ -1,4 +1,4 @@
-"""The idle connections of a transport."""
+"""The pool of idle connections."""
 
 import time
 from collections import deque
@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from contextlib import suppress
 from typing import Generic, Protocol, TypeVar
 
-# Load balancers and NAT gateways commonly forget a connection after a minute or more.
+# Load balancers and NAT gateways often drop connections that have been idle for a minute or more.
 MAX_IDLE_SECONDS = 30.0
 SWEEP_SECONDS = 1.0
 
@@ -23,10 +23,10 @@ C = TypeVar("C", bound=Connection)
 
 
 class Pool(Generic[C]):
-    """Keeps up to `limit` connections for each key, the oldest first.
+    """Keeps up to `limit` idle connections per key, ordered from oldest to newest.
 
-    Threads share it through atomic operations, since a fork could copy a held lock. An IndexError means that a queue
-    is empty, perhaps through another thread.
+    The pool relies on atomic deque operations instead of a lock, because a fork could copy a lock while it is
+    held. An IndexError means that a queue is empty, possibly because another thread has just emptied it.
     """
 
     def __init__(self, limit: int) -> None:
@@ -65,7 +65,7 @@ class Pool(Generic[C]):
                     idle.popleft().close()
 
     def discard(self, key: Hashable) -> None:
-        """Close the connections of a key. What has broken one of them has usually broken all."""
+        """Close all idle connections for a key. When one connection breaks, the others are usually broken too."""
         idle = self._idle.pop(key, deque())
         with suppress(IndexError):
             while True:

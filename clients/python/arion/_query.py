@@ -1,4 +1,4 @@
-"""Ranges, scans and queries, with their counts, aggregates and changes by filter."""
+"""Ranges, scans and queries, including counts, aggregates, and filtered updates and deletes."""
 
 import importlib
 import inspect
@@ -44,12 +44,12 @@ from .errors import (
 PAGE_RECORDS = 1000
 MAX_PAGE_RECORDS = 10_000
 PAGE_BYTES = 1 << 20
-# These options only shape a list of records.
+# These options affect how records are returned, not which records match.
 SHAPING = ("order_by", "reverse", "fields", "keys_only")
 
 
 class Selection(TypedDict, total=False):
-    """The keyword arguments of `Table.query`, `Table.range` and `Table.scan`. For a read, None means absent."""
+    """The keyword arguments of `Table.query`, `Table.range` and `Table.scan`. In reads, None means unset."""
 
     hash_key: Key
     hash_key_prefix: Key | None
@@ -71,7 +71,7 @@ class Selection(TypedDict, total=False):
 
 @dataclass
 class Page(Generic[V]):
-    """Some records of a query. There may be more as long as `cursor` is set, even after an empty page."""
+    """One page of query results. If `cursor` is set, more records may follow, even if this page is empty."""
 
     records: list[Record[V]]
     cursor: str | None
@@ -83,7 +83,9 @@ class Page(Generic[V]):
 
 
 class Group(NamedTuple):
-    """A row of aggregates. For each of `values`, `skipped` counts the fields that had the wrong type."""
+    """One row of aggregate results. `skipped[i]` counts the fields left out of `values[i]` for having the wrong
+    type.
+    """
 
     keys: list[Any]
     values: list[Any]
@@ -92,10 +94,12 @@ class Group(NamedTuple):
 
 @dataclass
 class Tally:
-    """The records of a change by filter. Those that are `skipped` had stopped matching.
+    """The record counts of a filtered update or delete.
 
-    `exact` is false if a request had to be repeated. The counts may then lack records that its first attempt changed.
-    `may_have_missed` says that other writers could have moved matching records past the change, within its index.
+    `skipped` counts the records that no longer matched the filter when they were to be changed. `exact` is
+    false if a request was retried; the counts may then omit records that the first attempt changed.
+    `may_have_missed` is true if concurrent writers could have moved matching records to a part of the index
+    that was already scanned.
     """
 
     changed: int = 0
@@ -128,13 +132,13 @@ def members_of(options: Selection, **fixed: Any) -> Object:
 
 class QuerySteps(OnTable, Generic[V]):
     _was_read = False
-    _unset: Sequence[str] = ()  # the options that were given as None
+    _unset: Sequence[str] = ()  # the options that were passed as None
 
     def __init__(self, table: Handle, members: Object, table_id: int = 0) -> None:
         super().__init__(table)
         self._unset = [name for name, value in members.items() if value is None and name in Selection.__annotations__]
         self._members = {name: value for name, value in members.items() if name not in self._unset}
-        self._table_id = table_id  # unless 0, the only table that the query may use
+        self._table_id = table_id  # if non-zero, the query fails unless the table has this id
 
     def __repr__(self) -> str:
         members = "".join(f", {name}={value!r}" for name, value in self._members.items() if value != ())
@@ -157,17 +161,20 @@ class QuerySteps(OnTable, Generic[V]):
         return self._table.aged(Request("POST", self._table.path + resource, to_json(members), "", attempt_timeout))
 
     def _unordered(self) -> Object:
-        """Return the members without those that only shape a list of records."""
+        """Return the request's members without the options in SHAPING."""
         return {name: value for name, value in self._members.items() if name not in SHAPING}
 
     @public
     def page(self, cursor: str | None = None) -> Steps[Page[V]]:
-        """Return the first page, or the one after a cursor. It has at most `limit` records, by default 1,000."""
+        """Return the first page, or the page after a cursor. A page has at most `limit` records (1,000 by
+        default).
+        """
         return self._next_page(cursor, 0)
 
     def _next_page(self, cursor: str | None, taken: int) -> Steps[Page[V]]:
         self._was_read = True
-        ordered = "order_by" in self._members  # Without an index, each page reads all records that match.
+        # Without an index, every page of a sorted query reads all matching records.
+        ordered = "order_by" in self._members
         limit = MAX_PAGE_RECORDS if ordered and taken else PAGE_RECORDS
         if "limit" in self._members:
             limit = min(self._members["limit"] - taken, MAX_PAGE_RECORDS)
@@ -199,7 +206,9 @@ class QuerySteps(OnTable, Generic[V]):
             cursor = page.cursor
 
     def _columns(self, rows: list[Object], keys: bool) -> list[str]:
-        """Return the columns of a frame. Without rows, only a model knows them."""
+        """Return the column names for a data frame. For an empty result, they come from the model, if there is
+        one.
+        """
         codec = self._table.codec
         if not rows and isinstance(codec, ModelCodec) and not self._members.get("keys_only"):
             rows = [dict.fromkeys(selected_names(codec.field_names, self._members.get("fields")))]
@@ -221,12 +230,12 @@ class QuerySteps(OnTable, Generic[V]):
 
     @public
     def count(self) -> Steps[int]:
-        """Return the number of records, which the servers count."""
+        """Return the number of matching records. The counting is done on the servers."""
         return self._cluster.read(self._request("/query/count", self._unordered()), lambda answer: int(answer["count"]))
 
     @public
     def aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
-        """Return aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
+        """Compute aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
         given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
         members = self._members | {name: items for name, items in given.items() if items}
         return Call(self._cluster).parsed(self._request("/query/aggregate", members), self._groups)
@@ -239,12 +248,14 @@ class QuerySteps(OnTable, Generic[V]):
 
     @public
     def explain(self) -> Steps[Object]:
-        """Return the `index` that the query would use, the `reason`, the `order` and the number of `shards`."""
+        """Return the query plan: the chosen `index`, the `reason` for it, the `order` and the number of
+        `shards`.
+        """
         return self._cluster.read(self._request("/query/explain", self._members, PAGED), dict)
 
     @public
     def update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Update each record that passes the filter, at most once."""
+        """Update every record that matches the filter. No record is updated twice."""
         self._check_change(progress)
         if "limit" in self._members:
             return self._change_first({"op": "update", "set": actions, "args": args}, progress)
@@ -252,9 +263,10 @@ class QuerySteps(OnTable, Generic[V]):
 
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Delete each record that passes the filter, with all its fields."""
+        """Delete every record that matches the filter. Whole records are deleted, regardless of `fields`."""
         self._check_change(progress)
-        if self._members.get("fields") and not self._was_read:  # Otherwise the option has served that read.
+        # If the query was read first, `fields` was meant for that read.
+        if self._members.get("fields") and not self._was_read:
             message = 'delete() ignores fields= and deletes whole records; update("remove NAME") removes a field'
             warnings.warn(message, stacklevel=3)
         if "limit" in self._members:
@@ -262,7 +274,10 @@ class QuerySteps(OnTable, Generic[V]):
         return self._change("/query/delete", {}, progress)
 
     def _check_change(self, progress: object) -> None:
-        """Refuse a None that could widen the change, and a callback that this client cannot run."""
+        """Reject options set to None, which could select more records than intended.
+
+        The blocking client also rejects an async progress callback.
+        """
         for name in self._unset:
             if name not in SHAPING or ("limit" in self._members and name in ("order_by", "reverse")):
                 raise InvalidArgument(f"{name} is None; in a filtered update or delete, set it or omit it")
@@ -272,7 +287,8 @@ class QuerySteps(OnTable, Generic[V]):
     def _first_keys(self, table_id: int) -> Steps[list[tuple[str, str]]]:
         members = {name: value for name, value in self._members.items() if name != "fields"}
         query = QuerySteps(self._table._replace(max_age_ms=0), members | {"keys_only": True}, table_id)
-        keys: dict[tuple[str, str], None] = {}  # A record that moves within an index can be found twice.
+        # Deduplicate, because a record that moves within an index can be returned twice.
+        keys: dict[tuple[str, str], None] = {}
         cursor = None
         while True:
             page = yield from query._next_page(cursor, len(keys))
@@ -282,7 +298,11 @@ class QuerySteps(OnTable, Generic[V]):
             cursor = page.cursor
 
     def _change_first(self, operation: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
-        """The client chooses the records of a limit, since a server would find further ones for a repeated request."""
+        """Update or delete the first `limit` matching records.
+
+        The client selects the keys itself, because a server would select additional records if the request
+        were retried.
+        """
         if "where" not in self._members:
             raise InvalidArgument("a filtered update or delete requires a filter; exists($value) matches every record")
         for name, value in self._members.items():

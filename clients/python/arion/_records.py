@@ -1,4 +1,4 @@
-"""The calls on single records."""
+"""Operations on single records."""
 
 import operator
 import re
@@ -31,7 +31,7 @@ from .errors import DecodeError, RecordNotFound
 
 
 class Handle(NamedTuple):
-    """A table as a program has opened it."""
+    """The state of a table handle: the client, the table's URL path, and the options it was opened with."""
 
     cluster: Cluster
     path: str
@@ -45,7 +45,7 @@ class Handle(NamedTuple):
     def request(
         self, method: str, resource: str, keys: tuple[Key, Key], params: str = "", body: bytes = b"", headers: str = ""
     ) -> Request:
-        """Return a request on one record."""
+        """Build a request for a single record."""
         target = f"{self.path}/{resource}?hash_key={_escape(keys[0])}&sort_key={_escape(keys[1])}{params}"
         return Request(method, target, body, headers + _key_check(keys[0], keys[1]))
 
@@ -61,12 +61,14 @@ class Handle(NamedTuple):
     def write(
         self, request: Request, parse: Callable[[Response], T], operations: Callable[[], list[Object]]
     ) -> Steps[T]:
-        """Send a write. `operations` describes it as a batch would, and is called only after a batch has failed."""
+        """Send a write. `operations` returns it in batch format, and is called only if a batch has failed
+        earlier.
+        """
         return noting(Write(self.cluster, self.path).parsed(request, parse), self.cluster, self.path, operations)
 
 
 class OnTable:
-    """The base of all that works on a table."""
+    """Base class of all objects that operate on a table."""
 
     def __init__(self, table: Handle) -> None:
         self._table = table
@@ -83,7 +85,9 @@ def _escape(key: Key) -> str:
 
 
 def _key_check(hash_key: Key, sort_key: Key | None = None) -> str:
-    """Return the header by which a server notices that a proxy has changed the keys of a URL."""
+    """Return a header with checksums of the keys, which lets the server detect a proxy that has rewritten the
+    URL.
+    """
     sums = crc32(key_bytes(hash_key)).to_bytes(4)
     if sort_key is not None:
         sums += crc32(key_bytes(sort_key)).to_bytes(4)
@@ -109,7 +113,9 @@ def _precondition(version: int | None) -> str:
 
 
 def _document_of(response: Response) -> bytes:
-    """Return the result of an update. Without this check, a proxy's page would be reported as an applied update."""
+    """Return the document from an update's response. The check keeps a proxy's own page from counting as
+    success.
+    """
     if not response.body.startswith(b"{") and not version_of(response):
         raise ValueError("the response contains neither a document nor a version")
     return response.body
@@ -152,13 +158,13 @@ class RecordSteps(OnTable, Generic[V]):
 
     @public_value
     def get(self, hash_key: Key, sort_key: Key, default: object = None) -> Steps[V]:
-        """Return a record's value, or `default` if there is no record."""
+        """Return a record's value, or `default` if the record does not exist."""
         raw = yield from self._fetch(hash_key, sort_key, _body_of)
         return cast(V, default if raw is None else decode(self._table.codec, raw))
 
     @public
     def get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record[V] | None]:
-        """Return a record with its version and TTL, or None."""
+        """Return a record with its version and TTL, or None if it does not exist."""
         keys = key_text(hash_key), key_text(sort_key)
 
         def record_of(response: Response) -> Record[V]:
@@ -179,19 +185,22 @@ class RecordSteps(OnTable, Generic[V]):
 
     @public
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
-        """Delete a record, if there is one."""
+        """Delete a record if it exists."""
         request = self._table.request("DELETE", "record", (hash_key, sort_key), headers=_precondition(if_version))
         yield from self._write(request, _body_of, hash_key, sort_key, op="delete")
 
     @public
     def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
-        """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
+        """Change a record's TTL. None resets it to the table's default, which is usually no TTL."""
         request = self._table.request("PATCH", "record", (hash_key, sort_key), _ttl_param(ttl) or "&ttl=none")
         yield from self._write(request, _body_of, hash_key, sort_key, op="expire")
 
     @public
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
-        """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
+        """Increment an integer and return its new value.
+
+        A missing record counts as 0. Without `ttl`, the record keeps its current TTL.
+        """
         by = operator.index(by)
         params = f"&by={by:d}&decimal" + _ttl_param(ttl)
         request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
@@ -208,7 +217,7 @@ class RecordSteps(OnTable, Generic[V]):
         where_args: Sequence[Any] = (),
         create: bool = False,
     ) -> Steps[V]:
-        """Change fields of a document atomically, if it passes the filter `where`, and return the new value."""
+        """Atomically update fields of a document if it matches the filter `where`, and return the new value."""
         members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
         body = to_json(with_keys(members, hash_key, sort_key))
         request = Request("POST", self._table.path + "/record/update", body)
@@ -221,7 +230,10 @@ class RecordSteps(OnTable, Generic[V]):
 
     @public
     def delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
-        """Delete within a hash key atomically: by sort_key_from, sort_key_below and sort_key_prefix, or everything."""
+        """Atomically delete a range of records within one hash key.
+
+        Specify the range with sort_key_from, sort_key_below and sort_key_prefix, or pass everything=True.
+        """
         if bool(everything) == bool(bounds):
             raise TypeError("pass either sort key bounds or everything=True")
         params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"

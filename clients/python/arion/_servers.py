@@ -1,4 +1,4 @@
-"""The servers of a client: the addresses that their names stand for, and which one is in use."""
+"""The client's server list: resolves host names and tracks which server is in use."""
 
 import ipaddress
 import math
@@ -17,7 +17,7 @@ DEFAULT_PORT = 34801
 
 
 class Name:
-    """An address as the program has given it. It is resolved anew after a failure, and when it has not been in use."""
+    """A configured server address. Its host name is resolved again after a failure or an idle period."""
 
     def __init__(self, address: str, tls: ssl.SSLContext | None) -> None:
         url = urlsplit(address if "://" in address else "//" + address)
@@ -27,7 +27,8 @@ class Name:
         if url.scheme == "https":
             tls = tls or ssl.create_default_context()
         self.given = Server(url.hostname, url.port or DEFAULT_PORT, url.netloc, tls, url.hostname)
-        self.servers: list[Server] = []  # The first is in use. Threads replace the list, and never change it.
+        # The first entry is in use. For thread safety, the list is replaced rather than modified.
+        self.servers: list[Server] = []
         with suppress(ValueError):
             ipaddress.ip_address(url.hostname)
             self.servers = [self.given]
@@ -35,7 +36,10 @@ class Name:
         self._used_at = -math.inf
 
     def server(self, deadline: float) -> Steps[Server]:
-        """Return the server in use for a host name. For a numeric address, that is `given`."""
+        """Return the current server for this host name, resolving the name if needed.
+
+        Callers use `given` directly for a numeric address.
+        """
         if time.monotonic() - self._used_at > MAX_IDLE_SECONDS:
             yield from self._resolve(deadline)
         self._used_at = time.monotonic()
@@ -63,14 +67,14 @@ class Name:
 
 
 class Servers:
-    """All calls of a client share this, whatever their timeouts."""
+    """The server list, shared by a client and all its `with_timeout` copies."""
 
     def __init__(self, addresses: Iterable[str], tls: ssl.SSLContext | None) -> None:
         self.names = [Name(address.strip(), tls) for address in addresses]
         if not self.names:
             raise InvalidArgument("at least one replica server address is required")
-        self.current = secrets.randbelow(len(self.names))  # so that many clients spread over the servers
-        self.clock_offset = 0.0  # from time.monotonic to the cluster's time
+        self.current = secrets.randbelow(len(self.names))  # A random start spreads clients over the servers.
+        self.clock_offset = 0.0  # cluster time minus time.monotonic()
 
     def count(self) -> int:
         return sum(len(name.servers) or 1 for name in self.names)
@@ -79,7 +83,10 @@ class Servers:
         return len(self.names) > 1 or len(self.names[0].servers) > 1
 
     def leave(self, name: int, server: Server) -> bool:
-        """Turn away from a server, unless another call has done so. Return whether this has changed the name."""
+        """Switch away from a failed server, unless another call already has.
+
+        Return whether this call switched to a different configured address.
+        """
         self.names[name].put_last(server)
         if self.current != name:
             return False

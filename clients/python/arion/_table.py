@@ -1,4 +1,4 @@
-"""What the tables of the blocking client and of the client for asyncio have in common."""
+"""The table methods shared by the blocking and asyncio clients."""
 
 from typing import Any, Generic, Self, TypeVar, Unpack
 
@@ -19,26 +19,26 @@ class TableSteps(RecordSteps[V], MultiGetSteps[V], OutcomeSteps, FeedSteps[V], A
     _batch_type: type[B]
 
     def with_timeout(self, timeout: Duration) -> Self:
-        """Return a handle whose calls have another timeout. It shares the client's connections."""
+        """Return a handle with a different call timeout that shares the client's connections."""
         return type(self)(self._table._replace(cluster=self._cluster.with_timeout(timeout)))
 
     def query(self, where: str, /, *args: Any, **options: Unpack[Selection]) -> Q:
-        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`.
+        """Select the records that match a filter. This requires a suitable index, a `hash_key`, or `scan=True`.
 
-        The options are index, scan, order_by, reverse, limit, fields, keys_only, and these tests of keys:
-        hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains,
-        sort_key_from, sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
+        The options are index, scan, order_by, reverse, limit, fields, keys_only, and the following key
+        conditions: hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains, sort_key_from,
+        sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
         """
         return self._query_type(self._table, members_of(options, where=where, args=args))
 
     def range(self, key: Key, /, **options: Unpack[Selection]) -> Q:
-        """Select the records of a hash key, in the order of their sort keys. See `query` for the options."""
+        """Select the records of a hash key in sort key order. See `query` for the options."""
         return self._query_type(self._table, members_of(options, hash_key=key))
 
     def scan(self, **options: Unpack[Selection]) -> Q:
-        """Select the records of the whole table. See `query` for the options."""
+        """Select all records of the table. See `query` for the options."""
         return self._query_type(self._table, members_of(options, scan=True))
 
     def batch(self) -> B:
-        """Return an empty batch, which its `execute` sends."""
+        """Return an empty batch. Add operations to it, then call its `execute` method."""
         return self._batch_type(self._table)

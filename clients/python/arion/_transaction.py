@@ -1,4 +1,4 @@
-"""Optimistic transactions: a function reads and writes, and the commit requires that no read has changed."""
+"""Optimistic transactions: the commit succeeds only if none of the records that were read has changed since."""
 
 import json
 import random
@@ -19,7 +19,7 @@ from ._typed_reads import public_value
 from ._values import Duration, Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
 from .errors import AlreadyExists, ArionError, ConditionFailed, Conflict, InvalidArgument, TableReplaced, UnknownOutcome
 
-# A claim is stored as Go's typed.Unique stores it: the owner's name, under this sort key.
+# A claim is stored as the owner's name under this sort key, the same format that Go's typed.Unique uses.
 OWNER_KEY = "owner"
 LONGEST_CONFLICT_PAUSE = 0.25
 
@@ -30,7 +30,7 @@ class TransactionSteps(Operations[V]):
         self._deadline = time.monotonic() + self._cluster.timeout
         self._pause = FIRST_PAUSE
         self._table_id = 0
-        self._reads: list[Object] = []  # a condition on the version of each record that was read
+        self._reads: list[Object] = []  # one version condition for each record that was read
         self._checks: list[Object] = []
         self._seen: dict[tuple[bytes, bytes], bytes | None] = {}
         self._written: dict[tuple[bytes, bytes], Object] = {}  # the last operation on each record
@@ -41,7 +41,8 @@ class TransactionSteps(Operations[V]):
     ) -> Self:
         record = key_bytes(hash_key), key_bytes(sort_key)
         if operation["op"] == "update" and record in self._written:
-            # Before release level 11, the server would test whether the record existed before the transaction.
+            # Below release level 11, the server checks whether the record existed before the transaction,
+            # ignoring the transaction's earlier writes, so do the check here.
             if self._written[record]["op"] == "delete" and not operation["create"]:
                 raise ConditionFailed("cannot update a record that this transaction has deleted")
             operation["create"] = True
@@ -50,7 +51,10 @@ class TransactionSteps(Operations[V]):
         return self
 
     def require(self, hash_key: Key, sort_key: Key, where: str, *args: Any) -> Self:
-        """Commit only if a record passes a filter before the transaction. Unlike a read, this causes no conflict."""
+        """Commit only if the record, as it was before this transaction, matches a filter.
+
+        Unlike a read, this does not conflict with concurrent writes to the record.
+        """
         self._checks.append(with_keys({"where": where, "args": deepcopy(args)}, hash_key, sort_key))
         return self
 
@@ -67,7 +71,7 @@ class TransactionSteps(Operations[V]):
                 request = self._table.request("GET", "record", (hash_key, sort_key), f"&table_id={self._table_id}")
                 found = yield from self._table.fetch(request, lambda response: (response.body, version_of(response)))
             except ArionError as error:
-                self._failed_read = error  # It ends the run even if the function catches it.
+                self._failed_read = error  # Fails the transaction even if the function catches the error.
                 raise
             self._seen[record], version = found or (None, 0)
             self._reads.append(with_keys({"version": str(version)}, hash_key, sort_key))
@@ -75,13 +79,16 @@ class TransactionSteps(Operations[V]):
 
     @public_value
     def get(self, hash_key: Key, sort_key: Key, default: object = None) -> Steps[V]:
-        """Return a value as the transaction has read or written it, or `default` if there is no record."""
+        """Return a record's value, including this transaction's own writes, or `default` if it does not exist."""
         raw = yield from self._read(hash_key, sort_key)
         return cast(V, default if raw is None else decode(self._table.codec, raw))
 
     @public
     def claim(self, value: Key, owner: str) -> Steps[None]:
-        """Give a unique value, such as "email:" + address, to an owner. Raise AlreadyExists if another has it."""
+        """Reserve a unique value, such as "email:" + address, for an owner.
+
+        Raise AlreadyExists if a different owner holds it.
+        """
         present = yield from self._read(value, OWNER_KEY)
         if present is None:
             self._add({"op": "put", "value": owner}, value, OWNER_KEY)
@@ -90,13 +97,16 @@ class TransactionSteps(Operations[V]):
 
     @public
     def release(self, value: Key, owner: str) -> Steps[None]:
-        """Free a unique value, if this owner has it."""
+        """Release a unique value if this owner holds it."""
         present = yield from self._read(value, OWNER_KEY)
         if present == owner.encode():
             self.delete(value, OWNER_KEY)
 
     def _finish(self, failed: bool) -> Steps[bool]:
-        """End a run of the function. Return whether its result or error stands; otherwise it has to run again."""
+        """Commit or validate one run of the function.
+
+        Return True if the run's result or exception is final, and False if the function must run again.
+        """
         try:
             stands = yield from self._conclude(failed)
         except TableReplaced:
@@ -111,7 +121,9 @@ class TransactionSteps(Operations[V]):
         return False
 
     def _next_run(self) -> Self:
-        """Return a new transaction, since tasks or threads of the function may still write to this one."""
+        """Return a new transaction for the retry, because the function's tasks or threads may still write to
+        this one.
+        """
         tx = type(self)(self._table)
         tx._deadline = self._deadline
         tx._pause = min(2 * self._pause, LONGEST_CONFLICT_PAUSE)
@@ -121,13 +133,14 @@ class TransactionSteps(Operations[V]):
         if self._failed_read:
             raise self._failed_read
         if failed or not (self._operations or self._checks):
-            return len(self._reads) < 2 or (yield from self._reads_hold())  # A single read is consistent by itself.
+            return len(self._reads) < 2 or (yield from self._reads_hold())  # A single read is always consistent.
         try:
             yield from self._send(self._reads + self._checks, self._operations)
         except VERDICTS as error:
             if error.at.startswith("/conditions/") and int(error.at.split("/")[2]) < len(self._reads):
                 return False
-            # What has failed may have been chosen by a read that is out of date.
+            # The failed operation may have been based on a stale read. If so, retry instead of raising the
+            # error.
             current = not self._reads or (yield from self._reads_hold())
             if current:
                 raise
@@ -145,7 +158,7 @@ class TransactionSteps(Operations[V]):
         body = {"operations": writes}
         if conditions:
             body["conditions"] = conditions
-        if not writes:  # A transaction needs an operation.
+        if not writes:  # The server requires at least one operation.
             body["operations"] = [get_of(conditions[0])]
         key = secrets.token_hex(16)
         call = Write(self._cluster, self._table.path, self._table_id, key)
@@ -162,7 +175,10 @@ class TransactionSteps(Operations[V]):
 class OutcomeSteps(OnTable):
     @public
     def transaction_done(self, transaction_id: str) -> Steps[bool]:
-        """Settle the UnknownOutcome of a transaction, within ten minutes. If it is not done, it never will be."""
+        """Return whether a transaction that raised UnknownOutcome was committed.
+
+        Call this within ten minutes. If it returns False, the transaction can no longer commit.
+        """
         table_id, _, key = quote(transaction_id, safe="").partition(".")
         target = f"{self._table.path}/transaction/outcome?table_id={table_id}&id={key}"
         return self._cluster.read(Request("POST", target, attempt_timeout=PAGED), lambda answer: bool(answer["done"]))

@@ -1,10 +1,10 @@
-"""Steps, and what the two transports that run them have in common.
+"""The I/O step types, and the code shared by the two transports that execute them.
 
-Only the transports do I/O. The calls are generators, which yield a Send, a Resolve or the seconds of a pause, and
-get back the result or an OSError. After calling a function of the user, they yield a Returned.
+Only the transports perform I/O. Each call is a generator that yields a Send, a Resolve or a number of seconds
+to sleep, and receives the result or an OSError. After invoking a user callback, it yields a Returned.
 
-A connection returns to its pool only after a whole response. An interrupted or cancelled call therefore never leaves
-its reply to the next one.
+A connection goes back to its pool only after a complete response, so the reply to an interrupted or cancelled
+call is never delivered to the next call.
 """
 
 import inspect
@@ -24,7 +24,8 @@ import httptools  # type: ignore[import-not-found,import-untyped,unused-ignore]
 T = TypeVar("T")
 
 CONNECT_TIMEOUT = 2.0
-# A connection is dead if its peer acknowledges nothing for so long, however slow the request may be.
+# A connection is considered dead if sent data stays unacknowledged for this long, regardless of the
+# request's timeout.
 UNACKNOWLEDGED_MS = 5000
 READ_BYTES = 1 << 16
 NEEDS_AIO = "an async function requires the arion.aio client"
@@ -42,20 +43,22 @@ class Server(NamedTuple):
 
 
 class Resolve(NamedTuple):
-    """Asks for the result of getaddrinfo."""
+    """A step that resolves a host name with getaddrinfo."""
 
     host: str
     port: int
     deadline: float
 
 
-# Each call makes a Send and a Response. A class with slots is faster to make and to read than a named tuple.
+# Every call creates a Send and a Response. Slotted classes are faster to create and access than named
+# tuples.
 @dataclass(slots=True)
 class Send:
     server: Server
     request: bytes
-    deadline: float  # on the clock of time.monotonic
-    patience: float = math.inf  # After so many seconds of silence, the server has as long again to answer a probe.
+    deadline: float  # in time.monotonic() seconds
+    # After this many seconds without data, a health probe is sent, with the same timeout.
+    patience: float = math.inf
     connect_timeout: float = CONNECT_TIMEOUT
 
     def probe(self) -> "Send":
@@ -77,7 +80,7 @@ class Response:
 
 
 class Returned(NamedTuple):
-    """The result of a callback, which may have to be awaited."""
+    """A step that carries a callback's return value, so that the asyncio transport can await it."""
 
     result: object
 
@@ -86,11 +89,11 @@ Steps = Generator[Send | Resolve | Returned | float, Any, T]
 
 
 class NotSent(OSError):
-    """No connection was made, so the server has not seen the request."""
+    """The connection could not be established, so the request was certainly not sent."""
 
 
 class Reader:
-    """Collects the responses of a connection. The parser calls the attributes whose names begin with on_."""
+    """Assembles the HTTP responses of one connection. The on_* attributes are the parser's callbacks."""
 
     def __init__(self) -> None:
         self._headers: dict[bytes, bytes] = {}
@@ -107,7 +110,7 @@ class Reader:
 
     def on_message_complete(self) -> None:
         status = self._parser.get_status_code()
-        if status >= 200:  # A proxy may send an interim response first.
+        if status >= 200:  # Skip any 1xx response from a proxy.
             self.keep_alive = self._parser.should_keep_alive()
             self.response = Response(status, self._headers.copy(), b"".join(self._body))
         self._headers.clear()
@@ -115,7 +118,7 @@ class Reader:
         self._in_body = False
 
     def end(self) -> None:
-        """Take the end of the connection, which completes a response that has no length (RFC 9112, 6.3)."""
+        """Handle the end of the stream, which completes a response that has no length (RFC 9112, 6.3)."""
         framed = any(name.lower() in (b"content-length", b"transfer-encoding") for name in self._headers)
         if framed or not self._in_body:
             raise ConnectionError("the server has closed the connection")
@@ -137,7 +140,10 @@ class Reader:
 
 
 def finished(result: T) -> T:
-    """Refuse the result of an async function, whose work would count as done although it never ran."""
+    """Return a callback's result, or raise TypeError if it is a coroutine.
+
+    The blocking client cannot await a coroutine, so its work would be treated as done without ever running.
+    """
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError(NEEDS_AIO)
@@ -153,14 +159,15 @@ def time_left(deadline: float) -> float:
 
 def limit_unacknowledged(connection: socket.socket) -> None:
     if hasattr(socket, "TCP_USER_TIMEOUT"):
-        with suppress(OSError):  # The timeout of the attempt remains.
+        with suppress(OSError):  # The attempt's own timeout still applies.
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
 
 
 def raise_if_from_signal(error: Exception) -> None:
-    """Pass on an error of the program's signal handler, such as a TimeoutError, which looks like a socket's own.
+    """Re-raise the error if it was raised by one of the program's signal handlers.
 
-    A handler is known by its argument: it is called with the frame that it has interrupted.
+    Such an error, for example a TimeoutError, would otherwise be mistaken for a socket error. A handler is
+    recognised in the traceback by its argument, which is the frame that it interrupted.
     """
     frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
     for caller, called in itertools.pairwise(frames):
@@ -171,7 +178,9 @@ def raise_if_from_signal(error: Exception) -> None:
 
 @contextmanager
 def probing() -> Iterator[None]:
-    """The request has been sent, even if its probe cannot be."""
+    """Turn a failed health probe into a TimeoutError. NotSent would be wrong, because the original request was
+    sent.
+    """
     try:
         yield
     except OSError as error:
@@ -181,5 +190,5 @@ def probing() -> Iterator[None]:
 
 class Transport:
     def __reduce__(self) -> tuple[type, tuple[()]]:
-        """A pickled client leaves its connections behind."""
+        """Pickle a transport without its connections."""
         return type(self), ()

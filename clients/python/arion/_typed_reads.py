@@ -1,7 +1,8 @@
-"""Decorators that tell type checkers what a read returns. At run time they are `public` and ordinary properties.
+"""Decorators that give reads precise static types. At run time they are just `public` and ordinary properties.
 
-A read returns the type of its table, with one exception. The writes of the codec BYTES take any of Buffers, but its
-reads return only bytes. Type checkers would reject `get(...).decode()` on that union, so these reads return Any.
+A read normally returns the table's value type. The exception is the BYTES codec, whose writes accept any type
+in Buffers while its reads always return bytes. Type checkers would reject `get(...).decode()` on that union,
+so those reads are typed as Any.
 """
 
 from collections.abc import Callable, Coroutine
@@ -22,10 +23,10 @@ else:
     Pending = Coroutine[Any, Any, T]
 
     class public_value(Generic[P, T]):
-        """For a call that returns one value.
+        """Decorates a call that returns one value.
 
-        The Any in its result stands for the default of a `get`. With None in its place, type checkers would reject
-        the use of a record that the program knows to exist.
+        The Any in the result type covers the `default` argument of `get`. If it were None, type checkers
+        would reject code that uses a record known to exist.
         """
 
         def __init__(self, steps: Callable[Concatenate[Any, P], Steps[T]]) -> None: ...
@@ -42,7 +43,7 @@ else:
         def __get__(self, instance: object, owner: type) -> Any: ...
 
     class public_values(Generic[P, T]):
-        """For a call that returns values by their keys."""
+        """Decorates a call that returns a dict of values by key."""
 
         def __init__(self, steps: Callable[Concatenate[Any, P], Steps[dict[Key, T]]]) -> None: ...
         @overload

@@ -1,4 +1,4 @@
-"""Keys, values and TTLs, and their forms in requests."""
+"""Keys, values and TTLs, and how they are encoded in requests."""
 
 import json
 import math
@@ -10,12 +10,13 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Generic, cast
 
 from ._json import Envelope
-from ._json import to_json as to_json  # Codecs that were pickled by 1.1 refer to it in this module.
+from ._json import to_json as to_json  # Re-exported because codecs pickled by release 1.1 refer to it here.
 from ._transport import raise_if_from_signal
 from ._typed_reads import Buffers, cached_value_property
 from .errors import InvalidArgument, _decode_error
 
-# The type of a table's values. Only type checkers need its default, which Python 3.11 cannot express.
+# V is the type of a table's values. Python 3.11 does not support TypeVar defaults, but only type checkers
+# need one.
 if TYPE_CHECKING:
     from typing_extensions import TypeVar
 
@@ -54,7 +55,7 @@ def _to_bytes(value: Any) -> bytes:
     return value if type(value) is bytes else memoryview(value).tobytes()
 
 
-# Lambdas would keep tables and records from being pickled.
+# These use named functions, because lambdas would make tables and records unpicklable.
 JSON: Codec[Any] = Codec(to_json, _from_json)
 DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_decimal_json)
 ALL_DECIMAL_JSON: Codec[Any] = Codec(to_json, _from_all_decimal_json)
@@ -84,7 +85,7 @@ def key_text(key: Key) -> str:
 
 
 def put_member(into: Object, name: str, data: Key) -> None:
-    """Add a key or a value to a body, in base64 unless it is text."""
+    """Add a key or a value to a request body, as text if it is valid UTF-8 and as base64 otherwise."""
     raw = data if type(data) is bytes else key_bytes(data)
     try:
         into[name] = raw.decode()
@@ -119,7 +120,7 @@ def seconds(duration: Duration) -> float:
 
 
 def ttl_seconds(ttl: Duration) -> int:
-    """Round up, so that a record never expires early."""
+    """Convert a TTL to whole seconds, rounding up so that a record never expires early."""
     if seconds(ttl) <= 0:
         raise InvalidArgument(f"a TTL must be positive, got {ttl}")
     return math.ceil(seconds(ttl))
@@ -127,10 +128,10 @@ def ttl_seconds(ttl: Duration) -> int:
 
 @dataclass
 class Record(Envelope, Generic[V]):
-    """A record that was read. `record["total"]` is short for `record.value["total"]`.
+    """A record returned by a read. `record["total"]` is short for `record.value["total"]`.
 
-    `raw` has the stored bytes, unless only keys were asked for. `ttl` has the whole seconds that were left, unless
-    the record does not expire.
+    `raw` holds the stored bytes, or None if only keys were requested. `ttl` is the remaining lifetime in
+    whole seconds at the time of the read, or None if the record does not expire.
     """
 
     hash_key: str
@@ -138,7 +139,8 @@ class Record(Envelope, Generic[V]):
     raw: bytes | None
     version: int
     ttl: int | None
-    # Libraries that serialize dataclasses ignore an InitVar. With a default, dataclasses.replace still copies it.
+    # An InitVar, so that libraries that serialise dataclasses skip it. The default lets dataclasses.replace
+    # copy it.
     _codec: InitVar[Codec[Any]] = JSON
 
     def __post_init__(self, _codec: Codec[Any]) -> None:
@@ -146,7 +148,7 @@ class Record(Envelope, Generic[V]):
 
     @cached_value_property
     def value(self) -> V:
-        """The value is decoded on first use, so that a loop can pass over records of another kind."""
+        """The decoded value. Decoding is lazy, so a loop can skip records that the codec cannot decode."""
         return cast(V, None if self.raw is None else decode(vars(self)["_codec"], self.raw))
 
     def keys(self) -> Iterable[str]:

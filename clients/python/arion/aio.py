@@ -1,4 +1,4 @@
-"""The client for asyncio. Its calls are those of the blocking client, and are awaited."""
+"""The asyncio client. It has the same methods as the blocking client, but they must be awaited."""
 
 import asyncio
 import inspect
@@ -25,10 +25,13 @@ T = TypeVar("T")
 
 @with_methods
 class Query(QuerySteps[V], Awaited):
-    """Like `arion.Query`, with calls that are awaited."""
+    """The asyncio version of `arion.Query`."""
 
     async def split(self, parts: int) -> list[Self]:
-        """Divide the records among queries for several workers. After a swap, these raise TableReplaced."""
+        """Split the query into disjoint queries for parallel workers.
+
+        The returned queries raise TableReplaced if the table is swapped with another.
+        """
         queries: list[Self] = await self._cluster.run(self._split(parts))
         return queries
 
@@ -45,12 +48,12 @@ class Query(QuerySteps[V], Awaited):
 
 @with_methods
 class Batch(BatchSteps[V], Awaited):
-    """Like `arion.Batch`, with calls that are awaited."""
+    """The asyncio version of `arion.Batch`."""
 
 
 @with_methods
 class Transaction(TransactionSteps[V], Awaited):
-    """Like `arion.Transaction`. Await `get`, `claim` and `release`. The other calls take effect at once."""
+    """The asyncio version of `arion.Transaction`. Only `get`, `claim` and `release` must be awaited."""
 
     def __await__(self) -> Generator[None, None, Self]:
         """Allow `await tx.set(...)`, although there is nothing to wait for."""
@@ -59,7 +62,7 @@ class Transaction(TransactionSteps[V], Awaited):
 
 
 class _CheckedTransaction(Transaction):
-    """Notices a claim that was not awaited, with which the transaction would commit a duplicate."""
+    """Detects a claim or release that was not awaited, which could let the transaction commit a duplicate value."""
 
     def __init__(self, table: Handle) -> None:
         super().__init__(table)
@@ -80,13 +83,13 @@ class _CheckedTransaction(Transaction):
 
 @with_methods
 class Table(TableSteps[Query[V], Batch[V], V], Awaited):
-    """A handle on a table, from `Client.table`."""
+    """A handle to a table, returned by `Client.table`."""
 
     _query_type: type[Query] = Query
     _batch_type: type[Batch] = Batch
 
     async def transact(self, function: Callable[[Transaction[V]], Awaitable[T]]) -> T:
-        """Like `arion.Table.transact`, for an async function. It runs again after a conflict."""
+        """Like `arion.Table.transact`, but for an async function. The function is run again after a conflict."""
         tx = _CheckedTransaction(self._table)
         while True:
             try:
@@ -110,10 +113,11 @@ class Table(TableSteps[Query[V], Batch[V], V], Awaited):
         stop: asyncio.Event | None = None,
         **options: Unpack[FeedOptions],
     ) -> None:
-        """Like `arion.Table.consume`, for an async handler. A task renews the worker's lease."""
+        """Like `arion.Table.consume`, but for an async handler. A background task renews the worker's lease."""
         worker = Worker(self._table, group, options)
         stopped = stop.is_set if stop else lambda: False
-        transport = AsyncTransport()  # The lease must not wait for its turn behind the program's other calls.
+        # A separate transport, so that lease renewals do not queue behind the program's other calls.
+        transport = AsyncTransport()
 
         async def renew() -> None:
             while True:
@@ -138,12 +142,14 @@ class Table(TableSteps[Query[V], Batch[V], V], Awaited):
 
 @with_methods
 class Client(ClientSteps, Awaited):
-    """The connections to a cluster; see `connect`."""
+    """An asyncio client for one cluster; see `connect`."""
 
     _transport_type = AsyncTransport
 
     def table(self, name: str, codec: Codec[V] = JSON, *, max_age: Duration = 0) -> Table[V]:
-        """Return a handle, without any I/O. With `max_age`, reads may use a replica that is that far behind."""
+        """Return a table handle without any I/O. With `max_age`, reads may use a replica that lags by up to that
+        long.
+        """
         return Table(self._handle(name, codec, max_age))
 
     async def close(self) -> None:
@@ -158,5 +164,5 @@ class Client(ClientSteps, Awaited):
 
 
 def connect(servers: str | Iterable[str], **options: Unpack[Options]) -> Client:
-    """Return a client of some replica servers of one cluster. It connects when it is first used."""
+    """Return a client for the given replica servers, which must belong to one cluster. It connects on first use."""
     return Client(servers, **options)

@@ -1,6 +1,7 @@
-"""The errors of the client.
+"""The exceptions that the client raises.
 
-A failed write has changed nothing, except with UnknownOutcome, PartialError, and a DecodeError that is `applied`.
+A write that raises an exception has changed nothing, unless the exception is UnknownOutcome, PartialError, or
+a DecodeError whose `applied` attribute is true.
 """
 
 from functools import lru_cache
@@ -8,10 +9,10 @@ from typing import Any
 
 
 class ArionError(Exception):
-    """The base of all errors.
+    """Base class of all the client's errors.
 
-    `code` is the server's code, if a server has sent the error. In a transaction, `at` names the condition or
-    operation that has failed.
+    `code` is the error code if the error came from a server. In a transaction, `at` identifies the condition
+    or operation that failed.
     """
 
     code = ""
@@ -19,57 +20,60 @@ class ArionError(Exception):
 
 
 class InvalidArgument(ArionError, ValueError):
-    """The request makes no sense."""
+    """The request or one of its arguments is invalid."""
 
 
 class DecodeError(ArionError, ValueError):
-    """A stored value does not fit the codec of the table's handle. If `applied` is set, an update has stored it."""
+    """The table handle's codec cannot decode a stored value.
+
+    If `applied` is true, the value is the result of an update that succeeded.
+    """
 
     applied = False
 
 
 class Denied(ArionError):
-    """The login is wrong, the user lacks a right, or the table refuses such requests at present."""
+    """Authentication failed, the user lacks a permission, or the table currently rejects this kind of request."""
 
 
 class RecordNotFound(ArionError):
-    """An update or a change of the TTL has found no record."""
+    """The record targeted by an update or a TTL change does not exist."""
 
 
 class TableNotFound(ArionError):
-    """There is no such table."""
+    """The table does not exist."""
 
 
 class TableReplaced(ArionError):
-    """The name has passed to another table in the middle of a call, as by a swap."""
+    """The table's name was reassigned to another table during the call, for example by a swap."""
 
 
 class GroupNotFound(ArionError):
-    """There is no such consumer group."""
+    """The consumer group does not exist."""
 
 
 class NoIndex(ArionError):
-    """There is no such index, or none that fits a query which may not scan."""
+    """The named index does not exist, or no index suits the query and scanning is not allowed."""
 
 
 class IndexNotReady(ArionError):
-    """The index is being built."""
+    """The index is still being built."""
 
 
 class AlreadyExists(ArionError):
-    """A table or an index exists with another definition, or a unique value has another owner."""
+    """A table or an index already exists with a different definition, or a unique value has a different owner."""
 
 
 class ConditionFailed(ArionError):
-    """A condition of the write does not hold."""
+    """A condition of the write was not met."""
 
 
 class Conflict(ArionError):
-    """Other writers kept changing the records that a transaction had read, or a failed batch is out of date."""
+    """A transaction kept conflicting with other writers, or a failed batch conflicts with later writes."""
 
 
 class WrongType(ArionError):
-    """The increment or update does not apply to the stored value."""
+    """The stored value has the wrong type for the increment or update."""
 
 
 class TooLarge(ArionError):
@@ -77,7 +81,7 @@ class TooLarge(ArionError):
 
 
 class ChangesLost(ArionError):
-    """The table no longer keeps the changes after the cursor."""
+    """The changes after the cursor are no longer retained."""
 
 
 class NotSupported(ArionError):
@@ -85,24 +89,24 @@ class NotSupported(ArionError):
 
 
 class DiskFull(ArionError):
-    """The servers take no writes for lack of space."""
+    """The servers reject writes because they are low on disk space."""
 
 
 class Unavailable(ArionError):
-    """No server carried out the request within the timeout."""
+    """No server completed the request within the timeout."""
 
 
 class UnknownOutcome(ArionError):
-    """The write may or may not have been applied. For a transaction, `Table.transaction_done` can tell."""
+    """The write may or may not have been applied. For a transaction, call `Table.transaction_done` to find out."""
 
     transaction_id = ""
 
 
 class PartialError(ArionError):
-    """A batch or a change by filter was carried out only in part.
+    """A batch, or a filtered update or delete, was only partly applied.
 
-    For a batch, `result` is its list of results, with an ArionError for each operation that has failed. For a change
-    by filter it is the Tally so far.
+    For a batch, `result` is the list of results, with an ArionError for each failed operation. For a filtered
+    update or delete, it is the Tally up to the failure.
     """
 
     def __init__(self, message: str, result: Any = None) -> None:
@@ -146,7 +150,9 @@ def _error_of(failure: dict[str, Any]) -> ArionError:
 
 @lru_cache(maxsize=64)
 def _decode_error_type(cause: type[Exception]) -> type[DecodeError]:
-    """Return a DecodeError that is also of the codec's exception type, because programs catch either of them."""
+    """Return a DecodeError class that also inherits from the codec's exception type, so callers can catch
+    either.
+    """
     if issubclass(cause, ValueError):
         return DecodeError
     members = {

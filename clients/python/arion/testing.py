@@ -1,8 +1,8 @@
-"""Fixtures for pytest, which run a real onebox. Enable them in conftest.py:
+"""Pytest fixtures that run a real onebox. Enable them in conftest.py:
 
     pytest_plugins = ["arion.testing"]
 
-They start the program that the variable ARION_BIN names, or else `arion` from the PATH.
+The fixtures run the executable named by the environment variable ARION_BIN, or else `arion` from PATH.
 """
 
 import os
@@ -27,7 +27,7 @@ _PORT_ATTEMPTS = 5
 def onebox(directory: Path) -> Iterator[list[str]]:
     """Run a onebox with its data and log in a directory, and yield the addresses of its replica servers.
 
-    Its ports are drawn from ARION_TEST_PORTS, by default 10000-12000.
+    The ports are chosen at random from the range in ARION_TEST_PORTS (10000-12000 by default).
     """
     lowest, highest = map(int, os.environ.get("ARION_TEST_PORTS", "10000-12000").split("-"))
     log = directory / "onebox.log"
@@ -63,19 +63,19 @@ def _servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
 
 
 def _client(arion_servers: list[str]) -> Iterator[Client]:
-    """A client of the onebox."""
+    """A client connected to the onebox."""
     with connect(arion_servers) as client:
         yield client
 
 
 def _table(arion_client: Client) -> Iterator[Table]:
-    """An empty table with a change feed, which is dropped and purged after the test."""
+    """An empty table with the change feed enabled. The table is dropped and purged after the test."""
     name = "test_" + secrets.token_hex(6)
     arion_client.create_table(name, replicas=1, settings={"changes.keep": 3600})
     yield arion_client.table(name)
     try:
         arion_client.drop_table(name, reserve=1)
-    except _InvalidArgument:  # Servers before 1.0 keep it for seven days.
+    except _InvalidArgument:  # Servers before 1.0 reject `reserve`, and keep the table for seven days.
         arion_client.drop_table(name)
 
 
