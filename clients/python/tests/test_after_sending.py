@@ -42,7 +42,7 @@ def test_a_malformed_answer(name, proxy, arion_table):
         proxy.meddle = lambda request, reply: reply if name in WRITES and request.startswith(b"GET") else page
         return (READS | WRITES)[name](t)
 
-    with pytest.raises(arion.UnknownOutcome if name in WRITES else arion.Unavailable, match="malformed answer"):
+    with pytest.raises(arion.UnknownOutcome if name in WRITES else arion.Unavailable, match="malformed response"):
         run(proxy.address, arion_table, call)
 
 
