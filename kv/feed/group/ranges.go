@@ -56,7 +56,7 @@ func (rs Ranges) Check() error {
 	end := uint32(0)
 	for _, r := range rs {
 		if !r.Slots.Valid() || r.Slots.From < end || r.At == (feed.Position{}) || r.Place < 0 {
-			return fmt.Errorf("%w: the position of the slots %v is malformed", kv.ErrInvalid, r.Slots)
+			return fmt.Errorf("%w: the position for the slots %v is malformed", kv.ErrInvalid, r.Slots)
 		}
 		end = r.Slots.To
 	}

@@ -71,7 +71,8 @@ var validName = regexp.MustCompile(`^\w[\w.:-]{0,99}$`)
 
 func checkName(of, name string) error {
 	if !validName.MatchString(name) {
-		return fmt.Errorf("%w: %.120q is no name for a %s: use 1 to 100 letters, digits and underscores, with . : or - after the first", kv.ErrInvalid, name, of)
+		return fmt.Errorf("%w: %.120q is not a valid %s name: use 1 to 100 letters, digits and underscores, with . : or "+
+			"- allowed after the first character", kv.ErrInvalid, name, of)
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func checkName(of, name string) error {
 // Check returns an error that wraps kv.ErrInvalid unless the request makes sense.
 func (q *Request) Check() error {
 	if len(q.Owner) > maxOwnerBytes || q.Do == CreateOwned && q.Owner == "" {
-		return fmt.Errorf("%w: the owner must be a user's name of 1 to %d bytes", kv.ErrInvalid, maxOwnerBytes)
+		return fmt.Errorf("%w: the owner must be a user name of 1 to %d bytes", kv.ErrInvalid, maxOwnerBytes)
 	}
 	switch q.Do {
 	case List:
@@ -94,7 +95,7 @@ func (q *Request) Check() error {
 			return err
 		}
 	default:
-		return fmt.Errorf("%w: a group has no action %.40q", kv.ErrInvalid, q.Do)
+		return fmt.Errorf("%w: unknown consumer group action %.40q", kv.ErrInvalid, q.Do)
 	}
 	if err := checkName("group", q.Group); err != nil {
 		return err

@@ -47,26 +47,26 @@ func (s *state) authorise(q *Request, c Caller) error {
 	owns := s.Owner != "" && s.Owner == c.Name
 	switch {
 	case q.Do == CreateOwned && q.Owner != s.Owner:
-		return fmt.Errorf("%w: the group %s exists, and does not belong to %s", kv.ErrInvalid, q.Group, q.Owner)
+		return fmt.Errorf("%w: the group %s already exists, and does not belong to %s", kv.ErrInvalid, q.Group, q.Owner)
 	case c.Manages && (q.Do.Administers() || q.Do.Creates() && s.Owner != ""):
 		return nil
 	case q.Do == SetOwner, q.Do == CreateOwned && !owns:
-		return fmt.Errorf("%w: giving a group to another owner needs the right metadata", ErrNotOwner)
+		return fmt.Errorf("%w: assigning a group to another owner requires the metadata right", ErrNotOwner)
 	case q.Do.Administers() && !owns:
-		return fmt.Errorf("%w: only its owner or a user with the right metadata may %s a group", ErrNotOwner, q.Do)
+		return fmt.Errorf("%w: only the owner or a user with the metadata right may %s a group", ErrNotOwner, q.Do)
 	case s.admits(c):
 		return nil
 	case s.Owner != "":
-		return fmt.Errorf("%w: the group %s belongs to another user than %s", ErrNotOwner, q.Group, c.Name)
+		return fmt.Errorf("%w: the group %s belongs to a user other than %s", ErrNotOwner, q.Group, c.Name)
 	}
-	return fmt.Errorf("%w: the workers of the group %s read other parts of the table than this user; "+
-		"choose another name", kv.ErrInvalid, q.Group)
+	return fmt.Errorf("%w: the workers of the group %s have access to different parts of the table than this user; "+
+		"choose another group name", kv.ErrInvalid, q.Group)
 }
 
 // CheckRoom returns why a caller may not add a group to the stored ones, or nil.
 func CheckRoom(stored map[string][]byte, c Caller) error {
 	if len(stored) >= MaxGroups || !c.Manages && len(stored) >= MaxGroups-reservedGroups {
-		return fmt.Errorf("%w: the table has %d consumer groups already; delete one", kv.ErrInvalid, len(stored))
+		return fmt.Errorf("%w: the table already has %d consumer groups; delete one", kv.ErrInvalid, len(stored))
 	}
 	own := 0
 	for _, encoded := range stored {
@@ -75,7 +75,7 @@ func CheckRoom(stored map[string][]byte, c Caller) error {
 		}
 	}
 	if !c.Manages && own >= MaxGroupsOfUser {
-		return fmt.Errorf("%w: %s has created %d of the table's groups already; delete one", kv.ErrInvalid, c.Name, own)
+		return fmt.Errorf("%w: %s has already created %d groups on this table; delete one", kv.ErrInvalid, c.Name, own)
 	}
 	return nil
 }

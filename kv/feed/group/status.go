@@ -98,7 +98,7 @@ func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, 
 // shownFailure hides the keys in a failure from a user who may not read them.
 func shownFailure(failure string, mayRead bool) string {
 	if failure != "" && !mayRead {
-		return "a change fails; a user who may read the table sees which"
+		return "processing a change fails; the details are only shown to users who may read the table"
 	}
 	return failure
 }
