@@ -6,25 +6,27 @@ import (
 )
 
 const (
-	// stallMS is for how long workers may make requests without advancing before their group counts as stalled.
+	// stallMS is how long workers may keep making requests without progress before their group is reported as
+	// stalled.
 	stallMS = 60_000
-	// behindMS is the lag from which a range is behind. The ranges of idle shards move all the time, so only the
-	// progress of such a range shows that a worker with a backlog advances.
+	// behindMS is the lag at which a range counts as behind. The positions of idle shards advance constantly,
+	// so for a worker with a backlog, only progress in a range that is behind counts as progress.
 	behindMS = 20_000
 )
 
-// pace has the times of the last request and of the last advance, for a worker or for a whole group.
+// pace holds the times of the last request and of the last progress, for one worker or for a whole group.
 type pace struct {
 	SeenMS     uint64 `json:"seen"`
-	AdvancedMS uint64 `json:"advanced,omitempty"` // 0 if an earlier release has written the group
+	AdvancedMS uint64 `json:"advanced,omitempty"` // 0 if the group was last written by an older release
 }
 
 func (p pace) stalled() bool { return p.AdvancedMS != 0 && p.SeenMS > p.AdvancedMS+stallMS }
 
-// silentFor reports whether the last request is over some milliseconds away. The clock may have been set back.
+// silentFor reports whether the time of the last request differs from nowMS by more than ms. It uses the
+// absolute difference, because the clock may have been set back.
 func (p pace) silentFor(ms, nowMS uint64) bool { return max(nowMS, p.SeenMS)-min(nowMS, p.SeenMS) > ms }
 
-// catchesUp reports whether some progress moves a range of a share that is behind.
+// catchesUp reports whether the reported progress advances any range of the worker's share that is behind.
 func catchesUp(share, progress Ranges, nowMS uint64) bool {
 	return slices.ContainsFunc(share, func(r Range) bool {
 		return r.UntilMS+behindMS < nowMS && slices.ContainsFunc(progress, func(done Range) bool {
@@ -33,9 +35,9 @@ func catchesUp(share, progress Ranges, nowMS uint64) bool {
 	})
 }
 
-// notePace updates the pace of the group after a worker's request, and returns the worker's.
+// notePace updates the group's pace after a request from a worker, and returns the worker's new pace.
 func (s *state) notePace(worker string, caughtUp, fenced bool, nowMS uint64) pace {
-	if s.AdvancedMS == 0 || s.silentFor(stallMS, nowMS) && !fenced { // it was stopped rather than stalled
+	if s.AdvancedMS == 0 || s.silentFor(stallMS, nowMS) && !fenced { // the group was stopped, not stalled
 		s.AdvancedMS = nowMS
 	}
 	s.SeenMS = nowMS
@@ -51,7 +53,8 @@ func (s *state) notePace(worker string, caughtUp, fenced bool, nowMS uint64) pac
 	return pace{SeenMS: nowMS, AdvancedMS: max(cmp.Or(s.Workers[worker].AdvancedMS, nowMS), advancedMS)}
 }
 
-// isStalled reports whether a worker does not advance, or workers come and go without advancing.
+// isStalled reports whether a worker is making no progress, or workers keep joining and leaving without
+// making any.
 func (s *state) isStalled(nowMS uint64) bool {
 	for _, m := range s.Workers {
 		if m.stalled() {
@@ -61,7 +64,8 @@ func (s *state) isStalled(nowMS uint64) bool {
 	return s.stalled() && !s.silentFor(stallMS, nowMS)
 }
 
-// hasLost reports whether the group needs changes that are gone, given the oldest positions of some shards.
+// hasLost reports whether the group needs changes that the table no longer retains. oldest holds the oldest
+// retained positions of some of the shards.
 func (s *state) hasLost(oldest []Range) bool {
 	return s.Lost || slices.ContainsFunc(s.Ranges, func(r Range) bool {
 		return slices.ContainsFunc(oldest, func(kept Range) bool {

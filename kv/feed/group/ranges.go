@@ -11,22 +11,24 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Range says how far the changes of some slots have been handled.
+// Range records how far the changes of a range of slots have been processed.
 type Range struct {
 	Slots key.Slots     `json:"slots"`
 	At    feed.Position `json:"at"`
-	// Place is the last one that is handled of the version after At; 0 if none is.
+	// Place is the position of the last processed change within the version after At, or 0 if none has been
+	// processed.
 	Place int `json:"place,omitempty"`
-	// Copying says that the records from the stored key From on are still to be copied. The changes then begin at At.
+	// Copying is true if the initial copy is unfinished. The records starting at the stored key From remain to
+	// be copied, and the changes will then be read starting at At.
 	Copying bool   `json:"copying,omitempty"`
 	From    []byte `json:"from,omitempty"`
-	// UntilMS is the time before which all changes are handled; 0 if it is not known.
+	// UntilMS is the time before which all changes have been processed, or 0 if it is unknown.
 	UntilMS uint64 `json:"until,omitempty"`
-	// Owner is the worker that has the range, if any.
+	// Owner is the worker to which the range is assigned, if any.
 	Owner string `json:"owner,omitempty"`
 }
 
-// compare orders the progress of two ranges of one shard.
+// compare compares the progress of two ranges in the same shard.
 func (r *Range) compare(o *Range) int {
 	switch {
 	case r.Copying && !o.Copying:
@@ -37,15 +39,16 @@ func (r *Range) compare(o *Range) int {
 	return cmp.Or(cmp.Compare(r.At.Version, o.At.Version), cmp.Compare(r.Place, o.Place), bytes.Compare(r.From, o.From))
 }
 
-// adjoins reports whether next begins where r ends, in the same history.
+// adjoins reports whether next starts where r ends, and has the same history.
 func (r *Range) adjoins(next *Range) bool {
 	return r.Slots.To == next.Slots.From && r.At.History == next.At.History
 }
 
-// Ranges are in the order of their slots, and do not overlap. No method changes its receiver.
+// Ranges is a list of non-overlapping ranges, sorted by slot. No method modifies its receiver.
 type Ranges []Range
 
-// maxRanges bounds what a request may bring and a group may store. A group has about one for each shard and worker.
+// maxRanges is the maximum number of ranges in a request or in a group's state. A group has about one range
+// per shard plus one per worker.
 const maxRanges = 8192
 
 // Check returns an error that wraps kv.ErrInvalid unless the ranges are well formed.
@@ -71,7 +74,7 @@ func (rs Ranges) SlotCount() (n int) {
 	return n
 }
 
-// UntilMS returns the earliest time of the ranges, or 0 if there are none.
+// UntilMS returns the minimum UntilMS of the ranges, or 0 if there are none.
 func (rs Ranges) UntilMS() uint64 {
 	if len(rs) == 0 {
 		return 0
@@ -79,15 +82,17 @@ func (rs Ranges) UntilMS() uint64 {
 	return slices.MinFunc(rs, ByAge).UntilMS
 }
 
-// ByAge puts the range first that is furthest behind.
+// ByAge is a comparison function that sorts the range with the greatest lag first.
 func ByAge(a, b Range) int { return cmp.Compare(a.UntilMS, b.UntilMS) }
 
-// Overlap returns the slots that are in both ranges. The result is not valid if there are none.
+// Overlap returns the intersection of two slot ranges. If they do not overlap, the result's Valid method
+// returns false.
 func Overlap(a, b key.Slots) key.Slots {
 	return key.Slots{From: max(a.From, b.From), To: min(a.To, b.To)}
 }
 
-// edit cuts the ranges at the ends of some slots, lets change alter each piece, and joins the neighbours that are alike.
+// edit returns a copy of the ranges that is split at the boundaries of s. It calls change on each piece, and
+// then merges adjacent pieces that are equal.
 func (rs Ranges) edit(s key.Slots, change func(r *Range, inside bool)) Ranges {
 	out := make(Ranges, 0, len(rs)+2)
 	var piece Range
@@ -103,7 +108,7 @@ func (rs Ranges) edit(s key.Slots, change func(r *Range, inside bool)) Ranges {
 	return out
 }
 
-// join is append for a list that is being built.
+// join appends r to a list under construction, and merges it with the last range if possible.
 func (rs Ranges) join(r *Range) Ranges {
 	if len(rs) > 0 {
 		if last := &rs[len(rs)-1]; last.adjoins(r) && last.compare(r) == 0 && last.Owner == r.Owner && last.UntilMS == r.UntilMS {
@@ -114,7 +119,8 @@ func (rs Ranges) join(r *Range) Ranges {
 	return append(rs, *r)
 }
 
-// Advance moves the slots of to on to its position, where they have the same owner and are not further already.
+// Advance returns the ranges with the slots in to moved forward to the position in to. It skips ranges that
+// have a different owner or are already further ahead.
 func (rs Ranges) Advance(to Range) Ranges {
 	return rs.edit(to.Slots, func(r *Range, inside bool) {
 		if inside && r.Owner == to.Owner && r.At.History == to.At.History && r.compare(&to) <= 0 {
@@ -124,9 +130,10 @@ func (rs Ranges) Advance(to Range) Ranges {
 	})
 }
 
-// Reads returns where to read the feed. Neighbours within a shard are read as one, from the earliest of their
-// positions, and so grow together again; Pending tells what to pass over. shardAt is as for Start.Ranges, and where it
-// fails the ranges stay apart.
+// Reads returns the positions from which to read the feed. Adjacent ranges in the same shard are read
+// together, from the earliest of their positions, so that they eventually merge again. Use Pending to skip
+// changes that were already processed. shardAt has the same meaning as in RangesFrom. If it fails, the ranges
+// are read separately.
 func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) {
 	oneShard := func(from, to uint32) bool {
 		shard, err := shardAt(from)
@@ -147,8 +154,9 @@ func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) 
 	return reads
 }
 
-// awaits reports whether a change has yet to be handled. A copied record has the place 0. It is left out if it was
-// written after the copy began, since its changes follow and would otherwise take it back in time.
+// awaits reports whether a change still needs to be processed. place is 0 for a record of the initial copy.
+// Such a record is skipped if it was written after the copy started, because its changes will follow and
+// would make it appear to go back in time.
 func (r *Range) awaits(version uint64, place int) bool {
 	if place == 0 {
 		return version <= r.At.Version
@@ -156,7 +164,8 @@ func (r *Range) awaits(version uint64, place int) bool {
 	return cmp.Or(cmp.Compare(version, r.At.Version+1), cmp.Compare(place, r.Place)) > 0
 }
 
-// Pending appends the parts of some slots in which a change has yet to be handled.
+// Pending appends the parts of s for which the change at the given version and place still needs to be
+// processed.
 func (rs Ranges) Pending(dst []key.Slots, s key.Slots, version uint64, place int) []key.Slots {
 	first, _ := slices.BinarySearchFunc(rs, s.From+1, func(r Range, end uint32) int { return cmp.Compare(r.Slots.To, end) })
 	for i := first; s.Valid() && i < len(rs) && rs[i].Slots.From < s.To; i++ {
@@ -167,7 +176,7 @@ func (rs Ranges) Pending(dst []key.Slots, s key.Slots, version uint64, place int
 	return dst
 }
 
-// Of returns the ranges of a worker, without its name.
+// Of returns the ranges that a worker owns, with their Owner field cleared.
 func (rs Ranges) Of(worker string) (share Ranges) {
 	for _, r := range rs {
 		if r.Owner == worker {

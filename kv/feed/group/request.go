@@ -8,59 +8,63 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Action is what a Request asks for.
+// Action is the operation that a Request performs.
 type Action string
 
-// The actions. Each may be repeated.
+// The actions. All of them are safe to retry.
 const (
-	List   Action = "list"   // Ranges, if any, are the oldest positions that the shards keep
-	Create Action = "create" // at Ranges, unless the group exists
-	Reset  Action = "reset"  // to Ranges
+	List   Action = "list"   // Ranges, if set, holds the oldest positions that the shards retain
+	Create Action = "create" // create the group at Ranges, unless it exists
+	Reset  Action = "reset"  // move the group to Ranges
 	Delete Action = "delete"
-	// CreateOwned is Create with an Owner. It is an action of its own, so that an older server refuses it.
+	// CreateOwned is Create with an Owner. It is a separate action so that older servers reject it instead of
+	// ignoring the owner.
 	CreateOwned Action = "create_owned"
-	// SetOwner gives the group to Owner, or to nobody.
+	// SetOwner sets the group's owner to Owner. An empty Owner removes the owner.
 	SetOwner Action = "set_owner"
-	// Commit stores a worker's progress and renews its lease. The worker may be handling changes, so its share stays.
+	// Commit stores a worker's progress and renews its lease. The worker keeps its slots, because it may be in
+	// the middle of processing changes.
 	Commit Action = "commit"
-	// Claim is Commit for a worker that is handling nothing. It joins the group, gives up the slots that are due
-	// to others, and gets its own as far as they are free.
+	// Claim is like Commit, for a worker that is not currently processing any changes. The worker joins the
+	// group, releases the slots that should belong to other workers, and takes those of its own slots that are
+	// free.
 	Claim Action = "claim"
-	// Leave is Commit for a worker that ends.
+	// Leave is like Commit, for a worker that is shutting down.
 	Leave Action = "leave"
 )
 
-// Administers reports whether the action is for operators.
+// Administers reports whether a is an administrative action.
 func (a Action) Administers() bool { return a == Reset || a == Delete || a == SetOwner }
 
-// Creates reports whether the action creates a group that is absent.
+// Creates reports whether the action creates the group if it does not exist.
 func (a Action) Creates() bool { return a == Create || a == CreateOwned }
 
-// OfWorker reports whether the action is a worker's.
+// OfWorker reports whether the action is one that workers send.
 func (a Action) OfWorker() bool { return a == Commit || a == Claim || a == Leave }
 
-// Request goes to the leader of a table's first shard.
+// Request is a consumer group request. It is sent to the leader of the table's first shard.
 type Request struct {
 	Do     Action `json:"do"`
 	Group  string `json:"group,omitempty"`
 	Worker string `json:"worker,omitempty"`
-	// Epoch comes from the Reply on whose share Ranges are the progress; 0 if there was none.
+	// Epoch is the epoch of the Reply that assigned the slots whose progress Ranges reports. It is 0 if the
+	// worker has no assignment yet.
 	Epoch  uint64 `json:"epoch,omitempty"`
 	Ranges Ranges `json:"ranges,omitempty"`
-	// Failure says why the worker cannot go on.
+	// Failure is the error that prevents the worker from continuing.
 	Failure string `json:"failure,omitempty"`
-	// Lost says that the worker has found changes lost.
+	// Lost is true if the worker found that changes it needs are no longer retained.
 	Lost  bool   `json:"lost,omitempty"`
 	Owner string `json:"owner,omitempty"`
 }
 
-// Reply answers a Request.
+// Reply is the response to a Request.
 type Reply struct {
-	// Missing says that there is no such group.
+	// Missing is true if the group does not exist.
 	Missing bool `json:"missing,omitempty"`
-	// Fenced says that the worker had lost its share, so that its progress was not stored.
+	// Fenced is true if the worker no longer owned its slots, so its progress was not stored.
 	Fenced bool `json:"fenced,omitempty"`
-	// Rebalance says that a Claim would change the worker's share.
+	// Rebalance is true if a Claim would change the worker's slots.
 	Rebalance bool     `json:"rebalance,omitempty"`
 	Epoch     uint64   `json:"epoch,omitempty"`
 	Share     Ranges   `json:"share,omitempty"`
@@ -77,7 +81,7 @@ func checkName(of, name string) error {
 	return nil
 }
 
-// Check returns an error that wraps kv.ErrInvalid unless the request makes sense.
+// Check validates the request. Errors wrap kv.ErrInvalid.
 func (q *Request) Check() error {
 	if len(q.Owner) > maxOwnerBytes || q.Do == CreateOwned && q.Owner == "" {
 		return fmt.Errorf("%w: the owner must be a user name of 1 to %d bytes", kv.ErrInvalid, maxOwnerBytes)

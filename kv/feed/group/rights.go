@@ -6,32 +6,37 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Any reader may create groups. These limits keep readers from taking the room of others, or of operators.
+// Any user who can read a table may create groups. These limits prevent one such user from using up the
+// groups that other users, or operators, need.
 const (
-	// MaxGroups bounds the groups of a table.
+	// MaxGroups is the maximum number of groups per table.
 	MaxGroups = 256
-	// MaxGroupsOfUser bounds the groups that one reader has created.
+	// MaxGroupsOfUser is the maximum number of a table's groups that one user may create, unless Caller.Manages
+	// is set.
 	MaxGroupsOfUser = 64
-	// reservedGroups are the last of MaxGroups, which only a caller who Manages can create.
+	// reservedGroups is the number of groups, out of MaxGroups, that only a caller with Caller.Manages can
+	// create.
 	reservedGroups = 32
 )
 
-// ErrNotOwner is the kv.ErrForbidden of a caller who may use the table, and so may be told the reason.
+// ErrNotOwner is a kv.ErrForbidden for a caller who has access to the table. The reason for the error may
+// therefore be disclosed to the caller.
 var ErrNotOwner = fmt.Errorf("%w", kv.ErrForbidden)
 
-// Caller is who makes a request.
+// Caller describes the user who makes a request.
 type Caller struct {
 	Name string
-	// Partial says that the caller may read only a part of the table. Such a user's groups are closed to others and
-	// theirs to it, since its workers pass over the changes that they may not see.
+	// Partial is true if the caller may read only part of the table. The workers of such a user skip the
+	// changes that they may not see. The user therefore cannot join other users' groups, and other users cannot
+	// join this user's groups.
 	Partial bool
-	// Manages says that the caller has the right metadata on the table.
+	// Manages is true if the caller has the "metadata" right on the table.
 	Manages bool
-	// Blind says that the caller may read nothing of the table.
+	// Blind is true if the caller may not read any part of the table.
 	Blind bool
 }
 
-// scope is the state.User of a group that the caller has created while it was Partial.
+// scope returns the value of state.User for a group that the caller created with Partial set.
 func (c Caller) scope() string { return "user " + c.Name }
 
 // admits reports whether the caller's workers may join the group.
@@ -42,7 +47,7 @@ func (s *state) admits(c Caller) bool {
 	return s.User == c.scope() || s.User == "" && !c.Partial
 }
 
-// authorise returns why a caller may not make a request about the group, or nil.
+// authorise returns an error if the caller is not allowed to make the request on this group.
 func (s *state) authorise(q *Request, c Caller) error {
 	owns := s.Owner != "" && s.Owner == c.Name
 	switch {
@@ -63,7 +68,7 @@ func (s *state) authorise(q *Request, c Caller) error {
 		"choose another group name", kv.ErrInvalid, q.Group)
 }
 
-// CheckRoom returns why a caller may not add a group to the stored ones, or nil.
+// CheckRoom returns an error if the caller may not create another group, given the table's stored groups.
 func CheckRoom(stored map[string][]byte, c Caller) error {
 	if len(stored) >= MaxGroups || !c.Manages && len(stored) >= MaxGroups-reservedGroups {
 		return fmt.Errorf("%w: the table already has %d consumer groups; delete one", kv.ErrInvalid, len(stored))

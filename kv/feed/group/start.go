@@ -9,10 +9,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Start is where a consumer begins.
+// Start specifies where in the change feed a consumer starts.
 type Start string
 
-// The places at which a consumer can begin.
+// The positions at which a consumer can start.
 const (
 	StartNow      Start = "now"
 	StartOldest   Start = "oldest"
@@ -27,15 +27,18 @@ func (s Start) Check() error {
 	return nil
 }
 
-// ProbeTimeout bounds the walk of ListAll. A shard that does not answer must not keep operators from the list.
+// ProbeTimeout is the timeout for fetching the shards' oldest positions for ListAll. An unresponsive shard
+// must not prevent operators from listing the groups.
 const ProbeTimeout = 2 * time.Second
 
-// MayHideLoss reports whether a group has no worker to notice changes that another shard than the first has lost.
+// MayHideLoss reports whether any group could have lost changes without that being detected. If a group has
+// no workers, a loss in any shard but the first goes unnoticed.
 func MayHideLoss(groups []Status) bool {
 	return slices.ContainsFunc(groups, func(s Status) bool { return len(s.Workers) == 0 && !s.Lost })
 }
 
-// ListAll describes the groups of a table. If they MayHideLoss, it lists them again with the shards' oldest positions.
+// ListAll returns the status of all groups of a table. If MayHideLoss is true for the result, it lists them
+// again with the shards' oldest positions, to detect lost changes.
 func ListAll(list func(oldest Ranges) (Reply, error), oldest func() (Ranges, error)) ([]Status, error) {
 	r, err := list(nil)
 	if !MayHideLoss(r.Groups) {
@@ -48,7 +51,8 @@ func ListAll(list func(oldest Ranges) (Reply, error), oldest func() (Ranges, err
 	return r.Groups, err
 }
 
-// RangesFrom walks the shards of a table. shardAt returns the position of the slots from one on, to the end of their shard.
+// RangesFrom returns the starting ranges for all shards of a table. shardAt must return the position for the
+// slots from the given slot to the end of its shard.
 func RangesFrom(s Start, shardAt func(slot uint32) (Range, error)) (all Ranges, _ error) {
 	for slot := uint32(0); slot < key.SlotCount; {
 		r, err := shardAt(slot)

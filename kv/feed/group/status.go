@@ -10,25 +10,28 @@ import (
 // Status describes a group.
 type Status struct {
 	Name string `json:"name"`
-	// Lag is how long ago the time is before which the group has committed all changes. It is a few seconds for a
-	// group that keeps up, and grows while the group has no workers or copies the table.
+	// Lag is the age of the most recent time up to which the group has committed all changes. It is a few
+	// seconds for a group that keeps up. It grows while the group has no workers or is copying the table.
 	Lag time.Duration `json:"lag"`
-	// Copying says that the group has not finished its copy of the table.
+	// Copying is true if the group has not finished its initial copy of the table.
 	Copying bool           `json:"copying,omitempty"`
 	Workers []WorkerStatus `json:"workers,omitempty"`
-	// Owner, unless it is empty, is the only user whose workers may join.
+	// Owner, if not empty, is the only user whose workers may join.
 	Owner string `json:"owner,omitempty"`
-	// Stalled says that a worker has changes waiting, and has committed none of them for a minute.
+	// Stalled is true if a worker has pending changes and has not committed any of them for a minute.
 	Stalled bool `json:"stalled,omitempty"`
-	// Lost says that the table no longer keeps changes that the group needs. Only a reset ends that.
+	// Lost is true if the table no longer retains changes that the group needs. Only resetting the group clears
+	// it.
 	Lost bool `json:"lost,omitempty"`
-	// FencedCommits counts the commits since the last reset that were refused because their share had moved.
+	// FencedCommits is the number of commits since the last reset that were rejected because the worker's slots
+	// had been reassigned.
 	FencedCommits int `json:"fenced_commits,omitempty"`
-	// LeftWith is the failure with which a worker has left, until any worker reports again.
+	// LeftWith is the error that a worker reported when it left. It is cleared by the next request from any
+	// worker.
 	LeftWith string `json:"left_with,omitempty"`
 }
 
-// State returns the first of these words that applies: lost, failing, stalled, stopped, copying and running.
+// State returns the first of these states that applies: lost, failing, stalled, stopped, copying and running.
 func (s *Status) State() string {
 	switch {
 	case s.Lost:
@@ -45,16 +48,16 @@ func (s *Status) State() string {
 	return "running"
 }
 
-// WorkerStatus describes a worker whose lease runs.
+// WorkerStatus describes a worker whose lease has not expired.
 type WorkerStatus struct {
 	Name string `json:"name"`
-	// Slots is the size of its share, of key.SlotCount.
+	// Slots is the number of slots assigned to the worker, out of key.SlotCount.
 	Slots int `json:"slots"`
-	// Failure, unless it is empty, names the change that the worker keeps retrying, and the error.
+	// Failure, if not empty, describes the change that the worker keeps retrying, and the error.
 	Failure string `json:"failure,omitempty"`
 }
 
-// Failures returns the failures of the workers, each with the worker's name.
+// Failures returns the workers' failure messages, each prefixed with the worker's name.
 func (s *Status) Failures() (all []string) {
 	if s.LeftWith != "" {
 		all = append(all, "a worker that has left: "+s.LeftWith)
@@ -67,8 +70,8 @@ func (s *Status) Failures() (all []string) {
 	return all
 }
 
-// Describe returns the stored groups that the caller may see, in the order of their names. oldest has the
-// earliest positions that shards keep, as far as they are known.
+// Describe returns the status of the stored groups that the caller may see, sorted by name. oldest holds the
+// oldest positions that the shards retain, where known.
 func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
 		s, err := load(stored[name])
@@ -95,7 +98,8 @@ func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, 
 	return all, nil
 }
 
-// shownFailure hides the keys in a failure from a user who may not read them.
+// shownFailure replaces a failure message with a generic one if the user may not read the table, because the
+// message contains keys.
 func shownFailure(failure string, mayRead bool) string {
 	if failure != "" && !mayRead {
 		return "processing a change fails; the details are only shown to users who may read the table"
