@@ -42,11 +42,11 @@ type Index struct {
 func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 	switch {
 	case paths.Len() < 1 || paths.Len() > MaxPaths:
-		return nil, fmt.Errorf("an index has 1 to %d paths, not %d", MaxPaths, paths.Len())
+		return nil, fmt.Errorf("an index must have 1 to %d paths, not %d", MaxPaths, paths.Len())
 	case expr.Multivalued(paths) > 1:
 		return nil, errors.New("only one path of an index can have [*]")
 	case len(prefix) > MaxPrefix:
-		return nil, fmt.Errorf("the prefix of sort keys has %d bytes; the limit is %d", len(prefix), MaxPrefix)
+		return nil, fmt.Errorf("the sort key prefix is %d bytes long; the limit is %d", len(prefix), MaxPrefix)
 	}
 	x := &Index{Paths: paths, Prefix: bytes.Clone(prefix), encoded: slices.Concat([]byte{byte(len(prefix))}, prefix, paths.Encoded())}
 	h := fnv.New64a()
@@ -58,7 +58,7 @@ func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 // Decode reads what Encoded returns, and does not alias it.
 func Decode(b []byte) (*Index, error) {
 	if len(b) == 0 || int(b[0]) >= len(b) {
-		return nil, errors.New("the definition of an index is cut short")
+		return nil, errors.New("the index definition is truncated")
 	}
 	end := 1 + int(b[0])
 	paths, err := expr.DecodePaths(bytes.Clone(b[end:]))
