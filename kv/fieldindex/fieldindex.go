@@ -1,11 +1,12 @@
-// Package fieldindex defines the secondary indexes of model records, and the position that a record has in one:
+// Package fieldindex defines secondary indexes for tables of the records model, and the position of a record
+// in such an index:
 //
 //	┌──────────────────────────────┬──────────────────────────┬─────────────────────────────────┐
 //	│ fields, see expr.Paths       │ stored key of the record │ length of the fields, u16 BE    │
 //	└──────────────────────────────┴──────────────────────────┴─────────────────────────────────┘
 //
-// A position does not depend on the shard, so one position is the cursor of a query over all shards.
-// See docs/design/0018-secondary-indexes.md.
+// A position does not depend on the shard, so a single position can serve as the cursor of a query across all
+// shards. See docs/design/0018-secondary-indexes.md.
 package fieldindex
 
 import (
@@ -21,24 +22,25 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// The limits of a definition. Each write of a record computes its positions in all indexes of its table.
+// Limits on index definitions. They exist because every write of a record computes the record's positions in
+// all indexes of the table.
 const (
 	MaxPaths    = 4
 	MaxPrefix   = 255
 	MaxPerTable = 16
 )
 
-// Index is an immutable definition.
+// Index is the definition of a secondary index. It is immutable.
 type Index struct {
 	Paths *expr.Paths
-	// Prefix is what the sort keys of the indexed records begin with.
+	// Prefix restricts the index to records whose sort key starts with it.
 	Prefix []byte
 
 	encoded []byte
 	id      uint64
 }
 
-// New defines an index.
+// New returns the definition of an index on paths, for records whose sort key starts with prefix.
 func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 	switch {
 	case paths.Len() < 1 || paths.Len() > MaxPaths:
@@ -55,7 +57,7 @@ func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 	return x, nil
 }
 
-// Decode reads what Encoded returns, and does not alias it.
+// Decode decodes the output of Encoded. It does not retain b.
 func Decode(b []byte) (*Index, error) {
 	if len(b) == 0 || int(b[0]) >= len(b) {
 		return nil, errors.New("the index definition is truncated")
@@ -68,20 +70,21 @@ func Decode(b []byte) (*Index, error) {
 	return New(paths, b[1:end])
 }
 
-// Encoded returns the stored form: the length of the prefix as a byte, the prefix, and the paths.
+// Encoded returns the stored form of the definition: one byte with the length of the prefix, the prefix, and
+// the paths.
 func (x *Index) Encoded() []byte { return x.encoded }
 
 // ID returns a hash of the definition, which identifies the index in all shards and releases. It is never 0.
 func (x *Index) ID() uint64 { return x.id }
 
-// Covers reports whether a record with this key may be in the index.
+// Covers reports whether a record with the given stored key can be in the index, based on its sort key.
 func (x *Index) Covers(stored []byte) bool {
 	_, _, sortKey, err := key.DecodeStored(stored)
 	return err == nil && bytes.HasPrefix(sortKey, x.Prefix)
 }
 
-// AppendPosition appends the position of a record. ok is false if the record is not in the index.
-// An index on the elements of an array needs Positions instead.
+// AppendPosition appends the index position of a record. ok is false if the record is not in the index. For
+// an index on array elements, use Positions instead.
 func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
 	if err != nil || !bytes.HasPrefix(sortKey, x.Prefix) {
@@ -94,16 +97,18 @@ func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)-len(dst))), true
 }
 
-// lengthLen is the size of the length that ends a position.
+// lengthLen is the size of the length field at the end of a position.
 const lengthLen = 2
 
-// Complete makes a position of the key of a record's fields, by appending to it.
+// Complete turns the index key of a record's fields into a position, by appending the stored key and the
+// length to it.
 func Complete(fields, stored []byte) []byte {
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)))
 }
 
-// Positions yields the positions of a record in ascending order. The caller may keep them. Only an index on the
-// elements of an array has more than one. It is no method, since those of Index are part of the public API.
+// Positions yields the index positions of a record in ascending order. The caller may retain them. Only an
+// index on array elements has more than one position per record. Positions is a function because the methods
+// of Index are part of the public API.
 func Positions(x *Index, stored, value []byte) iter.Seq[[]byte] {
 	return slices.Values(x.positions(stored, value))
 }
@@ -126,7 +131,7 @@ func (x *Index) positions(stored, value []byte) [][]byte {
 	return all
 }
 
-// RecordAt returns the stored key within a position, or nil if that is malformed.
+// RecordAt returns the stored key contained in a position, or nil if the position is malformed.
 func RecordAt(position []byte) []byte {
 	end := len(position) - lengthLen
 	if end < 0 {
