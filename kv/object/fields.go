@@ -1,6 +1,7 @@
 package object
 
-// field returns the live field of a name. The empty name belongs to the string.
+// field returns the unexpired field with the given name. The empty name is reserved for the string, and never
+// matches a field.
 func (r *run) field(name []byte) (Record, bool) {
 	if len(name) == 0 {
 		return Record{}, false
@@ -8,8 +9,8 @@ func (r *run) field(name []byte) (Record, bool) {
 	return r.get(name)
 }
 
-// fieldsHead is for an operation that has found none of its fields. It returns the expiry that a new
-// field would inherit, or fails if the object is only a string.
+// fieldsHead is called when an operation found none of the fields that it names. It returns the object expiry
+// that a new field would inherit, or WrongType if the object is only a string.
 func (r *run) fieldsHead() (keyMS uint64, f Fault) {
 	keyMS = r.defaultMS()
 	r.walk(nil, false, func(name []byte, rec Record) bool {
@@ -23,8 +24,8 @@ func (r *run) fieldsHead() (keyMS uint64, f Fault) {
 	return keyMS, f
 }
 
-// survey looks at the named fields before an operation changes any. It returns their number, and what
-// it would take to rewrite them.
+// survey reads the named fields before an operation changes any of them. It returns how many of them exist,
+// and the cost in bytes of rewriting them.
 func (r *run) survey(names List) (found, bytes int, f Fault) {
 	for name := range names.All() {
 		if rec, ok := r.field(name); ok {
@@ -40,7 +41,7 @@ func (r *run) survey(names List) (found, bytes int, f Fault) {
 	return found, bytes, f
 }
 
-// eachField gives an array with what visit appends for each name.
+// eachField appends an array to the results, and calls visit to append the element for each name.
 func (r *run) eachField(names List, visit func(name []byte, rec Record, found bool)) (anyFound bool) {
 	place, n := r.out.beginArray(), 0
 	for name := range names.All() {
@@ -55,7 +56,7 @@ func (r *run) eachField(names List, visit func(name []byte, rec Record, found bo
 	return anyFound
 }
 
-// readFields is eachField for an operation that only reads.
+// readFields is like eachField, for a read-only operation.
 func (r *run) readFields(names List, visit func(name []byte, rec Record, found bool)) (f Fault) {
 	r.err = r.src.Fetch(names)
 	found := r.eachField(names, func(name []byte, rec Record, found bool) {
@@ -145,7 +146,8 @@ func (r *run) setFields(op *Op) Fault {
 	return None
 }
 
-// beforeSet makes all checks of SetFields, and returns the expiry of the object.
+// beforeSet performs all checks for SetFields. It returns the object's expiry, and whether the operation's
+// conditions are met.
 func (r *run) beforeSet(op *Op) (keyMS uint64, met bool, f Fault) {
 	present, absent, bytes := 0, 0, 0
 	for rest := op.Args; len(rest) > 0; {
@@ -157,7 +159,7 @@ func (r *run) beforeSet(op *Op) (keyMS uint64, met bool, f Fault) {
 			return 0, false, TooLarge
 		}
 		bytes += r.cost(name, len(value))
-		if present > 0 && !op.has(IfPresent) { // nothing more is to be learnt
+		if present > 0 && !op.has(IfPresent) { // further lookups cannot change the result
 			continue
 		}
 		if rec, found := r.field(name); found {
@@ -176,16 +178,17 @@ func (r *run) beforeSet(op *Op) (keyMS uint64, met bool, f Fault) {
 	return keyMS, met, f
 }
 
-// pageBytes ends a page of ScanFields.
+// pageBytes is the result size at which a page of ScanFields ends.
 const pageBytes = 1 << 20
 
-// Counter is a Source that may know the number of its fields without reading them.
+// Counter is an optional interface for a Source that may be able to count its fields without reading them.
 type Counter interface {
-	// Count is a Walk over all live records without their values. It may leave out fields, and returns how many.
+	// Count is like a Walk over all live records without their values, but may skip fields. It returns the
+	// number of fields that it skipped.
 	Count(visit func(name []byte, r Record) bool) (leftOut int, err error)
 }
 
-// listFields carries out AllFields, CountFields and ScanFields, with one walk.
+// listFields implements AllFields, CountFields and ScanFields with a single walk.
 func (r *run) listFields(op *Op) Fault {
 	var (
 		from, _, _       = op.Args.two()

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// add carries out AddInteger and AddFloat. The sum keeps the expiry of the value.
+// add implements AddInteger and AddFloat. The record keeps its expiry.
 func (r *run) add(op *Op) Fault {
 	name, operand, _ := op.Args.two()
 	rec, found, f := r.counter(op, name)
@@ -39,7 +39,8 @@ func (r *run) add(op *Op) Fault {
 	return None
 }
 
-// counter returns the record that op adds to. If there is none, rec has the expiry for a new one.
+// counter returns the record that op increments. If the record does not exist, rec holds the expiry for the
+// new record.
 func (r *run) counter(op *Op, name []byte) (rec Record, found bool, f Fault) {
 	if len(name) == 0 && !op.has(OfField) {
 		rec, t := r.str()
@@ -72,8 +73,8 @@ func addIntegers(text []byte, delta int64) (int64, Fault) {
 	return sum, None
 }
 
-// ParseInteger accepts only the shortest decimal form of a number: no plus sign, no leading zero and
-// no white space.
+// ParseInteger parses an integer in canonical decimal form. It rejects a plus sign, leading zeros and
+// whitespace.
 func ParseInteger(text []byte) (int64, bool) {
 	const longest = len("-9223372036854775808")
 	digits := bytes.TrimPrefix(text, []byte("-"))
@@ -84,23 +85,25 @@ func ParseInteger(text []byte) (int64, bool) {
 	return n, err == nil
 }
 
-// Fractions are added as in the 80-bit format of x86 processors, whose rounding clients can see in
-// the sums. Package big gives the same result on every machine.
+// Floating-point increments emulate the x86 80-bit format, because its rounding is visible to clients in the
+// results. Package big produces the same result on every machine.
 const (
 	floatBits   = 64
-	floatMaxExp = 16384  // values are below 2 to this power
-	floatMinExp = -16444 // and at least half of 2 to this one
-	floatDigits = 17     // behind the point
+	floatMaxExp = 16384  // values are less than 2^floatMaxExp
+	floatMinExp = -16444 // values are at least 2^(floatMinExp-1)
+	floatDigits = 17     // digits after the decimal point
 	floatMaxLen = 5119
 )
 
 var (
-	// floatSyntax is that of C. Five digits of an exponent cover the format, and bound the work.
+	// floatSyntax matches C's floating-point syntax. The exponent is limited to five digits, which covers the
+	// format's range and bounds the work.
 	floatSyntax = regexp.MustCompile(`^(?i)[+-]?((\d+\.?\d*|\.\d+)(e[+-]?0*\d{1,5})?|0x([\da-f]+\.?[\da-f]*|\.[\da-f]+)(p[+-]?0*\d{1,5})?)$`)
 	infinity    = regexp.MustCompile(`^(?i)[+-]?inf(inity)?$`)
 )
 
-// ParseFloat reads a number for AddFloat, which may be infinite. It returns nil for other text.
+// ParseFloat parses an operand of AddFloat, which may be infinite. It returns nil if text is not a valid
+// number.
 func ParseFloat(text []byte) *big.Float {
 	if len(text) > floatMaxLen {
 		return nil

@@ -1,12 +1,13 @@
-// Package object treats the records of one hash key as a single value with an expiry of its own. The
-// record with the empty sort key is the object's string, and each other record is one of its fields.
+// Package object treats the records of one hash key as a single value, called an object, which has its own
+// expiry. The record with the empty sort key is the object's string, and every other record is one of its
+// fields.
 //
-// [Run] carries out a list of operations ([Op]) on such an object and encodes their results. It is a
-// pure function of its arguments, so every replica can run it on a log entry. Operations that only
-// read run on the leader alone.
+// [Run] executes a list of operations ([Op]) on an object and encodes their results. It is a pure function of
+// its arguments, so every replica can run it when it applies a log entry. Read-only operations run only on
+// the leader.
 //
-// The operations never give an object both a string and fields, but writes of single records can.
-// String operations then see the string and field operations see the fields.
+// These operations never give an object both a string and fields, but writes to individual records can. In
+// that case string operations see the string, and field operations see the fields.
 package object
 
 import (
@@ -15,16 +16,16 @@ import (
 	"sync"
 )
 
-// Expiry says when a record ends. Both times are the last Unix millisecond in which it is alive, or
-// 0 for none. The earlier one counts.
+// Expiry specifies when a record expires. Each time is the last Unix millisecond in which the record is
+// alive, or 0 for no expiry. The earlier of the two applies.
 type Expiry struct {
 	// OwnMS is the expiry of the string, or of one field.
 	OwnMS uint64
-	// KeyMS is that of the whole object. Each field has a copy; the string has none.
+	// KeyMS is the expiry of the whole object. Every field stores a copy of it. It is not used for the string.
 	KeyMS uint64
 }
 
-// LastMS is the last millisecond of the record's life, or 0 if it does not expire.
+// LastMS returns the last millisecond in which the record is alive, or 0 if it does not expire.
 func (e Expiry) LastMS() uint64 {
 	if e.OwnMS == 0 || e.KeyMS == 0 {
 		return e.OwnMS | e.KeyMS
@@ -38,7 +39,7 @@ func (e Expiry) Over(nowMS uint64) bool {
 	return last != 0 && last < nowMS
 }
 
-// Record is the string or a field.
+// Record is an object's string or one of its fields.
 type Record struct {
 	Value []byte
 	Expiry
@@ -47,63 +48,69 @@ type Record struct {
 	WriteTimeMS uint64
 }
 
-// Source reads the records of one hash key by their sort keys, which are called names here. It may
-// return records that have expired less than a second ago. What it returns is valid until its next call.
+// Source reads the records of one hash key by sort key. This package calls sort keys names. A Source may
+// return records that expired less than a second ago. Returned data is only valid until the next call.
 type Source interface {
 	Get(name []byte) (r Record, found bool, err error)
-	// Fetch makes the following calls of Get see these names as they were at one moment.
+	// Fetch makes subsequent calls to Get read the given names from a single snapshot.
 	Fetch(names List) error
-	// Walk visits the records from a name on, in order and as they were at one moment, until visit
-	// returns false. Unless values is set, it may leave the values out.
+	// Walk calls visit for each record in order, starting at the name from, until visit returns false. It reads
+	// from a single snapshot. If values is false, it may omit the values.
 	Walk(from []byte, values bool, visit func(name []byte, r Record) bool) error
 }
 
-// Store is a Source that can be changed, and that shows its changes.
+// Store is a writable Source. Its reads reflect its own writes.
 type Store interface {
 	Source
-	// Put keeps value, but not name.
+	// Put stores a record. It retains value, but not name.
 	Put(name, value []byte, e Expiry)
 	Delete(name []byte)
-	// Fieldless may report that there are certainly no fields, which saves reads.
+	// Fieldless returns true only if the object definitely has no fields, which saves reads. It may return
+	// false even if there are none.
 	Fieldless() bool
-	// EagerLimit returns the number of records above which DeleteFields, or for an expiry ExpireFields, is to
-	// be used. With 0 it must not be.
+	// EagerLimit returns the number of records above which the caller should use DeleteFields, or ExpireFields
+	// if expiry is true, instead of changing records individually. If it returns 0, that method must not be
+	// used.
 	EagerLimit(expiry bool) int
-	// DeleteFields deletes all fields, at a cost that does not depend on their number.
+	// DeleteFields deletes all fields, at constant cost.
 	DeleteFields() error
-	// ExpireFields sets Expiry.KeyMS of all live fields likewise. See Env.StampsFields for their versions.
+	// ExpireFields sets Expiry.KeyMS on all live fields, at constant cost. See Env.StampsFields for the effect
+	// on their versions.
 	ExpireFields(keyMS uint64) error
 }
 
-// ErrTooMuch may be returned by a Source that gives up. The operation then fails with TooMuch.
+// ErrTooMuch may be returned by a Source that aborts a read because it is too large. The operation then fails
+// with TooMuch.
 var ErrTooMuch = errors.New("too many records for one operation")
 
-// The limits of one Run. They decide outcomes in apply, so they must never change.
+// Limits on one call to Run. The outcome of logged writes depends on them, so they must never change.
 const (
-	// MaxResults bounds the encoded results, in bytes. The largest value fits.
+	// MaxResults is the maximum size in bytes of the encoded results. It is large enough for the largest value.
 	MaxResults = 16<<20 + 64<<10
-	// MaxWork bounds the bytes that a Run on a Store may walk over, write and delete.
+	// MaxWork is the maximum number of bytes that one Run on a Store may iterate over, write and delete.
 	MaxWork = 64 << 20
-	// recordCost is about what a record takes in memory beside its bytes.
+	// recordCost is the approximate memory overhead of a record, in addition to its key and value.
 	recordCost = 64
-	// EagerRemoveBytes and eagerExpireBytes are like Store.EagerLimit, for the bytes of the records.
+	// EagerRemoveBytes and eagerExpireBytes are thresholds like Store.EagerLimit, but for the total size of the
+	// records.
 	EagerRemoveBytes = 4 << 20
 	eagerExpireBytes = 1 << 20
-	// lazyCost is the work that DeleteFields and ExpireFields count for. It bounds their calls in one Run.
+	// lazyCost is the work that is charged for a call to DeleteFields or ExpireFields. It limits the number of
+	// such calls in one Run.
 	lazyCost = 1 << 20
 )
 
-// Env is all that operations depend on beside the records.
+// Env holds all inputs of the operations other than the records.
 type Env struct {
 	NowMS uint64
-	// KeyLen is the length of the hash key. With 0 there can be no fields, since such records are
-	// placed by their sort keys.
+	// KeyLen is the length of the hash key. If it is 0, the object cannot have fields, because records without
+	// a hash key are distributed by their sort keys.
 	KeyLen int
-	// MaxValue is the length of the longest value that may be stored.
+	// MaxValue is the maximum length of a stored value.
 	MaxValue int
-	// DefaultTTL is the life in seconds of an object that is created without an expiry; 0 = unlimited.
+	// DefaultTTL is the TTL in seconds for an object that is created without an expiry. 0 means no expiry.
 	DefaultTTL uint32
-	// StampsFields says that Store.ExpireFields gives the fields a new version.
+	// StampsFields is true if Store.ExpireFields gives the fields a new version.
 	StampsFields bool
 }
 
@@ -111,14 +118,15 @@ type Env struct {
 type run struct {
 	Env
 	src   Source
-	store Store // nil if src is only read
-	op    Op    // the one at hand
+	store Store // nil if src is read-only
+	op    Op    // the current operation
 	out   results
 	work  int
-	err   error // the first of src; all later reads find nothing
+	err   error // the first error from src; later reads then find nothing
 }
 
-// runs saves an allocation: a run cannot be on the stack, since the visitors of walks point to it.
+// runs is a pool that saves one allocation per Run. A run escapes to the heap, because the callbacks of walks
+// refer to it.
 var runs = sync.Pool{New: func() any { return new(run) }}
 
 func (r *run) release() {
@@ -126,11 +134,11 @@ func (r *run) release() {
 	runs.Put(r)
 }
 
-// Run carries out ops in order and appends one result for each to dst. They must have passed Check,
-// and src must be a Store unless they only read. An operation that fails has changed nothing, and
-// does not stop the others. The exception is Guard, whose failure is the last result.
+// Run executes ops in order, and appends one result per operation to dst. The operations must have passed
+// Check, and src must be a Store unless they are read-only. A failed operation changes nothing, and the
+// remaining operations still run. The exception is Guard: if it fails, its result is the last.
 //
-// work is about the memory that the changes take. An error is one of src.
+// work is the approximate amount of memory that the changes use. Any error comes from src.
 func Run(dst []byte, src Source, ops []byte, env Env) (encoded []byte, work int, err error) {
 	r := runs.Get().(*run)
 	defer r.release()
@@ -157,7 +165,7 @@ func Run(dst []byte, src Source, ops []byte, env Env) (encoded []byte, work int,
 	return r.out.b, r.work, nil
 }
 
-// get returns the live record of a name.
+// get returns the record with the given name, unless it has expired.
 func (r *run) get(name []byte) (Record, bool) {
 	if r.err != nil || r.KeyLen == 0 && len(name) > 0 {
 		return Record{}, false
@@ -169,7 +177,8 @@ func (r *run) get(name []byte) (Record, bool) {
 	return rec, true
 }
 
-// walk visits the live records from a name on. On a Store it counts them as work.
+// walk visits the live records, starting at the name from. If the source is a Store, each record is charged
+// as work.
 func (r *run) walk(from []byte, values bool, visit func(name []byte, rec Record) bool) {
 	if r.err != nil {
 		return
@@ -193,17 +202,18 @@ func (r *run) cost(name []byte, valueLen int) int {
 	return recordCost + r.KeyLen + len(name) + valueLen
 }
 
-// afford counts work, and reports whether it is within the limit.
+// afford charges the given number of bytes as work, and reports whether the total is still within MaxWork.
 func (r *run) afford(bytes int) bool {
 	r.work += bytes
 	return r.work <= MaxWork
 }
 
-// mayWrite is the last step of an operation before its first change, since none can be taken back.
-// The result has been appended, or is a few bytes long.
+// mayWrite charges for a write, and reports whether the operation may proceed. It must be the last check
+// before the operation's first change, because changes cannot be undone. At this point the result must
+// already be appended, or be only a few bytes long.
 func (r *run) mayWrite(bytes int) bool { return r.err == nil && !r.out.full() && r.afford(bytes) }
 
-// put stores a record, or deletes it if its own expiry has been reached.
+// put stores a record, or deletes it if its own expiry is not in the future.
 func (r *run) put(name, value []byte, e Expiry) {
 	if r.reached(e.OwnMS) {
 		r.store.Delete(name)
@@ -212,10 +222,10 @@ func (r *run) put(name, value []byte, e Expiry) {
 	}
 }
 
-// reached reports whether an expiry that is about to be set deletes the record at once.
+// reached reports whether setting the expiry ms would delete the record immediately.
 func (r *run) reached(ms uint64) bool { return ms != 0 && ms <= r.NowMS }
 
-// defaultMS is the expiry of an object that is created without one.
+// defaultMS returns the expiry for an object that is created without one.
 func (r *run) defaultMS() uint64 {
 	if r.DefaultTTL == 0 {
 		return 0
@@ -223,7 +233,7 @@ func (r *run) defaultMS() uint64 {
 	return r.NowMS + 1000*uint64(r.DefaultTTL)
 }
 
-// named is a record that outlives the call of the Source that returned it.
+// named is a copy of a record and its name, which remains valid after further calls to the Source.
 type named struct {
 	name []byte
 	Record

@@ -20,32 +20,32 @@ type Op struct {
 	Args   List
 }
 
-// Code says what an Op does. The numbers are on disk.
+// Code identifies the type of an Op. The values are stored on disk and must not change.
 type Code uint8
 
-// The operations that only read, with their arguments and results. An expiry is reported as the
-// milliseconds that are left, or with Absolute as Unix milliseconds; or as NoExpiry or Missing.
+// The read-only operations, with their arguments and results. An expiry is returned as the remaining
+// milliseconds, or as Unix milliseconds if Absolute is set. It can also be NoExpiry or Missing.
 const (
-	// TypeOf gives the Type.
+	// TypeOf returns the object's Type.
 	TypeOf Code = iota + 1
-	// ExpiryOf gives the expiry of the object.
+	// ExpiryOf returns the object's expiry.
 	ExpiryOf
-	// Fingerprint gives a number that differs after any change of the records.
+	// Fingerprint returns a number that changes whenever any of the records changes.
 	Fingerprint
-	// Guard fails with Changed unless Number is the fingerprint. It gives nil.
+	// Guard fails with Changed unless Number equals the fingerprint. Otherwise it returns nil.
 	Guard
-	// GetString gives the string or nil.
+	// GetString returns the string, or nil if there is none.
 	GetString
-	// GetFields takes names and gives a list with a value or nil for each.
+	// GetFields takes field names, and returns a list with the value of each field, or nil if it is missing.
 	GetFields
-	// AllFields gives a list of all names, each followed by its value.
+	// AllFields returns a list of all field names, each followed by its value.
 	AllFields
-	// CountFields gives their number.
+	// CountFields returns the number of fields.
 	CountFields
-	// ScanFields takes a name and gives a list of the Number fields from there on, like AllFields.
-	// Its last element is the name with which to go on, or nil.
+	// ScanFields takes a name, and returns up to Number fields starting at that name, in the format of
+	// AllFields. The last element of the list is the name at which to continue, or nil at the end.
 	ScanFields
-	// FieldExpiries takes names and gives a list with the expiry of each field.
+	// FieldExpiries takes field names, and returns a list with the expiry of each field.
 	FieldExpiries
 
 	endOfReads
@@ -53,64 +53,68 @@ const (
 
 // The operations that write.
 const (
-	// SetString takes the value, and a second one to compare with. It replaces the object, and gives
-	// 1, or 0 if a condition has failed. With Return it gives the former string instead.
+	// SetString takes the new value and, for IfEqual or IfNotEqual, a value to compare with. It replaces the
+	// object and returns 1, or returns 0 if a condition fails. With the flag Return, it returns the previous
+	// string instead.
 	SetString Code = iota + 32
-	// TakeString is GetString followed by what Remove, Persist or Timed say.
+	// TakeString is like GetString, but then applies the flags Remove, Persist or Timed to the string.
 	TakeString
-	// Overwrite takes bytes and puts them into the string at the offset Number, or at its end if
-	// Number is negative. It gives the new length.
+	// Overwrite writes its argument into the string at the offset Number, or appends it if Number is negative.
+	// It returns the new length.
 	Overwrite
-	// AddInteger takes a name, empty for the string, adds Number to the value, and gives the sum.
+	// AddInteger takes a field name, or an empty name for the string. It adds Number to the value, and returns
+	// the sum.
 	AddInteger
-	// AddFloat is AddInteger for the decimal fraction in its second argument. It gives text.
+	// AddFloat is like AddInteger, but adds the floating-point number in its second argument. It returns the
+	// sum as text.
 	AddFloat
-	// Delete removes the object, and gives 1 or 0. It may take a value to compare the string with.
+	// Delete removes the object, and returns 1 if it did or 0 otherwise. It optionally takes a value to compare
+	// the string with.
 	Delete
-	// Expire sets or, with Persist, removes the expiry of the object. It gives 1 or 0.
+	// Expire sets the object's expiry, or removes it if Persist is set. It returns 1 if it did, or 0 otherwise.
 	Expire
-	// SetFields takes names, each followed by its value. It gives the number of new fields, or -1
-	// if a condition has failed for any of them.
+	// SetFields takes field names, each followed by its value. It returns the number of new fields, or -1 if a
+	// condition fails for any of the fields.
 	SetFields
-	// TakeFields is GetFields followed by what Remove, Persist or Timed say.
+	// TakeFields is like GetFields, but then applies the flags Remove, Persist or Timed to the fields.
 	TakeFields
-	// ExpireFields is Expire for each of the names that it takes. It gives a list of 1, 0,
-	// Missing, NoExpiry (with Persist), or 2 for a field that it has deleted.
+	// ExpireFields is like Expire, for each of the fields that it names. It returns a list with one element per
+	// field: 1, 0, Missing, NoExpiry (with Persist), or 2 if it deleted the field.
 	ExpireFields
 )
 
-// Results that stand for an expiry.
+// Special results of the operations that return an expiry.
 const (
 	NoExpiry = -1
 	Missing  = -2
 )
 
-// Flags modify an Op. The numbers are on disk.
+// Flags modify the behaviour of an Op. The values are stored on disk and must not change.
 type Flags uint16
 
-// The flags. An operation ignores those that mean nothing to it.
+// The flags. An operation ignores flags that do not apply to it.
 const (
 	Timed      Flags = 1 << iota // Number is an expiry, in milliseconds from now
-	Absolute                     // times are Unix milliseconds instead
-	KeepExpiry                   // a value is replaced, but not its expiry
-	Persist                      // the expiry is removed
-	Remove                       // the record is deleted
-	IfAbsent                     // only if there is no such record; of an expiry: only if there is none
-	IfPresent                    // the opposite
+	Absolute                     // times are Unix milliseconds, not relative
+	KeepExpiry                   // replace the value, but keep the expiry
+	Persist                      // remove the expiry
+	Remove                       // delete the record
+	IfAbsent                     // only if the record (or, when expiring, an expiry) does not exist
+	IfPresent                    // the opposite of IfAbsent
 	IfEqual                      // only if the string equals the last argument
-	IfNotEqual                   // the opposite
-	IfLater                      // only if the new expiry is later; none counts as the latest
-	IfEarlier                    // only if it is earlier
+	IfNotEqual                   // the opposite of IfEqual
+	IfLater                      // only if the new expiry is later; no expiry counts as latest
+	IfEarlier                    // only if the new expiry is earlier
 	Return                       // see SetString
-	Lengths                      // values are given as their lengths
-	NoNames                      // names are left out of a list of fields
-	NoValues                     // values are
-	OfField                      // the name of AddInteger or AddFloat is that of a field, also if it is empty
+	Lengths                      // return the lengths of values instead of the values
+	NoNames                      // omit names from a list of fields
+	NoValues                     // omit values from a list of fields
+	OfField                      // AddInteger or AddFloat names a field, even if the name is empty
 )
 
 func (op *Op) has(f Flags) bool { return op.Flags&f != 0 }
 
-// at returns the expiry that the operation asks for, or 0 if it is not Timed.
+// at returns the requested expiry in Unix milliseconds, or 0 if the flag Timed is not set.
 func (op *Op) at(nowMS uint64) uint64 {
 	switch {
 	case !op.has(Timed):
@@ -123,7 +127,7 @@ func (op *Op) at(nowMS uint64) uint64 {
 	return uint64(max(op.Number+int64(nowMS), 1))
 }
 
-// AppendOp appends an encoded operation to a list of them.
+// AppendOp encodes an operation, and appends it to the list of operations in dst.
 func AppendOp(dst []byte, code Code, flags Flags, number int64, args ...[]byte) []byte {
 	dst = binary.AppendVarint(binary.BigEndian.AppendUint16(append(dst, byte(code)), uint16(flags)), number)
 	var length [binary.MaxVarintLen64]byte
@@ -152,18 +156,18 @@ func cutOp(b []byte) (op Op, rest []byte, ok bool) {
 	return op, rest, ok
 }
 
-// Traits are what can be said of a list of operations without running them.
+// Traits are the properties of a list of operations that can be determined without running them.
 type Traits struct {
-	Ops     int  // their number
-	Writes  bool // one of them may change records
-	Grows   bool // one of them may store a new value
-	Brief   bool // there is only one, and it reads a record or two
-	Walks   bool // one of them reads all records, however many there are
-	Expires bool // one of them may change the expiry of the object
-	Values  bool // one of them gives stored values or the names of fields
+	Ops     int  // number of operations
+	Writes  bool // some operation may change records
+	Grows   bool // some operation may store a new value
+	Brief   bool // a single operation that reads only one or two records
+	Walks   bool // some operation reads all records, without a limit
+	Expires bool // some operation may change the object's expiry
+	Values  bool // some operation returns stored values or field names
 }
 
-// Check reports whether ops is a list of one or more well-formed operations, and what they are like.
+// Check reports whether ops is a non-empty list of well-formed operations, and returns their Traits.
 func Check(ops []byte) (t Traits, ok bool) {
 	for len(ops) > 0 {
 		var op Op
@@ -195,7 +199,7 @@ func (op *Op) givesValues() bool {
 	return op.Code == SetString && op.has(Return)
 }
 
-// takes reports whether the operation is known, and has the right number of arguments.
+// takes reports whether the operation has a known code, and args is a valid number of arguments for it.
 func (op *Op) takes(args int) bool {
 	compared := 0
 	if op.has(IfEqual | IfNotEqual) {
@@ -271,10 +275,10 @@ func (r *run) do(op *Op) (f Fault) {
 	return f
 }
 
-// List is a sequence of byte strings, each with its length as a uvarint in front.
+// List is a sequence of byte strings, each prefixed with its length as a uvarint.
 type List []byte
 
-// All yields the strings, which alias l.
+// All yields the strings in the list. They share memory with l.
 func (l List) All() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for s, rest, ok := cutString(l); ok && yield(s); {
@@ -283,7 +287,7 @@ func (l List) All() iter.Seq[[]byte] {
 	}
 }
 
-// two returns the first two strings, nil for those that are missing, and the rest.
+// two returns the first two strings and the rest of the list. A missing string is nil.
 func (l List) two() (first, second []byte, rest List) {
 	first, rest, _ = cutString(l)
 	second, rest, _ = cutString(rest)

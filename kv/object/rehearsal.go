@@ -2,17 +2,20 @@ package object
 
 import "bytes"
 
-// An operation that walks over all records of a large object must not run in apply. A transaction therefore locks
-// the object with its other operations, and has the leader work out the walks by a read: a rehearsal. That read repeats
-// the writes in memory, so that each walk sees the object as it is at its place among the operations.
+// An operation that walks all records of a large object is too slow to run in apply. A transaction therefore
+// locks the object and runs only its other operations. The leader then computes the results of the walks in a
+// read, called a rehearsal. The rehearsal repeats the transaction's writes in memory, so that each walk sees
+// the state of the object at its position in the list of operations.
 //
-// Records may expire between the lock and the rehearsal. So the rehearsal repeats the other reads too, and counts only
-// if all repeated operations give what they gave before.
+// Records may expire between the lock and the rehearsal. The rehearsal therefore repeats the other reads too,
+// and is only valid if all repeated operations return the same results as before.
 
-// LargeFields is the number of fields above which the walks of an object are rehearsed.
+// LargeFields is the number of fields above which walks over an object run in a rehearsal instead of in
+// apply.
 const LargeFields = 16 << 10
 
-// rehearsalMark begins a rehearsal. It is no Code, so Check rejects a rehearsal, as does a server of an earlier release.
+// rehearsalMark is the first byte of a rehearsal. It is not a valid Code, so both Check and servers of older
+// releases reject a rehearsal.
 const rehearsalMark = 0
 
 // walks reports whether the operation may read more than LargeFields records without naming them.
@@ -24,7 +27,7 @@ func (op *Op) walks() bool {
 	return op.Code == ScanFields && op.Number > LargeFields
 }
 
-// eachOp visits operations that have passed Check, together with their encoded forms.
+// eachOp calls visit for each operation in ops, together with its encoding. ops must have passed Check.
 func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	for len(ops) > 0 {
 		op, rest, _ := cutOp(ops)
@@ -33,10 +36,11 @@ func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	}
 }
 
-// witness returns a read that goes before ops, under the lock and in the rehearsal. It tells which of the fields that
-// they increment exist. A sum alone does not tell a missing field from a 0, whose expiry it would keep.
+// witness returns an extra read that runs before ops, both under the lock and in the rehearsal. It records
+// which of the fields that ops increment exist. The sum alone cannot distinguish a missing field from a field
+// with the value 0, whose expiry the increment would keep.
 func witness(ops []byte) []byte {
-	names := [][]byte{nil} // the read needs at least one
+	names := [][]byte{nil} // GetFields needs at least one name
 	eachOp(ops, func(op *Op, _ []byte) {
 		if op.Code == AddInteger || op.Code == AddFloat {
 			name, _, _ := op.Args.two()
@@ -46,8 +50,8 @@ func witness(ops []byte) []byte {
 	return AppendOp(nil, GetFields, Lengths, 0, names...)
 }
 
-// WithoutWalks returns the witness of ops, and ops with a cheap read in the place of each walk. That read asks
-// for a value, so that the limits on reads judge the lock even if it also writes.
+// WithoutWalks returns the witness read for ops, followed by ops with each walk replaced by a cheap read. The
+// cheap read requests a value, so that read limits apply to the locking step even if it also writes.
 func WithoutWalks(ops []byte) []byte {
 	cheap := witness(ops)
 	eachOp(ops, func(op *Op, encoded []byte) {
@@ -60,8 +64,8 @@ func WithoutWalks(ops []byte) []byte {
 	return cheap
 }
 
-// Rehearsal returns the witness, and ops without those that have failed for the table's limit on values. results are what
-// WithoutWalks(ops) has given.
+// Rehearsal builds the rehearsal for ops: the witness read, followed by ops without the operations that
+// failed because of the table's value size limit. results must be the results of running WithoutWalks(ops).
 func Rehearsal(ops []byte, results Results) []byte {
 	rehearsal := []byte{rehearsalMark}
 	eachOp(append(witness(ops), ops...), func(_ *Op, encoded []byte) {
@@ -72,7 +76,7 @@ func Rehearsal(ops []byte, results Results) []byte {
 	return rehearsal
 }
 
-// CutRehearsal returns the operations of a Rehearsal, or b itself if it is none.
+// CutRehearsal returns the operations in a Rehearsal. If b is not a rehearsal, it returns b unchanged.
 func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 	if len(b) == 0 || b[0] != rehearsalMark {
 		return b, false
@@ -80,20 +84,20 @@ func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 	return b[1:], true
 }
 
-// Rehearse runs the operations of a Rehearsal, and appends their results to dst. draft shows src, and keeps
-// its changes to itself. The operations must have passed Check.
+// Rehearse runs the operations of a Rehearsal, and appends their results to dst. draft must read through to
+// src, and buffer its own changes without writing them to src. The operations must have passed Check.
 //
-// It appends nothing if src has no field at the end. An expiry or a wipe, which ignore locks, may then have come
-// between the other operations and the walks.
+// If src has no fields afterwards, Rehearse appends nothing. An expiry or a wipe, both of which ignore locks,
+// may then have happened between the other operations and the walks.
 func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded []byte, err error) {
-	env.MaxValue = MaxResults // the writes have passed the table's limit
+	env.MaxValue = MaxResults // the writes were already checked against the table's limit
 	out := results{b: dst, limit: len(dst) + MaxResults}
 	eachOp(ops, func(op *Op, one []byte) {
 		switch {
 		case err != nil:
 		case out.full():
 			err = ErrTooMuch
-		case op.walks(): // which only count as work on a Store
+		case op.walks(): // hide the Store methods, so that the walk is not charged as work
 			out.b, _, err = Run(out.b, struct{ Source }{draft}, one, env)
 		default:
 			out.b, _, err = Run(out.b, draft, one, env)
@@ -108,10 +112,10 @@ func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded
 	return out.b, nil
 }
 
-// WithWalks puts the walks among the results of Rehearse into their places among the results of WithoutWalks(ops).
-// It also reports whether the two agree on all other operations.
+// WithWalks combines the results of WithoutWalks(ops) with the results of Rehearse, taking the result of each
+// walk from the latter. It also reports whether the two runs agree on all other operations.
 func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool) {
-	before, _ := results.Cut() // of the witness
+	before, _ := results.Cut() // the result of the witness read
 	after, _ := rehearsed.Cut()
 	agree = bytes.Equal(before, after)
 	eachOp(ops, func(op *Op, _ []byte) {
@@ -128,7 +132,8 @@ func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool)
 	return all, agree
 }
 
-// agree compares two results of the operation. Expiries, which depend on the time, need only be of the same records.
+// agree reports whether two results of the operation match. Expiries depend on the current time, so for them
+// it only checks that the same records exist.
 func (op *Op) agree(first, second Results) bool {
 	if op.Code != ExpiryOf && op.Code != FieldExpiries {
 		return bytes.Equal(first, second)

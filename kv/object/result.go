@@ -2,47 +2,48 @@ package object
 
 import "encoding/binary"
 
-// Fault says why an operation has changed nothing. The numbers are sent between servers.
+// Fault is the reason why an operation failed without changing anything. The values are sent between servers
+// and must not change.
 type Fault uint8
 
-// The faults.
+// The values of Fault.
 const (
 	None       Fault = iota
-	WrongType        // a string operation on fields, or the reverse
-	NotInteger       // the stored value is none
-	NotFloat         // the stored value, or what is to be added, is no number
-	Overflow         // the sum does not fit
+	WrongType        // a string operation on fields, or vice versa
+	NotInteger       // the stored value is not an integer
+	NotFloat         // the stored value or the increment is not a number
+	Overflow         // the sum is out of range
 	TooLarge         // the value would exceed Env.MaxValue
 	TooMuch          // MaxResults or MaxWork would be exceeded
-	Unnamed          // a field needs a name and a hash key that are not empty
+	Unnamed          // a field needs a non-empty name and a non-empty hash key
 	Changed          // see Guard
-	Malformed        // the encoded results are damaged
+	Malformed        // the encoded results are corrupt
 )
 
-// Kind is the type of a Result. The numbers are sent between servers.
+// Kind is the type of a Result. The values are sent between servers and must not change.
 type Kind uint8
 
-// The kinds. Each is followed by the bytes named here.
+// The kinds of Result. Each comment describes the bytes that follow the kind in the encoding.
 const (
-	Nil     Kind = iota // none
+	Nil     Kind = iota // nothing
 	Integer             // a varint
-	Text                // a length as a uvarint, and the bytes
-	Array               // a count as a u32, and that many results that are no arrays
+	Text                // a uvarint length, then the bytes
+	Array               // a u32 count, then that many non-array results
 	Failure             // a Fault
 )
 
-// Result is the result of an operation, or an element of one.
+// Result is the result of an operation, or one element of an array result.
 type Result struct {
 	Kind  Kind
 	Fault Fault
 	Int   int64  // the integer, or the number of elements that follow
-	Text  []byte // aliases the encoded results
+	Text  []byte // shares memory with the encoded results
 }
 
-// Results reads encoded results in order.
+// Results is a sequence of encoded results, which its methods consume in order.
 type Results []byte
 
-// Next takes the next result. The elements of an Array follow it.
+// Next consumes and returns the next result. After an Array, the following calls return its elements.
 func (r *Results) Next() Result {
 	if b := *r; len(b) > 0 {
 		if res, rest, ok := cutResult(Kind(b[0]), b[1:]); ok {
@@ -54,7 +55,7 @@ func (r *Results) Next() Result {
 	return Result{Kind: Failure, Fault: Malformed}
 }
 
-// Cut takes the next result together with its elements, and returns them as they are encoded.
+// Cut consumes the next result, including the elements of an array, and returns it in encoded form.
 func (r *Results) Cut() (encoded []byte, f Fault) {
 	before := *r
 	first := r.Next()
@@ -105,7 +106,7 @@ func (o *results) truth(yes bool) {
 	}
 }
 
-// value gives a stored value as op asks for it.
+// value appends a stored value, or its length if op has the flag Lengths. It appends nil if found is false.
 func (o *results) value(op *Op, rec Record, found bool) {
 	switch {
 	case !found:
@@ -117,7 +118,7 @@ func (o *results) value(op *Op, rec Record, found bool) {
 	}
 }
 
-// beginArray returns the place that endArray needs.
+// beginArray starts an array, and returns the offset of its count, which must be passed to endArray.
 func (o *results) beginArray() int {
 	o.b = append(o.b, byte(Array), 0, 0, 0, 0)
 	return len(o.b) - 4

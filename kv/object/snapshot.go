@@ -6,20 +6,20 @@ import (
 	"slices"
 )
 
-// maxSnapshot bounds the memory of a Snapshot.
+// maxSnapshot is the maximum amount of memory that a Snapshot may use.
 const maxSnapshot = 32 << 20
 
-// snapshot is a Source in memory, sorted by name.
+// snapshot is an in-memory Source, sorted by name.
 type snapshot []named
 
-// Copy is a Source in memory. The zero Copy is empty.
+// Copy is an in-memory Source. The zero value is empty.
 type Copy struct{ snapshot }
 
-// Add keeps a record whose name is above all others.
+// Add appends a record, and retains name and r. Records must be added in ascending order of name.
 func (c *Copy) Add(name []byte, r Record) { c.snapshot = append(c.snapshot, named{name, r}) }
 
-// Snapshot copies all records of src with one walk, so that several operations see the same moment.
-// If the object is too large, reads of the result fail with ErrTooMuch.
+// Snapshot copies all records of src in a single walk, so that several operations see a consistent state. If
+// the object is too large, reads from the result fail with ErrTooMuch.
 func Snapshot(src Source) (Source, error) {
 	var s snapshot
 	size := 0
@@ -33,13 +33,14 @@ func Snapshot(src Source) (Source, error) {
 	return s, err
 }
 
-// SnapshotFor is Snapshot for the given operations. If they only ask for the string, the type, the expiry
-// and named fields, it copies only what decides their results, whatever the size of the object.
+// SnapshotFor is like Snapshot, but specific to ops. If the operations only read the string, the type, the
+// expiry or named fields, it copies only the records that their results depend on, so it works for an object
+// of any size.
 func SnapshotFor(src Source, ops []byte, env Env) (Source, error) {
 	const tries = 3
 	names, ok := namesIn(ops)
 	for try := 0; ok && env.KeyLen > 0 && try < tries; try++ {
-		// Any live field proves that the object is a hash, and has its expiry.
+		// Any live field proves that the object consists of fields, and carries the object's expiry.
 		s, err := copyNamed(src, names, env.NowMS)
 		if errors.Is(err, ErrTooMuch) {
 			return oversized{}, nil
@@ -47,8 +48,9 @@ func SnapshotFor(src Source, ops []byte, env Env) (Source, error) {
 		if err != nil || s.hasField() {
 			return s, err
 		}
-		// Without a field, the head is the whole object. The next try shows whether its field is there at
-		// the moment at which the named ones are missing.
+		// None of the named fields exists, so read the first records. If they include no field, they are the
+		// whole object. Otherwise retry with that field added, to check that it exists in the same snapshot in
+		// which the named fields are missing.
 		if s, err = copyHead(src, env.NowMS); errors.Is(err, ErrTooMuch) {
 			return oversized{}, nil
 		}
@@ -60,7 +62,8 @@ func SnapshotFor(src Source, ops []byte, env Env) (Source, error) {
 	return Snapshot(src)
 }
 
-// namesIn returns the names that ops ask for, with the string's. ok is false if one of them walks over all records.
+// namesIn returns the names that ops read, plus the empty name of the string. ok is false if any operation
+// walks all records.
 func namesIn(ops []byte) (names List, ok bool) {
 	for names = appendString(nil, nil); len(ops) > 0; {
 		var op Op
@@ -72,7 +75,7 @@ func namesIn(ops []byte) (names List, ok bool) {
 	return names, true
 }
 
-// copyNamed copies the live records that have these names, as they are at one moment.
+// copyNamed copies the live records with the given names, from a single snapshot.
 func copyNamed(src Source, names List, nowMS uint64) (s snapshot, err error) {
 	if err := src.Fetch(names); err != nil {
 		return nil, err
@@ -94,7 +97,7 @@ func copyNamed(src Source, names List, nowMS uint64) (s snapshot, err error) {
 	return s, nil
 }
 
-// copyHead copies the live records up to the first field.
+// copyHead copies the live records up to and including the first field.
 func copyHead(src Source, nowMS uint64) (s snapshot, err error) {
 	err = src.Walk(nil, true, func(name []byte, r Record) bool {
 		if !r.Over(nowMS) {

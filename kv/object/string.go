@@ -2,7 +2,8 @@ package object
 
 import "bytes"
 
-// str returns the string. If there are only fields, it returns the first of them instead.
+// str returns the object's string and its type. If the object only has fields, it returns the first field
+// instead.
 func (r *run) str() (Record, Type) {
 	if rec, found := r.get(nil); found {
 		return rec, String
@@ -13,7 +14,8 @@ func (r *run) str() (Record, Type) {
 	return r.first()
 }
 
-// first is the rest of str. It begins with the string again, which may have replaced the fields since.
+// first is the slow path of str, and returns the object's first record. The walk includes the string again,
+// because a string may have replaced the fields since the point lookup.
 func (r *run) first() (first Record, t Type) {
 	r.walk(nil, true, func(name []byte, rec Record) bool {
 		if first, t = rec, Fields; len(name) == 0 {
@@ -41,7 +43,7 @@ func (r *run) takeString(op *Op) Fault {
 	return None
 }
 
-// alter does to a record what the flags Remove, Persist and Timed say.
+// alter applies the flags Remove, Persist and Timed of op to a record.
 func (r *run) alter(op *Op, name []byte, rec Record) {
 	switch {
 	case op.has(Remove):

@@ -6,18 +6,18 @@ import (
 	"hash/fnv"
 )
 
-// Type is what an object consists of.
+// Type indicates whether an object is absent, a string, or a set of fields.
 type Type uint8
 
-// The types. An object with both a string and fields is a String.
+// The object types. An object that has both a string and fields has type String.
 const (
 	Absent Type = iota
 	String
 	Fields
 )
 
-// head returns the type and the expiry of the object. A point read finds a string more cheaply than
-// a walk does.
+// head returns the object's type and expiry. It looks for the string first, because a point lookup is cheaper
+// than a walk.
 func (r *run) head() (t Type, expiryMS uint64) {
 	rec, t := r.str()
 	if t == Fields {
@@ -26,10 +26,10 @@ func (r *run) head() (t Type, expiryMS uint64) {
 	return t, rec.OwnMS
 }
 
-// EmptyFingerprint is the fingerprint of an object that does not exist: FNV-1a of no bytes.
+// EmptyFingerprint is the fingerprint of an object that does not exist: the FNV-1a hash of empty input.
 const EmptyFingerprint int64 = 0xcbf29ce484222325 - 1<<64
 
-// fingerprint digests the names and versions of all records.
+// fingerprint returns a hash of the names and versions of all records.
 func (r *run) fingerprint() int64 {
 	digest := fnv.New64a()
 	var b []byte
@@ -41,8 +41,8 @@ func (r *run) fingerprint() int64 {
 	return int64(digest.Sum64())
 }
 
-// all returns copies of all records, with their values for an expiry. If they are too many to be changed
-// one by one, it returns only the first ones, among them a field, and large is true.
+// all returns copies of all records, including their values if expiry is true. If there are too many records
+// to change individually, it sets large and returns only the first few, which include at least one field.
 func (r *run) all(expiry bool) (records []named, large bool) {
 	limit, size, maxBytes := r.store.EagerLimit(expiry), 0, EagerRemoveBytes
 	if expiry {
@@ -59,7 +59,8 @@ func (r *run) all(expiry bool) (records []named, large bool) {
 	return records, large
 }
 
-// mayChangeAll is mayWrite for the result of all, whose walk has counted the records.
+// mayChangeAll is like mayWrite, for changing the records returned by all. The walk in all has already
+// charged for those records.
 func (r *run) mayChangeAll(large bool) bool {
 	if large {
 		return r.mayWrite(lazyCost)
@@ -67,7 +68,8 @@ func (r *run) mayChangeAll(large bool) bool {
 	return r.mayWrite(0)
 }
 
-// clear deletes all records, or none if there are too many. n is 0 only if there were none.
+// clear deletes all records, or fails without deleting any if that would be too much work. On success, n is 0
+// only if there were no records.
 func (r *run) clear() (n int, f Fault) {
 	records, large := r.all(false)
 	if !r.mayChangeAll(large) {
@@ -100,9 +102,9 @@ func (r *run) delete(op *Op) Fault {
 	return f
 }
 
-// expire rewrites every record, because the readers of single records know of no other expiry than
-// the one in the record. It leaves the fields of a large object to the Store. Unless that
-// gives them a new version, the first two records are rewritten, which changes the fingerprint.
+// expire implements Expire. It rewrites every record, because a read of a single record only sees the expiry
+// stored in that record. For a large object, it delegates the fields to Store.ExpireFields. If that does not
+// give them a new version, expire also rewrites the first two records, so that the fingerprint changes.
 func (r *run) expire(op *Op) Fault {
 	t, current := r.head()
 	at := op.at(r.NowMS)
@@ -135,7 +137,7 @@ func (r *run) expire(op *Op) Fault {
 	return None
 }
 
-// replaces reports whether the conditions of op let the expiry next replace current. 0 is none.
+// replaces reports whether the conditions of op allow the expiry next to replace current. 0 means no expiry.
 func (op *Op) replaces(current, next uint64) bool {
 	if current == 0 {
 		return next != 0 && !op.has(IfPresent|IfLater)
@@ -143,7 +145,7 @@ func (op *Op) replaces(current, next uint64) bool {
 	return !op.has(IfAbsent) && (!op.has(IfLater) || next > current) && (!op.has(IfEarlier) || next < current)
 }
 
-// report turns an expiry into a result.
+// report converts an expiry to the result format that op requests.
 func (r *run) report(op *Op, exists bool, ms uint64) int64 {
 	switch {
 	case !exists:
