@@ -146,7 +146,7 @@ class QuerySteps(OnTable, Generic[V]):
 
     def _split(self, parts: int) -> Steps[list[Self]]:
         if parts < 1 or self._members.keys() & {"parts", "limit"}:
-            raise InvalidArgument("parts must be at least 1, and the query must not have a limit or already be split")
+            raise InvalidArgument("a query can be split only once, without a limit, and into at least one part")
         table_id = yield from self._current_table_id()
         members = (self._members | dict.fromkeys(self._unset) | {"part": part, "parts": parts} for part in range(parts))
         return [type(self)(self._table, each, table_id) for each in members]
@@ -314,7 +314,7 @@ class QuerySteps(OnTable, Generic[V]):
         keys = yield from self._first_keys(batch._table_id)
         for hash_key, sort_key in keys:
             if not hash_key:
-                raise InvalidArgument("a filtered update or delete with a limit cannot change an empty hash key")
+                raise InvalidArgument("records with an empty hash key can only be changed by filter without a limit")
             batch._add(operation.copy(), hash_key, sort_key)
         try:
             results = yield from BatchSteps.execute.steps(batch)
