@@ -67,7 +67,7 @@ async def place_order(customer: str, order_id: UUID, order: Order) -> Order:
 async def get_order(customer: str, order_id: UUID) -> Order:
     order = await orders.get(customer, str(order_id))
     if order is None:
-        raise HTTPException(404, "there is no such order")
+        raise HTTPException(404, "order not found")
     return order
 
 

@@ -23,7 +23,7 @@ MAX_BODY = 64 << 10
 
 def require_count(value: object, least: int) -> None:
     if type(value) is not int or value < least:
-        raise ValueError(f"{value!r} is not a whole number of at least {least}")
+        raise ValueError(f"expected an integer of at least {least}, got {value!r}")
 
 
 class Store:
@@ -62,7 +62,7 @@ class Store:
             batch.get(f"product:{sku}", "details")
         products = dict(zip(items, batch.execute(), strict=True))
         if not products or None in products.values():
-            raise ValueError("an order has one or more of the products on offer")
+            raise ValueError("an order must contain at least one product, and all its products must exist")
         order = {"id": order_id, "customer": customer, "status": "open", "placed_at": datetime.now(UTC), "items": items}
         order["total"] = sum(products[sku]["price"] * quantity for sku, quantity in items.items())
 
@@ -123,7 +123,7 @@ def route(store: Store, words: list[str], params: dict[str, str], body: Any) -> 
             least = int(params.get("min_total", 0))
             query = store.newest("status = ? and total >= ?", params.get("status", "open"), least)
         case _:
-            raise ValueError("there is no such request, or its body is wrong")
+            raise ValueError("unknown route or invalid request body")
     page = query.page(params.get("page"))
     return {"orders": [record.value for record in page], "next_page": page.cursor}
 
@@ -154,7 +154,7 @@ def server_for(store: Store, port: int) -> ThreadingHTTPServer:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
-    parser.add_argument("--servers", default="127.0.0.1:34801", help="replica servers, separated by commas")
+    parser.add_argument("--servers", default="127.0.0.1:34801", help="comma-separated replica servers")
     parser.add_argument("--table", default="temp", help="an existing table")
     parser.add_argument("--port", type=int, default=8080)
     flags = parser.parse_args()
