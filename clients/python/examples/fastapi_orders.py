@@ -1,7 +1,7 @@
-"""A small order service with FastAPI and pydantic. With a onebox running:
+"""A small order service built with FastAPI and pydantic. Start a onebox, then run:
 
-pip install fastapi uvicorn uvloop
-ARION_SERVERS=127.0.0.1:34801,127.0.0.1:34802 uvicorn fastapi_orders:app
+    pip install fastapi uvicorn uvloop
+    ARION_SERVERS=127.0.0.1:34801,127.0.0.1:34802 uvicorn fastapi_orders:app
 """
 
 import os
@@ -58,7 +58,7 @@ async def report(_: Request, error: arion.ArionError) -> JSONResponse:
 
 @app.put("/customers/{customer}/orders/{order_id}", status_code=201)
 async def place_order(customer: str, order_id: UUID, order: Order) -> Order:
-    """The caller chooses the id, so a repeated request cannot place a second order."""
+    """The caller chooses the order id, so a retried request cannot place a duplicate order."""
     await orders.set(customer, str(order_id), order, if_version=0)
     return order
 

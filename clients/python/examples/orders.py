@@ -1,11 +1,13 @@
-"""The shop of examples/orders in Python, on the same records. It authenticates nobody. With a onebox running:
+"""A Python version of the shop in examples/orders, using the same records.
 
-python3 orders.py
-curl -X PUT localhost:8080/customers/ada -d '{"email": "ada@example.com"}'
-curl -X PUT localhost:8080/products/tea -d '{"price": 450, "stock": 10}'
-curl -X PUT localhost:8080/customers/ada/orders/1 -d '{"tea": 2}'
-curl -X POST localhost:8080/customers/ada/orders/1/payment
-curl 'localhost:8080/orders?status=paid&min_total=500'
+It has no authentication. Start a onebox, then run:
+
+    python3 orders.py
+    curl -X PUT localhost:8080/customers/ada -d '{"email": "ada@example.com"}'
+    curl -X PUT localhost:8080/products/tea -d '{"price": 450, "stock": 10}'
+    curl -X PUT localhost:8080/customers/ada/orders/1 -d '{"tea": 2}'
+    curl -X POST localhost:8080/customers/ada/orders/1/payment
+    curl 'localhost:8080/orders?status=paid&min_total=500'
 """
 
 import argparse
@@ -27,7 +29,11 @@ def require_count(value: object, least: int) -> None:
 
 
 class Store:
-    """One table has customer:ID with profile and order/ID, product:SKU with details, and the claims email:ADDRESS."""
+    """The shop's data, all in one table.
+
+    The hash key customer:ID has the sort keys profile and order/ID, and product:SKU has the sort key details.
+    The hash keys email:ADDRESS are claims that keep email addresses unique.
+    """
 
     def __init__(self, table: arion.Table) -> None:
         self.table = table
@@ -35,7 +41,7 @@ class Store:
         table.create_index("by_tag", "tags[*]", "placed_at", sort_key_prefix="order/")
 
     def register(self, customer: str, email: str) -> Any:
-        """Create a customer, or change the address. No two customers have the same."""
+        """Create a customer or change their email address, which must be unique."""
 
         def change(tx: arion.Transaction) -> Any:
             profile = tx.get(f"customer:{customer}", "profile", {})
@@ -55,7 +61,7 @@ class Store:
         return product
 
     def place(self, customer: str, order_id: str, items: dict[str, int]) -> Any:
-        """Store an order and take its items from the stock, or do neither."""
+        """Atomically store an order and deduct its items from the stock."""
         batch = self.table.batch()
         for sku, quantity in items.items():
             require_count(quantity, 1)
@@ -66,7 +72,8 @@ class Store:
         order = {"id": order_id, "customer": customer, "status": "open", "placed_at": datetime.now(UTC), "items": items}
         order["total"] = sum(products[sku]["price"] * quantity for sku, quantity in items.items())
 
-        # It has conditions in place of reads, so orders for the same product do not make each other start over.
+        # Use conditions instead of reads, so that concurrent orders for the same product do not conflict and
+        # retry.
         def store(tx: arion.Transaction) -> None:
             for sku, quantity in items.items():
                 tx.require(f"product:{sku}", "details", "stock >= ? and price = ?", quantity, products[sku]["price"])
@@ -81,7 +88,7 @@ class Store:
         return self.table.update(f"customer:{customer}", f"order/{order_id}", actions, *args, where=where)
 
     def newest(self, where: str, *args: Any) -> arion.Query:
-        """Select the orders of all customers that pass a filter. The servers choose the index."""
+        """Select the matching orders of all customers, newest first. The servers choose the index."""
         return self.table.query(
             where,
             *args,
