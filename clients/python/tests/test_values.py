@@ -112,7 +112,7 @@ def test_any_failure_of_a_codec_is_a_decode_error(arion_client, arion_table):
         t.update("h", "s", "other += 1")
     for error in caught.value, pickle.loads(pickle.dumps(caught.value)):
         assert isinstance(error, arion.DecodeError) and isinstance(error, TypeError) and error.applied
-    with pytest.raises(Rejected, match="does not fit the codec") as rejected:
+    with pytest.raises(Rejected, match="the codec cannot decode the value") as rejected:
         arion_client.table(t.name, arion.Codec(bytes, reject)).get("h", "n")
     assert rejected.value.reason == b"1"
 
