@@ -15,7 +15,7 @@ import (
 )
 
 // errViolations makes a verifying run fail when it found something wrong.
-var errViolations = errors.New("reads contradict what was written, see above")
+var errViolations = errors.New("verification failed: reads did not match the writes; see above")
 
 // newBench returns `arion bench`. The report goes to standard output and the progress lines to
 // standard error, so that the JSON form can be piped. It reads no profile: load goes only to a
@@ -26,8 +26,8 @@ func newBench() *cobra.Command {
 	var quiet bool
 	cmd := &cobra.Command{
 		Use:   "bench --meta HOST:PORT[,…] --table T",
-		Short: "Drive load and report throughput and latencies",
-		Long:  "Drives load through the Go client and reports throughput and latencies.\n\nWorkloads:\n" + listWorkloads(),
+		Short: "Generate load and report throughput and latency",
+		Long:  "Generates load through the Go client and reports throughput and latency.\n\nWorkloads:\n" + listWorkloads(),
 		Example: "  arion bench --meta 127.0.0.1:34601 --table temp --workload load --records 1000000\n" +
 			"  arion bench --meta 127.0.0.1:34601 --table temp --workload get --records 1000000 --duration 30s\n" +
 			"  arion bench --meta 127.0.0.1:34601 --table temp --workload ycsb-a --rate 10000 --in-flight 1000",
@@ -45,7 +45,7 @@ func newBench() *cobra.Command {
 				return usageError{err}
 			}
 			if format != "table" && format != "json" {
-				return usageError{fmt.Errorf("unknown output format %q; the choices are table and json", format)}
+				return usageError{fmt.Errorf("unknown output format %q; use table or json", format)}
 			}
 			if !quiet {
 				o.Progress = os.Stderr
@@ -55,29 +55,31 @@ func newBench() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "meta servers, host:port, separated by commas")
+	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "comma-separated meta servers (host:port)")
 	f.StringVar(&o.Table, "table", os.Getenv(envOf("table")), "table to use (required)")
 	f.StringVar(&o.Cert, "cert", os.Getenv(envOf("cert")), certHelp)
-	f.StringVar(&o.Workload, "workload", o.Workload, "see above")
-	f.IntVar(&o.Records, "records", o.Records, "size of the key space; load writes each record once")
+	f.StringVar(&o.Workload, "workload", o.Workload, "workload to run; see the list above")
+	f.IntVar(&o.Records, "records", o.Records, "number of records in the key space; load writes each one once")
 	f.IntVar(&o.SortKeys, "sort-keys", o.SortKeys, "records per hash key")
-	f.Var(&o.Value, "value-size", "bytes of a value, or a range such as 64-1024")
-	f.StringVar(&o.Distribution, "distribution", "", "uniform, zipfian or latest; empty = as the workload has it")
-	f.IntVar(&o.Batch, "batch", o.Batch, "records of one multi_get, range, batch_get or batch_set")
-	f.Float64Var(&o.ReadShare, "reads", o.ReadShare, "share of reads in mixed, 0 to 1")
-	f.IntVar(&o.Connections, "connections", o.Connections, "connections to each server; the calls in flight are split among them")
-	f.IntVar(&o.InFlight, "in-flight", o.InFlight, "calls waiting for an answer at once")
-	f.Float64Var(&o.Rate, "rate", o.Rate, "operations per second of the open loop; 0 = closed loop")
-	f.DurationVar(&o.Warmup, "warmup", o.Warmup, "time before the measurement")
-	f.DurationVar(&o.Duration, "duration", o.Duration, "length of the run; load ends when all is written")
-	f.IntVar(&o.Operations, "operations", o.Operations, "end after so many operations; 0 = no bound")
-	f.DurationVar(&o.TTL, "ttl", o.TTL, "time to live of written records; 0 = none")
-	f.BoolVar(&o.Verify, "verify", o.Verify, "write values with checksum and sequence, and check what is read")
-	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of the random choices")
-	f.IntSliceVar(&o.ServerPIDs, "server-pid", nil, "server processes whose CPU use is reported")
-	f.StringVar(&o.FsyncDir, "sync-dir", "", "measure the latency of a sync in this directory; empty = do not")
-	f.BoolVarP(&quiet, "quiet", "q", false, "no progress lines")
-	f.StringVarP(&format, "output", "o", "table", "table or json")
+	f.Var(&o.Value, "value-size", "value size in bytes, or a range such as 64-1024")
+	f.StringVar(&o.Distribution, "distribution", "",
+		"key distribution: uniform, zipfian or latest; the default depends on the workload")
+	f.IntVar(&o.Batch, "batch", o.Batch, "records per multi_get, range, batch_get or batch_set call")
+	f.Float64Var(&o.ReadShare, "reads", o.ReadShare, "fraction of reads in the mixed workload, 0 to 1")
+	f.IntVar(&o.Connections, "connections", o.Connections, "connections per server; concurrent calls are spread over them")
+	f.IntVar(&o.InFlight, "in-flight", o.InFlight, "maximum number of concurrent calls")
+	f.Float64Var(&o.Rate, "rate", o.Rate, "target operations per second (open loop); 0 runs a closed loop")
+	f.DurationVar(&o.Warmup, "warmup", o.Warmup, "warm-up time before measuring")
+	f.DurationVar(&o.Duration, "duration", o.Duration, "duration of the run; load runs until all records are written")
+	f.IntVar(&o.Operations, "operations", o.Operations, "stop after this many operations; 0 means no limit")
+	f.DurationVar(&o.TTL, "ttl", o.TTL, "TTL of the written records; 0 means no expiry")
+	f.BoolVar(&o.Verify, "verify", o.Verify,
+		"add a checksum and a sequence number to each value, and verify them on reads")
+	f.Uint64Var(&o.Seed, "seed", o.Seed, "random seed")
+	f.IntSliceVar(&o.ServerPIDs, "server-pid", nil, "process ids of the servers whose CPU usage should be reported")
+	f.StringVar(&o.FsyncDir, "sync-dir", "", "also measure fsync latency in this directory")
+	f.BoolVarP(&quiet, "quiet", "q", false, "do not print progress")
+	f.StringVarP(&format, "output", "o", "table", "output format: table or json")
 	return cmd
 }
 
@@ -86,7 +88,7 @@ func newBench() *cobra.Command {
 // which would otherwise be ignored silently.
 func fromRoot(cmd *cobra.Command, names ...string) error {
 	if root := cmd.Root().Flags(); root.Changed("ctx") || root.Changed("user") {
-		return usageError{fmt.Errorf("%s takes neither --ctx nor --user: use --meta and --cert", cmd.Name())}
+		return usageError{fmt.Errorf("%s does not support --ctx or --user: use --meta and --cert", cmd.Name())}
 	}
 	for _, name := range names {
 		given := cmd.Root().Flags().Lookup(name)

@@ -24,27 +24,31 @@ func newCert() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "cert",
-		Short: "Make the certificates of a cluster: see docs/operating/security.md",
+		Short: "Create a cluster's certificates; see docs/operating/security.md",
 		Example: "  arion cert init\n  arion cert node n1 10.0.0.1 n1.example.org\n  arion cert client root\n" +
 			"  arion cert show certs/nodes/n1",
 	}
-	cmd.PersistentFlags().StringVar(&dir, "dir", "certs", "directory of the authority; keep it off the servers")
+	cmd.PersistentFlags().StringVar(&dir, "dir", "certs",
+		"directory of the certificate authority; do not store it on the servers")
 	cmd.AddCommand(
 		&cobra.Command{
-			Use: "init", Short: "Make the certificate authority, which signs all other certificates", Args: cobra.NoArgs,
+			Use: "init", Short: "Create the certificate authority, which signs all other certificates", Args: cobra.NoArgs,
 			RunE: func(c *cobra.Command, _ []string) error {
 				if err := cert.Init(dir); err != nil {
 					return err
 				}
-				_, _ = fmt.Fprintf(c.OutOrStdout(), "%s is the authority's key: whoever has it can issue a certificate for any user or server. Keep it off the servers, and keep a copy.\n",
+				_, _ = fmt.Fprintf(c.OutOrStdout(), "%s is the certificate authority's key: anyone who has it can issue a "+
+					"certificate for any user or server. Back it up, and do not store it on the servers.\n",
 					filepath.Join(dir, cert.AuthorityKeyFile))
 				return nil
 			},
 		},
-		newIssue(&dir, "node NAME [HOST...]", "Make, or renew, the certificate of a server; curl and browsers check its host names and IP addresses", true),
-		newIssue(&dir, "client NAME", "Make, or renew, the certificate of a person or program; root may do everything", false),
+		newIssue(&dir, "node NAME [HOST...]",
+			"Create or renew a server certificate; curl and browsers verify its host names and IP addresses", true),
+		newIssue(&dir, "client NAME",
+			"Create or renew a certificate for a user or program; the name root has all permissions", false),
 		&cobra.Command{
-			Use: "show DIR...", Short: "Show the names in certificates, and when they expire", Args: cobra.MinimumNArgs(1),
+			Use: "show DIR...", Short: "Show the names and expiry dates of certificates", Args: cobra.MinimumNArgs(1),
 			RunE: func(c *cobra.Command, dirs []string) error { return showCerts(c.OutOrStdout(), dirs) },
 		},
 	)
@@ -75,12 +79,13 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%s: %s %s\n", to, role, words[0])
 			if noFormer == nil {
-				_, _ = fmt.Fprintln(c.ErrOrStderr(), "this replaces the certificate that was there; copies of that one stay valid until they expire")
+				_, _ = fmt.Fprintln(c.ErrOrStderr(),
+					"this replaces the existing certificate; copies of the old one stay valid until they expire")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&days, "days", usualDays, "days for which the certificate is valid")
+	cmd.Flags().IntVar(&days, "days", usualDays, "validity period of the certificate in days")
 	return cmd
 }
 

@@ -64,7 +64,8 @@ func certificateWarning(cfg *config.Config, certs *cert.Store) error {
 		return nil
 	}
 	if host, _, _ := net.SplitHostPort(cfg.RPCAddress()); certs.ForOtherAddresses(host) {
-		return errors.Join(fmt.Errorf("tls.certs holds the certificate of %q, which was made for other addresses than %s; is it another server's?",
+		return errors.Join(fmt.Errorf("tls.certs contains the certificate of %q, which was not issued for the address "+
+			"%s; check that it belongs to this server",
 			certs.Self().Name, host), certs.Trouble())
 	}
 	return certs.Trouble()
@@ -97,7 +98,7 @@ func checkPorts(cfg *config.Config) error {
 	for _, l := range [][2]string{{"rpc.listen", cfg.RPC.Listen}, {"raft.listen", cfg.RaftListen()}, {"gossip.listen", cfg.GossipListen()}} {
 		key, address := l[0], l[1]
 		if other, taken := keys[address]; taken {
-			return fmt.Errorf("%s and %s are both %s", other, key, address)
+			return fmt.Errorf("%s and %s are both set to %s", other, key, address)
 		}
 		keys[address] = key
 	}
@@ -116,7 +117,7 @@ func checkDir(key, dir string) error {
 		return fmt.Errorf("%s: %s is not a directory", key, dir)
 	}
 	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("%s: this user cannot write to %s: %w", key, dir, durable.ExplainReadOnly(err))
+		return fmt.Errorf("%s: the current user cannot write to %s: %w", key, dir, durable.ExplainReadOnly(err))
 	}
 	return nil
 }

@@ -19,8 +19,8 @@ func completeBashAlone(root *cobra.Command) {
 	if err != nil {
 		return
 	}
-	cmd.Long = "Prints a script for bash. For this session: source <(arion completion bash)\n" +
-		"For all: arion completion bash > /etc/bash_completion.d/arion, or source it in ~/.bashrc."
+	cmd.Long = "Prints a bash completion script. To enable it in the current session: source <(arion completion " +
+		"bash)\nTo enable it permanently: arion completion bash > /etc/bash_completion.d/arion, or source it in ~/.bashrc."
 	script := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if _, err := io.WriteString(root.OutOrStdout(), bashFallback); err != nil {

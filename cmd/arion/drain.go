@@ -21,9 +21,10 @@ func newReplicaDrain() *cobra.Command {
 	var patience time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain [--config FILE] [--wait DURATION]",
-		Short: "Move the leaders off this running replica server, just before it is stopped",
-		Long: "For stop hooks: address, meta servers and certificate come from the server's own settings. Waits up to 30 seconds,\n" +
-			"and needs no node resume afterwards. To move data away, use arion node drain.",
+		Short: "Move shard leaders off this running replica server before stopping it",
+		Long: "Intended for stop hooks: the address, meta servers and certificate are read from the server's own " +
+			"settings.\nWaits up to 30 seconds. There is no need to run node resume afterwards. To move data, use arion " +
+			"node drain.",
 		Example: "  arion replica drain --config replica.toml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -42,11 +43,12 @@ func newReplicaDrain() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", drainConfigHelp)
-	cmd.Flags().DurationVar(&patience, "wait", 0, "first wait for at most this long until every shard can spare the server")
+	cmd.Flags().DurationVar(&patience, "wait", 0,
+		"first wait up to this long for every shard to have a quorum without this server")
 	return cmd
 }
 
-const drainConfigHelp = "settings of the server; the environment (ARION_SECTION_KEY) wins over the file"
+const drainConfigHelp = "the server's settings file; environment variables (ARION_SECTION_KEY) override it"
 
 // newMetaDrain returns `arion meta drain`. A meta server hands its leadership over when it stops, so
 // there is nothing to do but wait.
@@ -54,9 +56,10 @@ func newMetaDrain() *cobra.Command {
 	var file string
 	var patience time.Duration
 	cmd := &cobra.Command{
-		Use:     "drain [--config FILE] [--wait DURATION]",
-		Short:   "Wait until the other meta servers can do without this running one, just before it is stopped",
-		Long:    "For stop hooks: address, meta servers and certificate come from the server's own settings. It changes nothing.",
+		Use:   "drain [--config FILE] [--wait DURATION]",
+		Short: "Wait until this running meta server can be stopped without losing the quorum",
+		Long: "Intended for stop hooks: the address, meta servers and certificate are read from the server's own " +
+			"settings.\nThe command changes nothing.",
 		Example: "  arion meta drain --config meta.toml --wait 5m",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -71,7 +74,7 @@ func newMetaDrain() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", drainConfigHelp)
-	cmd.Flags().DurationVar(&patience, "wait", 30*time.Second, "how long to wait at most")
+	cmd.Flags().DurationVar(&patience, "wait", 30*time.Second, "maximum time to wait")
 	return cmd
 }
 

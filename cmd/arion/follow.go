@@ -42,10 +42,10 @@ func newFollow() *cobra.Command {
 	var metas, cert, account, level string
 	cmd := &cobra.Command{
 		Use:   "follow --meta HOST:PORT[,…] --table T --dir DIR",
-		Short: "Keep a copy of a table in a directory of this machine",
-		Long: "Keeps a copy of a table in a directory of this machine, for programs that read it there in Go, C or\n" +
-			"Python. It prints a line that begins with READY once the copy is as new as the start, and goes on\n" +
-			"following. The table must keep its changes: its setting changes.keep.",
+		Short: "Keep an up-to-date copy of a table in a local directory",
+		Long: "Keeps a copy of a table in a local directory, where Go, C and Python programs can read it. Prints " +
+			"a\nline starting with READY once the copy contains all writes made before the command started, and " +
+			"then\nkeeps it up to date. The table's change feed must be enabled with the setting changes.keep.",
 		Example: "  arion --table users envs set changes.keep 86400\n" +
 			"  arion follow --meta 127.0.0.1:34601 --table users --dir /var/lib/users",
 		Args: cobra.NoArgs,
@@ -55,9 +55,9 @@ func newFollow() *cobra.Command {
 			}
 			switch {
 			case o.table == "":
-				return usageError{errors.New("--table is missing")}
+				return usageError{errors.New("--table is required")}
 			case o.dir == "" && !o.stdin:
-				return usageError{errors.New("--dir is missing")}
+				return usageError{errors.New("--dir is required")}
 			}
 			o.metas = splitList(metas)
 			var err error
@@ -77,14 +77,16 @@ func newFollow() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "meta servers, host:port, separated by commas")
+	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "comma-separated meta servers (host:port)")
 	f.StringVar(&o.table, "table", "", "table to follow (required)")
-	f.StringVar(&o.dir, "dir", "", "where the copy is (required)")
+	f.StringVar(&o.dir, "dir", "", "directory for the copy (required)")
 	f.StringVar(&cert, "cert", os.Getenv(envOf("cert")), strings.Replace(certHelp, "--user", "--account", 1))
 	f.StringVar(&account, "account", "", "user to log in as if --cert is ca.crt; the password is read from ARION_PASSWORD")
 	f.StringVar(&level, "log-level", "info", "error, warn, info, debug or trace")
-	f.DurationVar(&o.startTimeout, "start-timeout", time.Minute, "how long to try to catch up before an older copy is READY")
-	f.BoolVar(&o.stdin, "stdin", false, "end when the standard input does, and write the documents that its lines tell; for language packages")
+	f.DurationVar(&o.startTimeout, "start-timeout", time.Minute,
+		"how long to try to catch up before reporting an existing, older copy as READY")
+	f.BoolVar(&o.stdin, "stdin", false,
+		"read write requests from standard input and exit when it closes; used by client libraries")
 	return cmd
 }
 
@@ -228,5 +230,5 @@ func carryOut(ctx context.Context, t *documents.Table, line []byte) error {
 	case "drop_all":
 		return t.DropAll(ctx)
 	}
-	return fmt.Errorf("unknown order %q", w.Do)
+	return fmt.Errorf("unknown operation %q", w.Do)
 }

@@ -13,7 +13,7 @@ import (
 const (
 	startGroup   = "Getting started"
 	serverGroup  = "Servers and tools"
-	pegasusGroup = "Commands of the Pegasus shell (its other names, such as ls and create, work too)"
+	pegasusGroup = "Pegasus shell commands (their aliases, such as ls and create, also work)"
 )
 
 // ownGroups places the commands that are not listed where the shell's help has them.

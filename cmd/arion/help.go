@@ -27,8 +27,8 @@ usage: arion [--meta HOST:PORT] [--table TABLE] [-o json] COMMAND [ARGUMENTS]
 
 arion help TOPIC lists commands, and arion help COMMAND explains one:
 ` + cli.TopicList(
-		cli.Topic{Name: serversTopic, Summary: "run servers, make certificates, generate load"},
-		cli.Topic{Name: flagsTopic, Summary: "choose the cluster, the user and the form of the output"},
+		cli.Topic{Name: serversTopic, Summary: "run servers, create certificates, generate load"},
+		cli.Topic{Name: flagsTopic, Summary: "choose the cluster, the user and the output format"},
 	)
 }
 
@@ -40,7 +40,7 @@ func ownPage(root *cobra.Command, words []string) (page string, found bool) {
 	case cli.AllTopics:
 		return root.UsageString(), true
 	case flagsTopic:
-		return "Flags that may stand before any command of the shell:\n" + root.Flags().FlagUsages(), true
+		return "Flags that can precede any shell command:\n" + root.Flags().FlagUsages(), true
 	case serversTopic:
 		lines := []string{serverGroup}
 		for _, c := range root.Commands() {

@@ -43,7 +43,7 @@ func execute(args []string) int {
 	began := false
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd != root && root.Flags().NArg() > 0 { // cobra has passed over it, and would drop it
-			return fmt.Errorf("%q stands before the command, and belongs to no flag", root.Flags().Arg(0))
+			return fmt.Errorf("unexpected argument %q before the command; it is not the value of any flag", root.Flags().Arg(0))
 		}
 		began = cmd.ValidateFlagGroups() == nil
 		return nil
@@ -75,7 +75,7 @@ func untilSignal() context.Context {
 func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) error) {
 	root = &cobra.Command{
 		Use:   "arion",
-		Short: "A replicated hash-key/sort-key store, also for clients of Redis, Apache Pegasus, Aerospike, Oxia and IKV",
+		Short: "A replicated hash-key/sort-key store that also serves Redis, Apache Pegasus, Aerospike, Oxia and IKV clients",
 		Example: "  arion onebox --dir data/onebox\n  arion shell\n  arion --table temp set user1 name Ada\n" +
 			"  arion table list -o json\n  source <(arion completion bash)",
 		Version:       version.Line(),

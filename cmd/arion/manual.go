@@ -22,7 +22,7 @@ func escape(c *cobra.Command) {
 // newManual returns the hidden command with which packaging generates the manual pages.
 func newManual() *cobra.Command {
 	return &cobra.Command{
-		Use: "manual DIR", Short: "Write a manual page for each command", Hidden: true, Args: cobra.ExactArgs(1),
+		Use: "manual DIR", Short: "Generate a man page for each command", Hidden: true, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

@@ -18,10 +18,11 @@ func newOffline() *cobra.Command { return notBuilt("offline") }
 // notBuilt stands in for a command that this build lacks, and says why.
 func notBuilt(name string) *cobra.Command {
 	return &cobra.Command{
-		Use: name, Short: "Not in this build, which has only the shell and the client tools", DisableFlagParsing: true,
+		Use: name, Short: "Not available in this build, which has only the shell and the client tools",
+		DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {
-			return usageError{fmt.Errorf("this build has only the shell and the client tools: arion %s needs one "+
-				"for Linux or macOS, made with a C++ compiler and RocksDB; see docs/start/install.md", name)}
+			return usageError{fmt.Errorf("this build has only the shell and the client tools: arion %s requires a Linux or "+
+				"macOS build with a C++ compiler and RocksDB; see docs/start/install.md", name)}
 		},
 	}
 }

@@ -16,19 +16,19 @@ import (
 )
 
 // errDamaged gives `offline verify` the exit status 1 after it has listed its findings.
-var errDamaged = errors.New("the data directory has problems, see above")
+var errDamaged = errors.New("the data directory has problems; see above")
 
 func newOffline() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "offline",
-		Short: "Look into the data directory of a stopped node: records, log, verify",
-		Long:  "Reads the data directory of a stopped node. Nothing in it is changed.",
+		Short: "Inspect the data directory of a stopped node: records, log, verify",
+		Long:  "Reads the data directory of a stopped node without modifying it.",
 	}
 	records, _ := newDump("records DIR", "Print the stored records", "  arion offline records data/onebox/replica1 --shard 1.0 --limit 10", (*offline.Node).Records)
-	records.Long = "Prints the records that the storage engine has on disk. What was written last may\n" +
-		"be in the raft logs only: the next start applies it."
+	records.Long = "Prints the records in the storage engine's files. The most recent writes may be " +
+		"missing,\nbecause they are only in the raft logs until the server next starts."
 	log, o := newDump("log DIR", "Print the entries of the raft logs", "  arion offline log data/onebox/replica1 --shard 1.0 --from 100", (*offline.Node).Log)
-	log.Flags().Uint64Var(&o.From, "from", 0, "first index of the log")
+	log.Flags().Uint64Var(&o.From, "from", 0, "first log index to print")
 	cmd.AddCommand(records, log, newVerify())
 	return cmd
 }
@@ -54,8 +54,8 @@ func newDump(use, short, example string, dump func(*offline.Node, offline.Option
 	}
 	f := cmd.Flags()
 	shardFlag(f, &o.Shard)
-	f.IntVar(&o.Limit, "limit", 0, "stop after so many; 0 = all")
-	f.BoolVar(&o.JSON, "json", false, "an object per line")
+	f.IntVar(&o.Limit, "limit", 0, "maximum number of items to print; 0 prints all")
+	f.BoolVar(&o.JSON, "json", false, "print one JSON object per line")
 	f.BoolVar(&hex, "hex", false, "print keys and values as hex:…")
 	f.BoolVar(&escapeAll, "escape-all", false, "print every byte as \\xHH")
 	return cmd, o
@@ -64,7 +64,7 @@ func newDump(use, short, example string, dump func(*offline.Node, offline.Option
 func newVerify() *cobra.Command {
 	var shard string
 	cmd := &cobra.Command{
-		Use: "verify DIR", Short: "Read everything in the directory and report what cannot be read",
+		Use: "verify DIR", Short: "Read all data in the directory and report any damage",
 		Example: "  arion offline verify data/onebox/replica1", Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return onNode(args[0], func(n *offline.Node) error {
@@ -91,8 +91,8 @@ func newVerify() *cobra.Command {
 
 // shardFlag declares --shard, and --partition as its former name.
 func shardFlag(f *pflag.FlagSet, shard *string) {
-	f.StringVar(shard, "shard", "", "only this one, table_id.shard; default: all")
-	f.StringVar(shard, "partition", "", "the former name of --shard")
+	f.StringVar(shard, "shard", "", "read only this shard, given as table_id.shard; default: all shards")
+	f.StringVar(shard, "partition", "", "old name of --shard")
 	f.Lookup("partition").Hidden = true
 }
 

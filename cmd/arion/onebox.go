@@ -20,13 +20,13 @@ func newOnebox() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "onebox --dir DIR",
 		Short: "Run a whole cluster in one process on 127.0.0.1",
-		Long: `Runs meta and replica servers on consecutive ports of 127.0.0.1. Prints READY
-and the meta list once every named table serves, and then the address and table for
-each kind of client. Data is kept in --dir and is there again at the next start.
+		Long: `Runs meta and replica servers on consecutive ports of 127.0.0.1. Once all the requested
+tables are available, it prints READY with the meta server addresses, followed by the address
+and table for each kind of client. Data is stored in --dir and persists across restarts.
 
-A onebox has no logins. With --listen, anyone who reaches it can read and write records.
+A onebox has no authentication. With --listen, anyone who can reach it can read and write records.
 ARION_ONEBOX_LISTEN, ARION_ONEBOX_ADVERTISE, ARION_ONEBOX_REMOTE_ADMIN and ARION_ONEBOX_TABLES
-(a list with commas) stand in for flags that are not given. See docs/start/container.md.`,
+(comma-separated) provide defaults for the corresponding flags. See docs/start/container.md.`,
 		Example: "  arion onebox --dir data/onebox --table temp",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -52,19 +52,23 @@ ARION_ONEBOX_LISTEN, ARION_ONEBOX_ADVERTISE, ARION_ONEBOX_REMOTE_ADMIN and ARION
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.Dir, "dir", "", "data directory, created when missing (required)")
-	f.IntVar(&o.Metas, "metas", 1, "meta servers: 1, 3 or 5")
-	f.IntVar(&o.Replicas, "replicas", 3, "replica servers")
-	f.IntVar(&o.MetaPort, "meta-port", config.DefaultMetaPort, "port of the first meta server; the others follow")
-	f.IntVar(&o.ReplicaPort, "replica-port", config.DefaultReplicaPort, "port of the first replica server; the others follow")
-	f.Uint16Var(&o.AlsoPort, "also-port", 0, "a second port of the first replica server, such as Oxia's 6648")
-	f.StringArrayVar(&tables, "table", []string{"temp"}, "table to create if it is missing, name[:partitions[:replicas]]; repeatable")
-	f.StringVar(&file, "config", "", "settings for all servers; addresses and directories are set by the onebox")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1", "IP `address` of the ports for clients; 0.0.0.0 listens everywhere")
+	f.StringVar(&o.Dir, "dir", "", "data directory, created if it does not exist (required)")
+	f.IntVar(&o.Metas, "metas", 1, "number of meta servers: 1, 3 or 5")
+	f.IntVar(&o.Replicas, "replicas", 3, "number of replica servers")
+	f.IntVar(&o.MetaPort, "meta-port", config.DefaultMetaPort,
+		"port of the first meta server; the others use the following ports")
+	f.IntVar(&o.ReplicaPort, "replica-port", config.DefaultReplicaPort,
+		"port of the first replica server; the others use the following ports")
+	f.Uint16Var(&o.AlsoPort, "also-port", 0, "additional client port for the first replica server, such as Oxia's 6648")
+	f.StringArrayVar(&tables, "table", []string{"temp"},
+		"table to create if it does not exist, as name[:partitions[:replicas]]; repeatable")
+	f.StringVar(&file, "config", "", "settings file for all servers; the onebox sets addresses and directories itself")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1",
+		"IP `address` on which to listen for clients; 0.0.0.0 listens on all interfaces")
 	f.StringVar(&o.Advertise, "advertise", "",
-		"`host` that clients are told to dial; by default that of --listen, or 127.0.0.1 for 0.0.0.0")
-	f.BoolVar(&o.RemoteAdmin, "remote-admin", false, "let anyone who reaches the ports administer the cluster")
-	f.BoolVar(&container, "container", false, "use the image's defaults, which are --dir /data and --listen 0.0.0.0")
+		"`host` advertised to clients; defaults to the --listen address, or 127.0.0.1 if that is 0.0.0.0")
+	f.BoolVar(&o.RemoteAdmin, "remote-admin", false, "allow anyone who can reach the ports to administer the cluster")
+	f.BoolVar(&container, "container", false, "use the container image's defaults: --dir /data and --listen 0.0.0.0")
 	cmd.AddCommand(newOneboxHealth())
 	return cmd
 }

@@ -45,7 +45,7 @@ func applyOneboxFallbacks(flags *pflag.FlagSet, container bool) error {
 			err = flag.Value.Set(text)
 		}
 		if err != nil { // only a switch can refuse a text
-			return fmt.Errorf("%s is %q, not true or false", fallback.variable, text)
+			return fmt.Errorf("%s must be true or false (got %q)", fallback.variable, text)
 		}
 	}
 	return nil
@@ -56,8 +56,8 @@ func newOneboxHealth() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health [HOST:PORT]",
 		Short: "Check that a onebox and its tables are ready",
-		Long: "Ends with status 0 if the onebox has printed READY and all its servers can serve, and otherwise with 1.\n" +
-			"The address is that of any of its servers, by default " + defaultMeta + ".",
+		Long: "Exits with status 0 if the onebox has printed READY and all its servers are ready, and with 1 " +
+			"otherwise.\nThe address can be that of any server in the onebox. The default is " + defaultMeta + ".",
 		Example: "  arion onebox health --wait 1m",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -81,6 +81,6 @@ func newOneboxHealth() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().DurationVar(&wait, "wait", 0, "keep asking for at most this long")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "keep retrying for up to this long")
 	return cmd
 }

@@ -28,10 +28,10 @@ import (
 func newMetaRecover() *cobra.Command {
 	return newRescue(&cobra.Command{
 		Use:   "recover --config FILE [--yes]",
-		Short: "Make this stopped meta server the only one, when the majority is permanently lost",
-		Long: "Makes one stopped meta server the only member of its group. The catalog is kept as far as this server and\n" +
-			"the replica servers know it. Without --yes it only shows what would be done. First try to bring a majority back\n" +
-			"with its directories.",
+		Short: "Make this stopped meta server the only member after permanent loss of the quorum",
+		Long: "Makes one stopped meta server the only member of its raft group. The catalog is recovered from this " +
+			"server and\nfrom the replica servers. Without --yes, the command only shows what it would do. Before using " +
+			"it, try to restart\na majority of the meta servers with their data directories.",
 		Example: "  arion meta recover --config meta1.toml\n  arion meta recover --config meta1.toml --yes",
 	}, recoverMeta)
 }
@@ -40,17 +40,18 @@ func newMetaRebuild() *cobra.Command {
 	var from []string
 	cmd := newRescue(&cobra.Command{
 		Use:   "rebuild --config FILE [--from ADDR,...] [--yes]",
-		Short: "Rebuild the catalog from the replica servers, when all meta servers are permanently lost",
-		Long: "Collects what running replica servers know of the tables, and starts a new group of meta servers with it, in the empty\n" +
-			"directory of one meta server. Without --yes it only shows what would be done. First try to bring the meta servers\n" +
-			"back with their directories.\n\n" +
-			"While meta servers run, it takes what the replica servers at --from know into the catalog in use.",
+		Short: "Rebuild the catalog from the replica servers after permanent loss of all meta servers",
+		Long: "Collects table metadata from the running replica servers, and uses it to create a new meta group in the " +
+			"empty\ndirectory of one meta server. Without --yes, the command only shows what it would do. Before using it, " +
+			"try to\nrestart the meta servers with their data directories.\n\nIf meta servers are running, the command " +
+			"merges the metadata from the replica servers in --from into the live catalog.",
 		Example: "  arion meta rebuild --config meta1.toml\n  arion meta rebuild --config meta1.toml --yes\n" +
 			"  arion meta rebuild --config meta1.toml --from 10.0.0.7:34801 --yes",
 	}, func(ctx context.Context, out io.Writer, cfg *config.Config, yes bool) error {
 		return rebuildMeta(ctx, out, cfg, from, yes)
 	})
-	cmd.Flags().StringSliceVar(&from, "from", nil, "replica servers to begin with; without it, those that look for this meta server")
+	cmd.Flags().StringSliceVar(&from, "from", nil,
+		"replica servers to query first; default: those that try to contact this meta server")
 	return cmd
 }
 
@@ -67,8 +68,8 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 		}
 		return run(untilSignal(), cmd.OutOrStdout(), cfg, yes)
 	}
-	cmd.Flags().StringVar(&file, "config", "", "settings of the meta server that is to continue")
-	cmd.Flags().BoolVar(&yes, "yes", false, "carry it out; without this flag nothing is changed")
+	cmd.Flags().StringVar(&file, "config", "", "settings file of the meta server that will remain")
+	cmd.Flags().BoolVar(&yes, "yes", false, "apply the changes; without this flag the command is a dry run")
 	return cmd
 }
 
@@ -108,16 +109,17 @@ func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Surv
 func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes bool) error {
 	s, err := rescue(out, cfg, func(deps meta.Deps) (meta.Survivor, error) { return meta.Recover(ctx, cfg, deps, yes) })
 	if err != nil {
-		return fmt.Errorf("recover the metas from %s: %w", cfg.Node.Dir, err)
+		return fmt.Errorf("recover the meta servers from %s: %w", cfg.Node.Dir, err)
 	}
 	if yes {
 		printNextSteps(out, cfg)
 		return nil
 	}
-	fmt.Fprintf(out, "This server has the catalog up to index %d itself; what is later comes from replica servers.\n"+
-		"%s (replica %d) would become the only meta server, these would be removed for good: %v\n"+
-		"Make sure that none of them runs, nor can be brought back with its directory: what they know and this one does not is lost.\n"+
-		"If several have survived, choose the one whose own index is highest. Then repeat this command with --yes.\n", s.Own, cfg.RPCAddress(), s.ReplicaID, s.Metas)
+	fmt.Fprintf(out, "This server's own catalog goes up to index %d; any later changes come from replica "+
+		"servers.\n%s (replica %d) would become the only meta server, and these would be removed permanently: %v\nMake "+
+		"sure that none of them is running or can be restarted with its directory: any changes that only they have will "+
+		"be lost.\nIf several servers survived, choose the one whose own index is highest. Then repeat this command "+
+		"with --yes.\n", s.Own, cfg.RPCAddress(), s.ReplicaID, s.Metas)
 	return nil
 }
 
@@ -143,8 +145,9 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 		printNextSteps(out, cfg)
 		return nil
 	}
-	fmt.Fprintf(out, "Nothing was changed. If a former meta server can be brought back with its directory, do that instead: it knows more.\n"+
-		"Otherwise repeat this command with --yes, which makes %s the only meta server, with this catalog.\n", cfg.RPCAddress())
+	fmt.Fprintf(out, "Nothing was changed. If a former meta server can be restarted with its directory, do that "+
+		"instead: its catalog is more complete.\nOtherwise repeat this command with --yes, which makes %s the only meta "+
+		"server, with this catalog.\n", cfg.RPCAddress())
 	return nil
 }
 
@@ -152,14 +155,15 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 // settings. The others need empty directories because their logs belong to the former group.
 func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
-	fmt.Fprintf(out, "%s is the only meta server now. Next:\n"+
-		"1. Start it as usual, then look at everything: arion --meta %s doctor\n"+
-		"   Running replica servers find it within about ten seconds. One that was not running\n"+
-		"   needs this address in its meta.servers and a restart if it does not. If they are of an earlier release,\n"+
-		"   first stop them all and start them with this one and --convert: see docs/reference/retired-builds.md.\n", self, self)
+	fmt.Fprintf(out, "%s is the only meta server now. Next:\n1. Start it as usual, then check the cluster: arion "+
+		"--meta %s doctor\n   Running replica servers find it within about ten seconds. If one that was stopped does "+
+		"not find it,\n   add this address to its meta.servers and restart it. If the replica servers run an earlier "+
+		"release,\n   first stop them all and start them with this release and --convert: see "+
+		"docs/reference/retired-builds.md.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
-		fmt.Fprintln(out, "2. Add the others one by one. Each starts with an empty directory and meta.join = true, after:")
+		fmt.Fprintln(out, "2. Add the other meta servers one at a time. For each, run its command below, then start it "+
+			"with an empty directory and meta.join = true:")
 	}
 	for _, addr := range others {
 		fmt.Fprintf(out, "   arion --meta %s cluster add_meta %s\n", self, addr)

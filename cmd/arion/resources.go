@@ -31,7 +31,7 @@ func resources(ofMachine config.Size) (config.Resources, error) {
 	if text := os.Getenv(neighboursEnv); text != "" {
 		var err error
 		if servers, err = strconv.Atoi(text); err != nil || servers < 1 {
-			return config.Resources{}, fmt.Errorf("%s is %q, not a number of at least 1", neighboursEnv, text)
+			return config.Resources{}, fmt.Errorf("%s must be an integer of at least 1 (got %q)", neighboursEnv, text)
 		}
 	}
 	bytes, limited := machine.Memory()

@@ -33,7 +33,7 @@ func newReplica() *cobra.Command {
 		func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
 			return server.OpenReplica(ctx, cfg, log, server.ReplicaOptions{AlsoPort: port})
 		})
-	cmd.Flags().Uint16Var(&port, "also-port", 0, "a second port to serve clients on, such as Oxia's 6648")
+	cmd.Flags().Uint16Var(&port, "also-port", 0, "additional port on which to serve clients, such as Oxia's 6648")
 	cmd.AddCommand(newReplicaDrain())
 	return cmd
 }
@@ -70,9 +70,11 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 			return serve(serving(), cfg, role, converting(role, convert, open))
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "settings, see config/samples; the environment (ARION_SECTION_KEY) wins over the file")
-	cmd.Flags().BoolVar(&checkOnly, "check", false, "only check the settings and the files that they name; start nothing")
-	cmd.Flags().BoolVar(&convert, "convert", false, "convert a raft log of an earlier release, which cannot be undone; see docs/reference/retired-builds.md")
+	cmd.Flags().StringVar(&file, "config", "",
+		"settings file (see config/samples); environment variables (ARION_SECTION_KEY) override it")
+	cmd.Flags().BoolVar(&checkOnly, "check", false, "check the settings and the files they refer to, then exit")
+	cmd.Flags().BoolVar(&convert, "convert", false,
+		"irreversibly convert a raft log written by an earlier release; see docs/reference/retired-builds.md")
 	return cmd
 }
 

@@ -38,25 +38,27 @@ type shellFlags struct {
 func (s *shellFlags) add(f *pflag.FlagSet) {
 	s.sets = append(s.sets, f)
 	f.SortFlags = false
-	f.StringVar(&s.ctx, "ctx", "", "saved cluster to connect to (see ctx add); default: the one chosen with ctx use")
-	f.StringVar(&s.metas, "meta", defaultMeta, "meta servers, host:port, separated by commas")
+	f.StringVar(&s.ctx, "ctx", "", "saved cluster profile to use (see ctx add); default: the one selected with ctx use")
+	f.StringVar(&s.metas, "meta", defaultMeta, "comma-separated meta servers (host:port)")
 	f.StringVar(&s.clusterID, "cluster-id", "", "send requests only to the cluster with this `id`; see cluster info")
 	f.StringVar(&s.cert, "cert", "", certHelp)
-	f.StringVar(&s.user, "user", "", "user to log in as; the password is asked for, or read from ARION_PASSWORD. A token in ARION_TOKEN needs no user")
+	f.StringVar(&s.user, "user", "",
+		"user to log in as; the password is prompted for or read from ARION_PASSWORD. Not needed with ARION_TOKEN")
 	f.StringVar(&s.table, "table", "", "table to use")
-	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, vertical, json, jsonl, csv, yaml or raw")
-	f.BoolVarP(&s.quiet, "quiet", "q", false, "no footers")
-	f.BoolVarP(&s.yes, "yes", "y", false, "administer without asking, at the prompt without enable")
-	f.BoolVar(&s.strict, "strict", false, "let any warning stop an import or a change by a filter before it writes")
-	f.StringVar(&s.timeout, "timeout", command.DefaultTimeout.String(), "timeout of one command")
+	f.StringVarP(&s.output, "output", "o", string(render.Table),
+		"output format: table, wide, vertical, json, jsonl, csv, yaml or raw")
+	f.BoolVarP(&s.quiet, "quiet", "q", false, "do not print footers")
+	f.BoolVarP(&s.yes, "yes", "y", false, "skip confirmations, and allow administration at the prompt without enable")
+	f.BoolVar(&s.strict, "strict", false, "treat warnings as errors in imports and in filtered updates and deletes")
+	f.StringVar(&s.timeout, "timeout", command.DefaultTimeout.String(), "timeout for each command")
 	f.BoolVar(&s.hex, "hex", false, "print keys and values as hex:…")
 	f.BoolVar(&s.b64, "b64", false, "print keys and values as b64:…")
 	f.BoolVar(&s.escapeAll, "escape-all", false, "print every byte as \\xHH")
-	f.BoolVar(&s.raw, "raw", false, "print keys and values as they are (not to a terminal)")
+	f.BoolVar(&s.raw, "raw", false, "print keys and values unescaped (not allowed on a terminal)")
 	s.noteOverrides(f)
 }
 
-const certHelp = "`directory` of the certificate to connect with, as arion cert client makes it; or ca.crt, for --user"
+const certHelp = "certificate `directory` created by arion cert client, or the file ca.crt when using --user"
 
 var defaultMeta = config.Default().Meta.Servers[0]
 
@@ -93,7 +95,7 @@ func (s *shellFlags) options() (shell.Options, error) {
 	}
 	text := s.resolve("timeout", &s.timeout, p.Timeout, o.Origins)
 	if o.Timeout, err = cli.ParseDuration(text); err != nil {
-		return o, usageError{fmt.Errorf("--timeout is %q; use a form such as 500ms, 10s or 1m", text)}
+		return o, usageError{fmt.Errorf("invalid --timeout %q; use a duration such as 500ms, 10s or 1m", text)}
 	}
 	if o.Bytes, err = s.byteForm(); err != nil {
 		return o, usageError{err}
@@ -122,7 +124,7 @@ func (s *shellFlags) strictness(origins command.Origins) (*bool, error) {
 	text := s.resolve("strict", new(strconv.FormatBool(s.strict)), "", origins)
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s is %q; give 1 or 0", envOf("strict"), text)
+		return nil, fmt.Errorf("%s must be 1 or 0 (got %q)", envOf("strict"), text)
 	}
 	return &on, nil
 }
@@ -134,7 +136,7 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	meta, ctx := s.given("meta"), s.given("ctx")
 	switch {
 	case meta == byFlag && ctx == byFlag:
-		return nil, errors.New("--meta and --ctx both choose the cluster; give one of them")
+		return nil, errors.New("--meta and --ctx both select a cluster; use only one of them")
 	case ctx == byFlag && s.ctx == "": // as after --ctx $UNSET; the default may be another cluster
 		return nil, errors.New("--ctx needs a value: arion ctx list shows the profiles")
 	case meta != byNobody && meta >= ctx:
@@ -211,16 +213,16 @@ func newShell(s *shellFlags) *cobra.Command {
 	var encoding string
 	cmd := &cobra.Command{
 		Use:   "shell",
-		Short: "Work with tables and records, at a prompt or in scripts",
-		Long: `Reads commands from -e, from -f, from standard input when that is no terminal,
-or from a prompt. A script stops at the first error.
+		Short: "Work with tables and records, interactively or from scripts",
+		Long: `Reads commands from -e, from -f, from standard input if it is not a terminal,
+or from an interactive prompt. A script stops at the first error.
 
-At the prompt administration is read-only until enable. A script administers as
-it is written; what cannot be undone needs --yes.
+At the prompt, administration is read-only until you run enable. Scripts do
+not need enable, but irreversible commands require --yes.
 
-Exit status: 0 done, 1 failed on the server, 2 usage, 3 not reached or timed
-out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
-130 interrupted.`,
+Exit status: 0 success, 1 failed on the server, 2 usage error, 3 unreachable or
+timed out, 4 not found or condition not met, 5 refused, 6 busy, 7 outcome
+unknown, 130 interrupted.`,
 		Example: "  arion shell --meta 127.0.0.1:34601 --table temp\n" +
 			"  arion shell --table temp -e 'set a b c; get a b' -o json\n" +
 			"  arion shell -f load.txt --var day=2024-05-01 --keep-going",
@@ -242,9 +244,10 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 	s.add(f)
 	f.VarP(&run, "execute", "e", "commands to run, separated by semicolons; repeatable")
 	f.StringVarP(&file, "file", "f", "", "file of commands to run")
-	f.StringArrayVar(&variables, "var", nil, "what ${name} stands for in a script, name=value; repeatable")
-	f.BoolVar(&keepGoing, "keep-going", false, "go on after an error; the first one is the exit status")
-	f.StringVar(&encoding, "encoding", "", "encoding of a script, such as windows-1251, or raw to keep its bytes; default: detected")
+	f.StringArrayVar(&variables, "var", nil, "define ${name} for use in a script, as name=value; repeatable")
+	f.BoolVar(&keepGoing, "keep-going", false, "continue after errors; the first error determines the exit status")
+	f.StringVar(&encoding, "encoding", "",
+		"script encoding, such as windows-1251, or raw for no conversion; default: auto-detect")
 	s.noteOverrides(f)
 	cmd.MarkFlagsMutuallyExclusive("execute", "file")
 	return cmd
@@ -260,7 +263,7 @@ func parseVariables(list []string) (map[string]string, error) {
 	for _, text := range list {
 		name, value, ok := strings.Cut(text, "=")
 		if !ok || name == "" {
-			return nil, usageError{fmt.Errorf("--var is %q, not name=value", text)}
+			return nil, usageError{fmt.Errorf("--var must be name=value (got %q)", text)}
 		}
 		variables[name] = value
 	}

@@ -18,17 +18,18 @@ func newKubernetesZone() *cobra.Command {
 	var label, account string
 	cmd := &cobra.Command{
 		Use:    "kubernetes-zone NODE FILE.json",
-		Short:  "In a pod, write a settings file whose node.zone is a label of a Kubernetes node",
+		Short:  "Write a settings file with node.zone taken from a Kubernetes node's label (run in a pod)",
 		Hidden: true,
 		Args:   cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			node, file := args[0], args[1]
 			if node == "" {
-				return usageError{errors.New("the name of the node is empty")}
+				return usageError{errors.New("the node name is empty")}
 			}
 			labels, err := kubernetes.NodeLabels(cmd.Context(), account, node)
 			if err != nil {
-				return fmt.Errorf("read the zone of node %s: %w; the chart's value zone.from=none does without", node, err)
+				return fmt.Errorf("read the zone of node %s: %w; to skip this lookup, set the chart value zone.from=none", node,
+					err)
 			}
 			zone := labels[label]
 			settings, err := json.Marshal(map[string]any{"node": map[string]string{"zone": zone}})
@@ -36,7 +37,8 @@ func newKubernetesZone() *cobra.Command {
 				return err
 			}
 			if zone == "" {
-				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s has no label %s, so this server is a zone of its own\n", node, label)
+				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s has no label %s, so this server is treated as its own zone\n",
+					node, label)
 			} else {
 				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s is in zone %s\n", node, zone)
 			}
@@ -48,7 +50,8 @@ func newKubernetesZone() *cobra.Command {
 			return errors.Join(err, durable.Commit(out, file))
 		},
 	}
-	cmd.Flags().StringVar(&label, "label", "topology.kubernetes.io/zone", "label of the node that names its zone")
-	cmd.Flags().StringVar(&account, "account", kubernetes.AccountDir, "directory with the token and ca.crt of the service account")
+	cmd.Flags().StringVar(&label, "label", "topology.kubernetes.io/zone", "node label that contains the zone")
+	cmd.Flags().StringVar(&account, "account", kubernetes.AccountDir,
+		"directory containing the service account's token and ca.crt")
 	return cmd
 }
