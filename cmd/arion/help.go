@@ -22,8 +22,8 @@ usage: arion [--meta HOST:PORT] [--table TABLE] [-o json] COMMAND [ARGUMENTS]
 
   arion onebox --dir data --table temp    run a whole cluster on this machine
   arion --table temp set user1 name Ada   write a record
-  arion shell                             type commands at a prompt
-  arion doctor                            find out what is wrong
+  arion shell                             start the interactive shell
+  arion doctor                            diagnose cluster problems
 
 arion help TOPIC lists commands, and arion help COMMAND explains one:
 ` + cli.TopicList(
