@@ -26,9 +26,8 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 )
 
-// checkSettings implements --check for settings that have been loaded: it reads the certificates and
-// keys that they name, and looks at the directories. It writes no file and opens no port, so it can
-// run beside the server.
+// checkSettings implements --check. It reads the certificates and keys that cfg refers to, and checks the
+// directories. It writes no files and opens no ports, so it is safe to run while the server is running.
 func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	n, err := node.New(cfg, node.Deps{Log: obs.Discard()})
 	_, keyErr := store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile)
@@ -58,7 +57,7 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	return nil
 }
 
-// certificateWarning returns what is amiss with a certificate that the server would start with, or nil.
+// certificateWarning returns the problems with the server's certificate that do not prevent start-up, or nil.
 func certificateWarning(cfg *config.Config, certs *cert.Store) error {
 	if certs == nil {
 		return nil
@@ -71,8 +70,8 @@ func certificateWarning(cfg *config.Config, certs *cert.Store) error {
 	return certs.Trouble()
 }
 
-// backupDirWarning returns why backups could not be written to dir, or nil. A server starts without
-// that directory, and may only restore from it.
+// backupDirWarning returns an error if backups cannot be written to dir. This is only a warning, because a
+// server can start without the directory, and may use it only for restores.
 func backupDirWarning(dir string) error {
 	if dir == "" {
 		return nil
@@ -83,7 +82,8 @@ func backupDirWarning(dir string) error {
 	return checkDir("backup.dir", dir)
 }
 
-// checkDisks fails if a replica server would refuse replica.log_dir or replica.data_dirs.
+// checkDisks returns an error if a replica server would reject replica.log_dir or replica.data_dirs at
+// start-up.
 func checkDisks(cfg *config.Config) error {
 	added, err := disks.Check(cfg.Node.Dir, cfg.Replica.LogDir, cfg.Replica.DataDirs.List())
 	for _, dir := range added {
@@ -92,7 +92,7 @@ func checkDisks(cfg *config.Config) error {
 	return err
 }
 
-// checkPorts fails if the server would listen twice on one address.
+// checkPorts returns an error if two listeners are configured with the same address.
 func checkPorts(cfg *config.Config) error {
 	keys := map[string]string{}
 	for _, l := range [][2]string{{"rpc.listen", cfg.RPC.Listen}, {"raft.listen", cfg.RaftListen()}, {"gossip.listen", cfg.GossipListen()}} {
@@ -105,7 +105,8 @@ func checkPorts(cfg *config.Config) error {
 	return nil
 }
 
-// checkDir fails unless this user may write to dir, or create it.
+// checkDir returns an error unless the current user can write to dir or create it. key is the setting to name
+// in the error.
 func checkDir(key, dir string) error {
 	info, err := os.Stat(dir)
 	switch {

@@ -4,5 +4,6 @@ package main
 
 import "github.com/spf13/cobra"
 
-// newFollow is missing here because client/embedded maps and locks files with the calls of Unix.
+// newFollow returns a stub on this platform, because client/embedded needs Unix system calls to map and lock
+// files.
 func newFollow() *cobra.Command { return notBuilt("follow") }

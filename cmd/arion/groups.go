@@ -9,20 +9,21 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// Headings of arion help all. The others are those of the shell's own help.
+// The headings that `arion help all` shows in addition to those of the shell's help.
 const (
 	startGroup   = "Getting started"
 	serverGroup  = "Servers and tools"
 	pegasusGroup = "Pegasus shell commands (their aliases, such as ls and create, also work)"
 )
 
-// ownGroups places the commands that are not listed where the shell's help has them.
+// ownGroups assigns headings to the commands that are not listed under the same heading as in the shell's
+// help.
 var ownGroups = map[string][]string{
 	startGroup:   {"onebox", "shell"},
 	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "server_info", "server_stat"},
 }
 
-// groupByTask puts every command of root under a heading. It must be called after they are all added.
+// groupByTask assigns every subcommand of root to a help heading. Call it after all commands have been added.
 func groupByTask(root *cobra.Command) {
 	titles, groupOf := []string{startGroup}, map[string]string{}
 	command.Each(func(group, name, _, _, _ string) {

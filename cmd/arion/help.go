@@ -9,13 +9,13 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// The topics of the program's help that the shell does not have.
+// Help topics that exist only on the command line, not in the interactive shell.
 const (
 	serversTopic = "servers"
 	flagsTopic   = "flags"
 )
 
-// firstPage is what arion --help prints. It fits a terminal of 24 lines and 80 columns.
+// firstPage returns the output of arion --help. It must fit in a terminal of 24 lines and 80 columns.
 func firstPage() string {
 	return `Arion is a replicated hash-key/sort-key store.
 usage: arion [--meta HOST:PORT] [--table TABLE] [-o json] COMMAND [ARGUMENTS]
@@ -32,7 +32,8 @@ arion help TOPIC lists commands, and arion help COMMAND explains one:
 	)
 }
 
-// ownPage returns the page of the help that words ask for, unless it is one of the shell's.
+// ownPage returns the help page for the topic given in words. found is false for topics that the shell
+// handles.
 func ownPage(root *cobra.Command, words []string) (page string, found bool) {
 	switch strings.ToLower(strings.Join(words, " ")) {
 	case "":

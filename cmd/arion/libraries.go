@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/shell/transfer/xlsx"
 )
 
-// Only the program links the libraries for workbooks and Parquet, and not everything that uses the shell.
+// Register the workbook and Parquet libraries here, so that other importers of the shell package do not link
+// them.
 func init() {
 	transfer.Register(transfer.Libraries{Workbook: xlsx.Open, Parquet: parquet.Open, NewWorkbook: xlsx.Create, NewParquet: parquet.Create})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// checkMissingValues refuses a flag of the shell in the place of a value of the program's flags, as in
-// "--table $UNSET --ctx=trial". The shell's commands check their own flags.
+// checkMissingValues returns an error if a global flag is followed by another flag instead of its value, as
+// in "--table $UNSET --ctx=trial". Shell commands check their own flags.
 func checkMissingValues(root *cobra.Command, args []string) error {
 	cmd := root
 	for i := 0; i+1 < len(args) && args[i] != "--" && args[i] != shell.Literal; i++ {
@@ -27,7 +27,8 @@ func checkMissingValues(root *cobra.Command, args []string) error {
 		} else if cmd != root && !slices.Contains(clusterFlags, args[i]) {
 			continue
 		}
-		trial := pflag.NewFlagSet("", pflag.ContinueOnError) // the command's own set must stay unparsed
+		// use a copy, so that the command's own flag set stays unparsed
+		trial := pflag.NewFlagSet("", pflag.ContinueOnError)
 		trial.SetOutput(io.Discard)
 		trial.AddFlagSet(owner.Flags())
 		if taker := cli.AwaitsValue(trial, args[i]); taker != nil {
@@ -40,7 +41,7 @@ func checkMissingValues(root *cobra.Command, args []string) error {
 	return nil
 }
 
-// hasFlag reports whether a word spells a flag of a command, or of one below it.
+// hasFlag reports whether word is a flag of cmd or of any of its subcommands.
 func hasFlag(cmd *cobra.Command, word string) bool {
 	return cli.FlagIn(cmd.Flags(), word) != nil ||
 		slices.ContainsFunc(cmd.Commands(), func(below *cobra.Command) bool { return hasFlag(below, word) })

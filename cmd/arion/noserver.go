@@ -8,14 +8,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A build without cgo, as every cross build is, has no RocksDB. It is the shell and the client tools.
+// Builds without cgo, which include all cross builds, lack RocksDB. They contain only the shell and the
+// client tools.
 
 func newOnebox() *cobra.Command  { return notBuilt("onebox") }
 func newMeta() *cobra.Command    { return notBuilt("meta") }
 func newReplica() *cobra.Command { return notBuilt("replica") }
 func newOffline() *cobra.Command { return notBuilt("offline") }
 
-// notBuilt stands in for a command that this build lacks, and says why.
+// notBuilt returns a stub for a command that this build lacks. Running the stub explains why it is
+// unavailable.
 func notBuilt(name string) *cobra.Command {
 	return &cobra.Command{
 		Use: name, Short: "Not available in this build, which has only the shell and the client tools",

@@ -16,9 +16,10 @@ import (
 	"github.com/arionkv/arion/cmd/arion/onebox"
 )
 
-// oneboxFallbacks give the flags of a onebox their values when they are not typed. CI systems pass variables to a
-// service container, but often no arguments. The image sets none of these variables itself, because they would also
-// open a onebox that is started with a command of its own.
+// oneboxFallbacks lists the environment variables and --container defaults for onebox flags that are not
+// given on the command line. The variables exist because CI systems can often pass variables, but not
+// arguments, to a service container. The image does not set them itself, because they would also expose a
+// onebox that is started with a custom command.
 var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
 	{"dir", "", "/data"},
 	{"listen", "ARION_ONEBOX_LISTEN", "0.0.0.0"},
@@ -27,7 +28,8 @@ var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
 	{"table", "ARION_ONEBOX_TABLES", ""},
 }
 
-// applyOneboxFallbacks treats an empty variable as unset.
+// applyOneboxFallbacks sets the flags that were not given from oneboxFallbacks. An empty variable counts as
+// unset.
 func applyOneboxFallbacks(flags *pflag.FlagSet, container bool) error {
 	for _, fallback := range oneboxFallbacks {
 		text := os.Getenv(fallback.variable)
@@ -44,7 +46,7 @@ func applyOneboxFallbacks(flags *pflag.FlagSet, container bool) error {
 		} else {
 			err = flag.Value.Set(text)
 		}
-		if err != nil { // only a switch can refuse a text
+		if err != nil { // only boolean flags can reject a value
 			return fmt.Errorf("%s must be true or false (got %q)", fallback.variable, text)
 		}
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// overrides collects a warning for each flag of the shell that is given different values. The shell's commands check
-// their own flags.
+// overrides collects a warning for each global flag that is given more than once with different values. Shell
+// commands check their own flags.
 type overrides struct {
 	values   map[string]string
 	warnings []string
 }
 
-// noteOverrides watches the flags of a set that take one text.
+// noteOverrides wraps every single-valued string flag in flags so that conflicting repetitions are recorded.
 func (o *overrides) noteOverrides(flags *pflag.FlagSet) {
 	if o.values == nil {
 		o.values = make(map[string]string)
@@ -47,7 +47,7 @@ func (w watchedValue) Set(text string) error {
 	return w.Value.Set(text)
 }
 
-// scriptLines is a flag that takes a text, to which each repetition adds a line.
+// scriptLines is a repeatable string flag. Each occurrence adds one line.
 type scriptLines []string
 
 func (l *scriptLines) Set(text string) error { *l = append(*l, text); return nil }

@@ -12,20 +12,21 @@ import (
 	"github.com/arionkv/arion/internal/machine"
 )
 
-// The percentages of memory that a process takes by default. What is left holds the page cache,
-// which counts against the limit of a cgroup too, and on a machine without a limit other programs.
+// The percentage of memory that a process uses by default: of its cgroup limit, or else of the machine. The
+// rest is left for the page cache, which also counts against a cgroup's limit, and for other programs on the
+// machine.
 const (
 	ofLimit         = 75
 	serverOfMachine = 50
-	oneboxOfMachine = 25 // it runs beside somebody's work
+	oneboxOfMachine = 25 // a onebox shares the machine with a developer's other programs
 )
 
-// neighboursEnv names the variable that tells a server how many share its machine or cgroup, itself
-// included. scripts/cluster.sh sets it.
+// neighboursEnv is the environment variable that holds the number of servers sharing this machine or cgroup,
+// including this one. scripts/cluster.sh sets it.
 const neighboursEnv = "ARION_SERVERS_PER_MACHINE"
 
-// resources returns what this process may plan with. ofMachine is its percentage of a machine
-// without a limit.
+// resources returns the processors and memory available to this process. ofMachine is the percentage of the
+// machine's memory to use if there is no cgroup limit.
 func resources(ofMachine config.Size) (config.Resources, error) {
 	servers := 1
 	if text := os.Getenv(neighboursEnv); text != "" {
@@ -45,7 +46,8 @@ func resources(ofMachine config.Size) (config.Resources, error) {
 	}, nil
 }
 
-// loadFitted reads the settings, and derives from the machine those that are not given.
+// loadFitted loads the settings, deriving the defaults of unset ones from the machine's processors and
+// memory.
 func loadFitted(file string, ofMachine config.Size) (*config.Config, error) {
 	r, err := resources(ofMachine)
 	if err != nil {
@@ -54,7 +56,7 @@ func loadFitted(file string, ofMachine config.Size) (*config.Config, error) {
 	return config.LoadFor(r, file, nil)
 }
 
-// logResources says what the process has found, and what follows from that and from the settings.
+// logResources logs the detected processors and memory, and the resulting memory and background job settings.
 func logResources(log *logrus.Logger, cfg *config.Config, heap config.Size, hasStorage bool) {
 	found, source := foundMemory()
 	entry := log.WithFields(logrus.Fields{
@@ -73,7 +75,7 @@ func logResources(log *logrus.Logger, cfg *config.Config, heap config.Size, hasS
 	}
 }
 
-// foundMemory returns the memory that the process has, and whether that is the machine's or a cgroup's.
+// foundMemory returns the memory available to the process. source is "machine" or "cgroup".
 func foundMemory() (_ config.Size, source string) {
 	bytes, limited := machine.Memory()
 	source = "machine"
@@ -83,7 +85,7 @@ func foundMemory() (_ config.Size, source string) {
 	return config.Size(bytes) / config.MB * config.MB, source
 }
 
-// memoryWarning is empty unless the settings allow more memory than there is.
+// memoryWarning returns a warning if the settings allow more memory than is available, and "" otherwise.
 func memoryWarning(cfg *config.Config, hasStorage bool) string {
 	planned := cfg.Node.Memory
 	if hasStorage {

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 )
 
-// newKubernetesZone returns the command of the Helm chart's init container. It is part of the program
-// so that the chart needs no second image.
+// newKubernetesZone returns the command that the Helm chart's init container runs. It is built into arion so
+// that the chart does not need a second image.
 func newKubernetesZone() *cobra.Command {
 	var label, account string
 	cmd := &cobra.Command{
