@@ -77,7 +77,7 @@ func durability(ctx context.Context, c *client.Client, addr string) string {
 		return "unknown"
 	}
 	if every, err := time.ParseDuration(setting.Value); err != nil || every != 0 {
-		return "in files of a majority of replicas, synced every " + setting.Value
+		return "written to files on a majority of replicas, synced every " + setting.Value
 	}
 	return "synced by a majority of replicas"
 }

@@ -7,8 +7,8 @@ import (
 )
 
 var (
-	errStale = errors.New("read is older than an acknowledged write")
-	errLost  = errors.New("record with an acknowledged write is not there")
+	errStale = errors.New("read returned a value older than an acknowledged write")
+	errLost  = errors.New("record is missing despite an acknowledged write")
 )
 
 // ledger remembers the last acknowledged write of each record that this run has written, so that

@@ -79,7 +79,7 @@ func (o *Options) Validate() error {
 		}
 	}
 	_, known := Workloads[o.Workload]
-	check(known, "--workload %q is none of %s", o.Workload, strings.Join(WorkloadNames(), ", "))
+	check(known, "--workload %q is not one of %s", o.Workload, strings.Join(WorkloadNames(), ", "))
 	check(o.Table != "", "--table is required")
 	check(o.Records > 0, "--records must be positive")
 	check(o.SortKeys > 0, "--sort-keys must be positive")
@@ -88,13 +88,15 @@ func (o *Options) Validate() error {
 	check(o.Batch > 0 && o.Batch <= maxBatch, "--batch must be between 1 and %d", maxBatch)
 	check(o.Connections > 0 && o.Connections <= maxConnections, "--connections must be between 1 and %d", maxConnections)
 	check(o.InFlight >= o.Connections, "--in-flight must be at least --connections")
-	check(!o.verifiesOverwrites() || o.Records >= o.InFlight, "--verify writes a record one call at a time: --records must be at least --in-flight")
+	check(!o.verifiesOverwrites() || o.Records >= o.InFlight,
+		"with --verify, --records must be at least --in-flight, because writes to one record cannot overlap")
 	check(o.Rate >= 0, "--rate must not be negative")
 	check(o.Duration > 0, "--duration must be positive")
 	check(min(o.Warmup, o.TTL) >= 0, "--warmup and --ttl must not be negative")
 	check(o.Operations >= 0, "--operations must not be negative")
 	check(o.ReadShare >= 0 && o.ReadShare <= 1, "--reads must be between 0 and 1")
-	check(slices.Contains([]string{"", Uniform, Zipfian, Latest}, o.Distribution), "--distribution %q is none of uniform, zipfian, latest", o.Distribution)
+	check(slices.Contains([]string{"", Uniform, Zipfian, Latest}, o.Distribution),
+		"--distribution %q is not one of uniform, zipfian, latest", o.Distribution)
 	return errors.Join(problems...)
 }
 
@@ -126,7 +128,7 @@ func (s *Sizes) Set(text string) error {
 	s.Min, err = strconv.Atoi(low)
 	s.Max, err2 = strconv.Atoi(high)
 	if err != nil || err2 != nil {
-		return fmt.Errorf("%q is no size and no range of sizes such as 64-1024", text)
+		return fmt.Errorf("%q is not a size or a range of sizes such as 64-1024", text)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // What a checked read may find wrong.
 var (
-	errForeignValue = errors.New("value was not written by a verifying run")
+	errForeignValue = errors.New("value was not written by a run with --verify")
 	errChecksum     = errors.New("value fails its checksum")
 	errWrongRecord  = errors.New("value belongs to another record")
 )
