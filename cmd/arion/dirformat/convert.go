@@ -13,22 +13,23 @@ import (
 	"github.com/arionkv/arion/meta"
 )
 
-// raftDir returns the raft directory that a server is going to use, or "" if that cannot be told; its
-// start then says why. Directories that `meta recover` has left behind are never opened again.
+// raftDir returns the raft directory that the server will use. It returns "" if the directory cannot be
+// determined, in which case the server reports the reason at start-up. Old directories left behind by `meta
+// recover` are never opened again.
 func raftDir(cfg *config.Config, role string) string {
 	dir, err := meta.RaftDir(cfg.Node.Dir)
 	if err != nil {
 		return ""
 	}
-	// A log that has just been moved to replica.log_dir is not linked yet.
+	// If the log has just been moved to replica.log_dir, the link to it does not exist yet.
 	if entries, _ := os.ReadDir(dir); len(entries) == 0 && role == identity.RoleReplica && cfg.Replica.LogDir != "" {
 		return filepath.Join(cfg.Replica.LogDir, identity.RaftDir)
 	}
 	return dir
 }
 
-// CheckConverted returns an error that wraps raft.ErrNotConverted if a server's raft directory has to
-// be converted before it can start. It only reads.
+// CheckConverted returns an error that wraps raft.ErrNotConverted if the server's raft directory must be
+// converted before the server can start. It does not modify anything.
 func CheckConverted(cfg *config.Config, role string) error {
 	if dir := raftDir(cfg, role); dir != "" {
 		return raft.CheckConverted(dir)
@@ -36,14 +37,15 @@ func CheckConverted(cfg *config.Config, role string) error {
 	return nil
 }
 
-// Server is a server by its settings and its role.
+// Server identifies a server to convert by its settings and role.
 type Server struct {
 	Config *config.Config
 	Role   string
 }
 
-// Convert converts the raft directories of those servers that need it. If one of them is damaged, or
-// is not that of its server, it changes none. The caller must have locked the data directories.
+// Convert converts the raft directories of the given servers to the current format, where needed. If any
+// directory is damaged or belongs to a different server, none is changed. The caller must have locked the
+// data directories.
 func Convert(log logrus.FieldLogger, servers ...Server) error {
 	var dirs []string
 	for _, s := range servers {

@@ -1,5 +1,5 @@
-// Package dirformat recognises data directories that this build cannot open, before anything in them is touched,
-// and converts those that can be converted.
+// Package dirformat detects data directories in formats that this build cannot open, before they are
+// modified, and converts them where possible.
 package dirformat
 
 import (
@@ -13,12 +13,13 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// ErrPartitions means that a directory has the format of commit 849759f or an earlier one, in which
-// every partition was a raft group.
+// ErrPartitions means that a directory was written by commit 849759f or earlier, when every partition was its
+// own raft group.
 var ErrPartitions = errors.New("its format is that of an earlier release of Arion (commit 849759f or before), which this one does not open")
 
-// Check returns an error that wraps ErrPartitions if dir is such a directory of a node, or of a onebox.
-// It only reads. A directory that is missing or damaged passes; opening it reports that.
+// Check returns an error that wraps ErrPartitions if dir is a node or onebox directory in the old format with
+// one raft group per partition. It does not modify anything. A missing or damaged directory passes the check,
+// and is reported when it is opened.
 func Check(dir string) error {
 	nodes := []string{dir}
 	if _, err := os.Stat(filepath.Join(dir, identity.FileName)); err != nil {
@@ -35,8 +36,9 @@ func Check(dir string) error {
 	return nil
 }
 
-// hasPartitions does not go by the format number of the raft settings, since 1 was used both before and after.
-// Only the earlier formats have the member log_shards. A meta server has no partitions, and may have several raft directories.
+// hasPartitions reports whether a node directory is in the old format with one raft group per partition. The
+// format number in the raft settings cannot be used, because it is 1 in both formats; only the old one has
+// the field log_shards. A meta server has no partition directories, and may have several raft directories.
 func hasPartitions(node string) bool {
 	if len(durable.Glob(node, "partitions/*/replica.json")) > 0 {
 		return true
