@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// explainPermission adds this process's user and the owner of the path to a permission error. If the path does not
-// exist or cannot be examined, it names the nearest parent that can.
+// explainPermission adds the process's user and the path's owner and mode to a permission error. If the path
+// does not exist or cannot be examined, the nearest accessible parent is used instead.
 func explainPermission(err error) error {
 	failed, ok := errors.AsType[*fs.PathError](err)
 	if !ok || !errors.Is(err, fs.ErrPermission) {
