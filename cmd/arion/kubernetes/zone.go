@@ -33,7 +33,7 @@ const (
 func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return nil, errors.New("this is not a pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not both set")
+		return nil, errors.New("not running in a pod: KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set")
 	}
 	client, token, err := account(accountDir)
 	if err != nil {
@@ -56,7 +56,7 @@ func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string
 	}
 	err = json.NewDecoder(io.LimitReader(reply.Body, maxAnswer)).Decode(&answer)
 	if reply.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the API server answers %s: %s", reply.Status, answer.Message)
+		return nil, fmt.Errorf("the API server returned %s: %s", reply.Status, answer.Message)
 	}
 	return answer.Metadata.Labels, err
 }
@@ -74,7 +74,7 @@ func account(dir string) (*http.Client, string, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(authority) {
-		return nil, "", fmt.Errorf("%s holds no certificate", file)
+		return nil, "", fmt.Errorf("%s contains no certificate", file)
 	}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
 	return &http.Client{Transport: transport, Timeout: requestTimeout}, strings.TrimSpace(string(token)), nil
