@@ -1,5 +1,5 @@
-// Package kubernetes asks the API server of Kubernetes for the labels of a node, which a pod cannot
-// otherwise see. One GET is all that is needed, so it does without the client library.
+// Package kubernetes fetches a node's labels from the Kubernetes API server, since a pod has no other way to
+// read them. That takes a single GET request, so the package does not use the Kubernetes client library.
 package kubernetes
 
 import (
@@ -20,16 +20,16 @@ import (
 )
 
 const (
-	// AccountDir is where Kubernetes mounts the token of a pod's service account, and ca.crt.
+	// AccountDir is the directory where Kubernetes mounts a pod's service account token and ca.crt.
 	AccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 	requestTimeout = 30 * time.Second
-	// maxAnswer is above the size of the largest object that Kubernetes stores.
+	// maxAnswer limits the response size. It exceeds the size of the largest object that Kubernetes stores.
 	maxAnswer = 4 << 20
 )
 
-// NodeLabels returns the labels of a node. The environment names the API server, as in every pod,
-// and accountDir holds the credentials.
+// NodeLabels returns the labels of a node. The API server's address comes from the environment variables that
+// every pod has, and the credentials come from accountDir.
 func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
@@ -51,7 +51,7 @@ func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string
 	}
 	defer reply.Body.Close()
 	var answer struct {
-		Message  string // of a refusal
+		Message  string // set in error responses
 		Metadata struct{ Labels map[string]string }
 	}
 	err = json.NewDecoder(io.LimitReader(reply.Body, maxAnswer)).Decode(&answer)
@@ -61,7 +61,8 @@ func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string
 	return answer.Metadata.Labels, err
 }
 
-// account returns a client that trusts the cluster's authority, and the token to send.
+// account loads the service account in dir. It returns an HTTP client that trusts the cluster's CA, and the
+// bearer token.
 func account(dir string) (*http.Client, string, error) {
 	token, err := os.ReadFile(filepath.Join(dir, "token"))
 	if err != nil {
