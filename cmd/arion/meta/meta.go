@@ -1,4 +1,4 @@
-// Package meta wires a meta server to the protocols of its clients.
+// Package meta assembles a meta server with the protocol handlers for its clients.
 package meta
 
 import (
@@ -18,14 +18,14 @@ func Open(ctx context.Context, cfg *config.Config, deps meta.Deps) (*meta.Server
 	return OpenWith(ctx, cfg, deps, Options{})
 }
 
-// Options are the fields of api.Service that a onebox sets.
+// Options contains the fields of api.Service that only a onebox sets.
 type Options struct {
 	Placeholders     api.Placeholders
 	AdvertisedHost   string
 	DistinctTableIDs bool
 }
 
-// OpenWith is Open for a onebox.
+// OpenWith is like Open, but accepts the options that a onebox needs.
 func OpenWith(ctx context.Context, cfg *config.Config, deps meta.Deps, o Options) (*meta.Server, error) {
 	return meta.Open(ctx, cfg, deps, func(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) {
 		d.Placeholders, d.AdvertisedHost = o.Placeholders, o.AdvertisedHost
