@@ -55,7 +55,7 @@ func (r *Report) node(n *Node) {
 	}
 	for _, dir := range n.glob(identity.ShardsDir + "/*") {
 		if shard.Nameless(dir) {
-			r.problem("%s holds a database and no replica.json", dir)
+			r.problem("%s contains a database but no replica.json", dir)
 		}
 	}
 	_, err := host.ReadObeyed(n.Dir)
