@@ -18,7 +18,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// verifyDatabase checks what a walk over the records leaves out: the other blocks, and the shard's bookkeeping.
+// verifyDatabase checks the parts of a database that iterating over its records does not read: the remaining
+// blocks and the shard's metadata.
 func verifyDatabase(dir string, made key.Slots) error {
 	db, err := rocks.OpenReadOnly(dir)
 	if err != nil {
@@ -32,7 +33,7 @@ func verifyDatabase(dir string, made key.Slots) error {
 	return err
 }
 
-// replicaFiles checks what lies in a replica's directory beside its database.
+// replicaFiles checks the files in a replica's directory other than its main database.
 func (r *Report) replicaFiles(i shard.Inspection) {
 	name := fmt.Sprintf("shard %d.%d", i.TableID, i.Shard)
 	r.check(name, i.Flaw())
@@ -46,7 +47,7 @@ func (r *Report) replicaFiles(i shard.Inspection) {
 	}
 }
 
-// node checks the files that belong to no replica.
+// node checks the node-level files, which do not belong to any replica.
 func (r *Report) node(n *Node) {
 	for _, d := range n.layout.Disks() {
 		if n.layout.Holds(d.Tag) {
@@ -64,7 +65,7 @@ func (r *Report) node(n *Node) {
 	r.check("node", checkJSON(filepath.Join(n.Dir, identity.FileName)))
 	raftDir, err := meta.RaftDir(n.Dir)
 	if _, missing := os.Stat(raftDir); err != nil || missing != nil {
-		return // reported with the log
+		return // the log check reports this
 	}
 	for _, path := range durable.Glob(raftDir, "*.json") {
 		r.check("log", checkJSON(path))
