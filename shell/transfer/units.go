@@ -7,15 +7,15 @@ import (
 )
 
 var (
-	// signedAmount matches the sign, the currency and the number of -$4 and of $ -4.
+	// signedAmount matches an amount such as -$4 or $ -4, and captures its sign, currency symbol and number.
 	signedAmount = regexp.MustCompile(`^([-+\x{2212}]?)(\p{Sc})\pZ*(.+)$`)
-	// trailingUnit matches the number and the unit of 52% and of 4 €.
+	// trailingUnit matches an amount such as 52% or 4 €, and captures its number and unit.
 	trailingUnit = regexp.MustCompile(`^(.+?)\pZ*([%\p{Sc}])$`)
 )
 
-// cutUnit separates a percent or currency sign from a number. An amount in parentheses is negative.
+// cutUnit splits text into a number and its percent or currency sign. An amount in parentheses is negative.
 func cutUnit(text string) (number, unit string) {
-	if strings.Trim(text, decimalDigits+"-.,") == "" { // most cells need no pattern
+	if strings.Trim(text, decimalDigits+"-.,") == "" { // fast path for plain numbers
 		return text, ""
 	}
 	inner := minusForParentheses(text)
@@ -35,8 +35,8 @@ func minusForParentheses(text string) string {
 	return text
 }
 
-// dropUnit reports that the unit of a number is not stored. It refuses a second unit in one column, because those
-// numbers could no longer be told apart.
+// dropUnit warns that a number's unit is not stored. It returns an error if the column has already used a
+// different unit, because the stored numbers would be indistinguishable.
 func (m *mapper) dropUnit(r *row, c *cell, unit string) error {
 	switch {
 	case unit == "" || unit == c.unit:

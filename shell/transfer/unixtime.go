@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// unixTimeOfField is the unixReader for documents. Unlike an expiry, their times often lie far in the past, and they
-// keep all their digits.
+// unixTimeOfField is the unixReader for document fields. Unlike expiry times, these times are often far in
+// the past, and their full precision is preserved.
 func unixTimeOfField(n float64, text string) (time.Time, error) {
-	if n == math.MaxInt64 { // stands for the end of time
+	if n == math.MaxInt64 { // means "never"
 		return unixTime(n, text)
 	}
 	const advice = "write it as a date, such as 1971-01-31T12:00:00Z, or give the column the type number"
@@ -31,23 +31,25 @@ func unixTimeOfField(n float64, text string) (time.Time, error) {
 	return time.Unix(seconds.Int64(), nanoseconds.Int64()), nil
 }
 
-// lastDay is the start of 31 December 9999 in Unix seconds.
+// lastDay is midnight at the start of 31 December 9999, in Unix seconds.
 const lastDay = 253402214400
 
-// unitOfUnixTime returns the unit that puts n between 3 and 317 years from 1970, or 0 if the unit is in doubt.
+// unitOfUnixTime guesses the unit of the Unix timestamp n. It returns the unit that puts n between 3 and 317
+// years from 1970, or 0 if the unit is ambiguous.
 func unitOfUnixTime(n float64) time.Duration {
 	for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond} {
 		seconds := n / float64(time.Second/unit)
 		switch {
 		case 1e8 <= math.Abs(seconds) && math.Abs(seconds) < 1e10:
 			return unit
-		case lastDay-86400 <= seconds && seconds < lastDay+86400: // the usual way to write that something never ends
+		case lastDay-86400 <= seconds && seconds < lastDay+86400: // the conventional date for "never"
 			return unit
-		case year9999 <= seconds && seconds < year10000: // may mean the same, or January 1978 in the next unit
+		// could also mean "never", or January 1978 in the next smaller unit
+		case year9999 <= seconds && seconds < year10000:
 			return 0
 		}
 	}
-	if 1e18 <= n && n < math.MaxInt64 { // with a digit less, it may count the ticks of Windows or .NET
+	if 1e18 <= n && n < math.MaxInt64 { // with one digit fewer, it could be Windows or .NET ticks
 		return time.Nanosecond
 	}
 	return 0

@@ -9,14 +9,16 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// Many stores call the time at which a record expires its TTL, DynamoDB among them. Read as a duration,
-// such a number would keep the record for decades.
+// Many stores, including DynamoDB, use the name TTL for the time at which a record expires. Read as a
+// duration, such a timestamp would keep the record for decades. This file detects that mistake.
 
-// firstUnixTime is where numbers begin to count as times: September 2001, or a duration of 31 years.
+// firstUnixTime is the smallest number that is suspected of being a Unix time rather than a TTL. It
+// corresponds to September 2001, or to a duration of 31 years.
 const firstUnixTime = 1e9
 
-// looksLikeTime reports whether text, which was given as a time to live, is more likely a time. Whole
-// years and the largest 32-bit number are not: they are the usual ways to write a very long TTL.
+// looksLikeTime reports whether text, which was given as a TTL, is more likely a point in time. It is false
+// for a whole number of years and for the largest 32-bit integer, which are the usual ways to write a very
+// long TTL.
 func looksLikeTime(text string) bool {
 	if n, err := strconv.ParseFloat(text, 64); err == nil {
 		const year = 365 * 86400
@@ -27,22 +29,23 @@ func looksLikeTime(text string) bool {
 	return err == nil && !isNever(text)
 }
 
-// IsMistakenTime is looksLikeTime for --ttl and the column ttl_seconds, whose names say that they take a duration.
-// Scripts write one or two billion seconds there for "practically never".
+// IsMistakenTime reports whether a value of --ttl or of the ttl_seconds column is more likely a point in time
+// than a duration. It accepts exactly one or two billion seconds as durations, because scripts use those for
+// "practically never".
 func IsMistakenTime(text string) bool {
 	return looksLikeTime(text) && text != "1000000000" && text != "2000000000"
 }
 
-// IsVeryLong reports whether a time to live is a number that could also be a Unix time.
+// IsVeryLong reports whether a TTL is a number large enough that it could also be a Unix time.
 func IsVeryLong(text string) bool {
 	n, err := strconv.ParseUint(text, 10, 64)
 	return err == nil && n >= firstUnixTime
 }
 
-// AdviceOnLongTTL says how to give a very long time to live.
+// AdviceOnLongTTL explains how to write a very long TTL unambiguously.
 const AdviceOnLongTTL = "write a duration with its unit, as in 15000d"
 
-// ttlOf reads the cell of the TTL column.
+// ttlOf parses the text of a cell in the TTL column, and rejects values that look like timestamps.
 func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
 	ttl, err := ParseTTL(text)
 	switch {
@@ -55,7 +58,7 @@ func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
 	return ttl, err
 }
 
-// DoubtsOnTTL returns a warning if a time to live that somebody has typed is probably a Unix time, or a date such as 20270131.
+// DoubtsOnTTL returns a warning if a TTL typed by the user is probably a Unix time or a date such as 20270131.
 func DoubtsOnTTL(text string) []string {
 	n, err := strconv.ParseInt(text, 10, 32)
 	date, notDate := time.Parse("20060102", text)

@@ -2,22 +2,23 @@ package transfer
 
 import "fmt"
 
-// maxWarnings bounds the different warnings of a file, which may name any number of columns.
+// maxWarnings is the maximum number of distinct warnings per file. A limit is needed because a file can have
+// any number of columns.
 const maxWarnings = 50
 
 const moreWarnings = "further warnings are not shown"
 
-// warnings counts what happens to many rows alike, so that it is told once.
+// warnings collects a file's warnings. Identical warnings for several rows are counted and reported once.
 type warnings struct {
 	all     []*warning
 	byText  map[string]*warning
 	omitted bool
-	skipped int64 // rows
+	skipped int64 // number of rows skipped
 }
 
 type warning struct {
 	text        string
-	count, line int64 // line is that of the first time; 0 = it is about the whole file
+	count, line int64 // line is the first occurrence, or 0 if the warning is about the whole file
 }
 
 func (w *warnings) add(line int64, text string) {
@@ -35,7 +36,7 @@ func (w *warnings) add(line int64, text string) {
 	w.all = append(w.all, w.byText[text])
 }
 
-// skip counts a row that is left out, and says why.
+// skip counts a skipped row and adds a warning with the reason.
 func (w *warnings) skip(line int64, text string) {
 	w.skipped++
 	w.add(line, text)

@@ -13,20 +13,21 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Writer writes records through a buffer. After a successful Flush the output ends at a record
-// boundary, from where a new Writer can continue. It does not retain records, and neither syncs nor
-// closes the output. A format with a footer is complete only after End, and its Writer is also an
-// io.Closer, which removes temporary files.
+// Writer writes records to a buffered output. After a successful Flush the output ends at a record boundary,
+// so a new Writer can append to it. A Writer does not retain records, and does not sync or close the output.
+// For formats with a footer, the output is complete only after End, and the Writer also implements io.Closer
+// to remove its temporary files.
 type Writer interface {
 	Write(Record) error
 	Flush() error
-	// End writes what closes the file; nothing may follow.
+	// End writes the end of the file and flushes it. No records may be written afterwards.
 	End() error
 }
 
 const writeBuffer = 1 << 20
 
-// NewWriter begins a file of the model records, or goes on with one when resume is set.
+// NewWriter returns a Writer for a table with the records model. If resume is true, it continues an existing
+// file and writes no header.
 func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
 	switch {
 	case f == Binary:
@@ -41,7 +42,8 @@ func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
 	return newCSVWriter(f, w, recordHeader)
 }
 
-// NewOrderedWriter begins a file of the model ordered, which has no binary form.
+// NewOrderedWriter returns a Writer for a table with the ordered model. The binary format is not supported
+// for that model.
 func NewOrderedWriter(f Format, w io.Writer) (Writer, error) {
 	if f == JSONL {
 		return newJSONLWriter(w), nil
@@ -52,7 +54,7 @@ func NewOrderedWriter(f Format, w io.Writer) (Writer, error) {
 	return newCSVWriter(f, w, orderedHeader)
 }
 
-// JSON returns what stands for a record in a line of JSON.
+// JSON returns the value to marshal for the record's line in a JSON Lines file.
 func (r Record) JSON() any {
 	switch {
 	case r.Bins != nil:
@@ -78,10 +80,10 @@ type orderedLine struct {
 	Partitions   int          `json:"partitions,omitempty"`
 }
 
-// jsonBytes is {"utf8":"…"}, or {"b64":"…"} when the bytes are no text.
+// jsonBytes is marshalled as {"utf8":"…"}, or as {"b64":"…"} if the bytes are not valid UTF-8.
 type jsonBytes []byte
 
-// MarshalJSON writes the object.
+// MarshalJSON implements json.Marshaler.
 func (b jsonBytes) MarshalJSON() ([]byte, error) {
 	if !utf8.Valid(b) {
 		return json.Marshal(map[string][]byte{"b64": b})
@@ -123,7 +125,7 @@ type csvWriter struct {
 }
 
 func newCSVWriter(f Format, w io.Writer, header []string) (*csvWriter, error) {
-	// Package csv adopts the buffer, and flushes it.
+	// csv.NewWriter uses this bufio.Writer directly, so its Flush also flushes the buffer.
 	c := &csvWriter{csv: csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))}
 	if f == TSV {
 		c.csv.Comma = '\t'
@@ -149,10 +151,11 @@ func (w *csvWriter) Write(r Record) error {
 	return w.csv.Write(texts)
 }
 
-// isKeyless reports whether both keys are empty. A row must mark that, or it would be rejected.
+// isKeyless reports whether both keys are empty. An exported row must mark that explicitly, or import would
+// reject it.
 func (r Record) isKeyless() bool { return len(r.HashKey)+len(r.SortKey) == 0 }
 
-// cells returns a record in the columns of recordHeader or orderedHeader.
+// cells returns the record's cells, in the column order of recordHeader or orderedHeader.
 func (r Record) cells() (_ [][]byte, err error) {
 	var expires, indexes, partitions []byte
 	if r.Ordered == nil {
