@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// Arrow's writers, and so pandas and Polars, keep a copy of Arrow's schema in the footer. It has the types that
-// Parquet lacks.
+// arrowSchemaKey is the footer key under which Arrow-based writers, such as pandas and Polars, store their
+// Arrow schema. That schema includes types that Parquet cannot express.
 
 const arrowSchemaKey = "ARROW:schema"
 
-// arrowType is what Arrow's schema says of a leaf.
+// arrowType is the type of a leaf column according to the Arrow schema.
 type arrowType struct {
-	unit time.Duration // 0 = it is no duration
-	bits int64         // of an integer; otherwise 0
-	// extension names the type that a program has defined for the leaf, or for a field above it.
+	unit time.Duration // unit of a duration; 0 for other types
+	bits int64         // width of an integer; 0 for other types
+	// extension is the name of the Arrow extension type of the leaf or of an enclosing field. parameters is
+	// that type's metadata.
 	extension, parameters []byte
 }
 
-// The numbers of the fields and types in Arrow's Message.fbs and Schema.fbs.
+// Field numbers and type codes from Arrow's Message.fbs and Schema.fbs.
 const (
 	messageHeader = 2
 	schemaFields  = 1
@@ -40,14 +41,14 @@ var (
 	errArrowSchema = errors.New("the Arrow schema is malformed")
 )
 
-// arrowTypes returns the type of each leaf of an Arrow schema, depth first.
+// arrowTypes decodes a base64-encoded Arrow schema and returns the type of each leaf, in depth-first order.
 func arrowTypes(encoded string) ([]arrowType, error) {
 	message, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return nil, err
 	}
 	s := &arrowSchema{data: message}
-	root := int64(4) // after the length, before which present writers put a marker
+	root := int64(4) // skip the length prefix; current writers put a marker before it
 	if s.number(0, 4) == 0xffffffff {
 		root += 4
 	}
@@ -55,15 +56,16 @@ func arrowTypes(encoded string) ([]arrowType, error) {
 	return s.leaves, s.err
 }
 
-// arrowSchema walks a FlatBuffer. Its methods take and return positions in it, where 0 is what is absent.
+// arrowSchema reads an Arrow schema from a FlatBuffer. Its methods take and return byte positions in the
+// buffer, where 0 means absent.
 type arrowSchema struct {
 	data   []byte
 	err    error
-	visits int // bounds the work, since tables can share their children
+	visits int // limits the work, because FlatBuffer tables can share children
 	leaves []arrowType
 }
 
-// number reads an unsigned integer of so many bytes.
+// number reads a little-endian unsigned integer of size bytes at position at.
 func (s *arrowSchema) number(at int64, size int) int64 {
 	if at < 0 || at > int64(len(s.data)-size) {
 		s.err = errArrowSchema
@@ -72,7 +74,7 @@ func (s *arrowSchema) number(at int64, size int) int64 {
 	return littleEndian(s.data[at : at+int64(size)])
 }
 
-// follow returns what an offset points to.
+// follow returns the position that the offset stored at position at points to.
 func (s *arrowSchema) follow(at int64) int64 {
 	if at == 0 {
 		return 0
@@ -80,7 +82,8 @@ func (s *arrowSchema) follow(at int64) int64 {
 	return at + s.number(at, 4)
 }
 
-// field finds a field of a table. A table begins with the distance to a list of the offsets of its fields.
+// field returns the position of a field in a FlatBuffer table. A table starts with the distance to its
+// vtable, which lists the offsets of its fields.
 func (s *arrowSchema) field(table, number int64) int64 {
 	if table == 0 {
 		return 0
@@ -92,7 +95,8 @@ func (s *arrowSchema) field(table, number int64) int64 {
 	return table + s.number(offsets+entry, 2)
 }
 
-// addLeaves visits a vector of fields, and reports whether it has any.
+// addLeaves appends the leaves under a vector of fields to s.leaves, and reports whether the vector is
+// non-empty.
 func (s *arrowSchema) addLeaves(fields int64, parent arrowType, depth int) bool {
 	if fields == 0 {
 		return false
@@ -112,7 +116,8 @@ func (s *arrowSchema) addLeaves(fields int64, parent arrowType, depth int) bool 
 	return count > 0
 }
 
-// typeOf returns the type of a field, which keeps its parent's extension unless it has its own.
+// typeOf returns the type of a field. The field inherits the extension of its parent, t, unless it has its
+// own.
 func (s *arrowSchema) typeOf(field int64, t arrowType) arrowType {
 	t.unit, t.bits = s.unitOf(field), s.bitsOf(field)
 	entries := s.follow(s.field(field, fieldMetadata))
@@ -129,7 +134,8 @@ func (s *arrowSchema) typeOf(field int64, t arrowType) arrowType {
 	return t
 }
 
-// text returns the start of a string in a table. No name or parameter that is understood is longer.
+// text returns a string field of a table, truncated to 100 bytes. No supported name or parameter is longer
+// than that.
 func (s *arrowSchema) text(table, number int64) []byte {
 	const longest = 100
 	at := s.follow(s.field(table, number))

@@ -16,8 +16,9 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// codecs decompress a page into a buffer of the size that its header states, and fail if that is too small. The
-// library's own would enlarge the buffer without limit.
+// codecs is a list of decompressors with bounded output. Each decompresses a page into a buffer of the size
+// given in the page header, and fails if the data does not fit. The library's own codecs would grow the
+// buffer without limit.
 type codecs []compress.Codec
 
 type codec struct {
@@ -29,7 +30,7 @@ func (c codec) String() string                            { return c.code.String
 func (c codec) CompressionCodec() format.CompressionCodec { return c.code }
 func (c codec) Encode(_, _ []byte) ([]byte, error)        { return nil, errors.ErrUnsupported }
 func (c codec) Decode(dst, src []byte) ([]byte, error) {
-	if len(src) == 0 { // a page of nothing but nulls
+	if len(src) == 0 { // a page that contains only nulls
 		return dst[:0], nil
 	}
 	return c.decode(dst[:len(dst):len(dst)], src)
@@ -65,8 +66,9 @@ func decodeLZ4Block(dst, src []byte) ([]byte, error) {
 	return dst[:max(0, n)], err
 }
 
-// decodeOlderLZ4 reads Hadoop's frames: unpacked size u32 │ packed size u32 │ block. Some writers meant a bare block
-// by the same code, so a page that is not such frames is taken for one.
+// decodeOlderLZ4 decodes the deprecated LZ4 codec, which uses Hadoop's frames: uncompressed size u32 │
+// compressed size u32 │ block. Some writers used the same codec ID for a bare block, so a page that does not
+// parse as frames is decoded as one block.
 func decodeOlderLZ4(dst, src []byte) ([]byte, error) {
 	const header = 8
 	for rest, n := src, 0; len(rest) >= header; {
@@ -87,7 +89,7 @@ func decodeOlderLZ4(dst, src []byte) ([]byte, error) {
 	return decodeLZ4Block(dst, src)
 }
 
-// find returns nil for data that is not compressed.
+// find returns the codec for code, or nil for uncompressed data.
 func (all codecs) find(code format.CompressionCodec) (compress.Codec, error) {
 	for _, c := range all {
 		if c.CompressionCodec() == code {
@@ -100,7 +102,8 @@ func (all codecs) find(code format.CompressionCodec) (compress.Codec, error) {
 	return nil, fmt.Errorf("the compression %s is not supported; write the file with snappy, gzip, zstd, brotli or LZ4_RAW", code)
 }
 
-// readAtMost reads a stream that must end within dst. Its errors never match io.EOF.
+// readAtMost reads all of r into dst, and fails if the data does not fit. It never returns an error that
+// matches io.EOF.
 func readAtMost(dst []byte, r io.Reader) ([]byte, error) {
 	for n := 0; ; {
 		into := dst[n:]

@@ -10,15 +10,16 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// Parquet has no type for durations. Arrow's writers, and so pandas and Polars, store them as plain integers, and
-// keep their units in a copy of Arrow's schema in the footer. Durations are written as ISO 8601 has them, such as
-// PT1.5S, which --ttl_column takes.
+// durationWriter returns a writer for durations with the given unit. Parquet has no duration type.
+// Arrow-based writers, such as pandas and Polars, store durations as plain integers and record the unit in
+// the Arrow schema in the footer. The output is in ISO 8601 format, such as PT1.5S, which --ttl_column
+// accepts.
 
 func durationWriter(unit time.Duration) valueWriter {
 	return func(dst []byte, v *parquetgo.Value) ([]byte, error) { return appendDuration(dst, v.Int64(), unit), nil }
 }
 
-// appendDuration writes n units, each of which is a second or less.
+// appendDuration appends n times unit as an ISO 8601 duration. unit must be at most one second.
 func appendDuration(dst []byte, n int64, unit time.Duration) []byte {
 	sign, size := "", uint64(n)
 	if n < 0 {
@@ -32,7 +33,8 @@ func seconds(n uint64, unit time.Duration) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%09d", n/perSecond, n%perSecond*uint64(unit)), "0"), ".")
 }
 
-// appendInterval writes Parquet's INTERVAL: months u32 │ days u32 │ milliseconds u32.
+// appendInterval appends a Parquet INTERVAL (months u32 │ days u32 │ milliseconds u32) as an ISO 8601
+// duration.
 func appendInterval(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	b := v.ByteArray()
 	dst = append(dst, `"P`...)
@@ -44,7 +46,8 @@ func appendInterval(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	return fmt.Appendf(dst, `T%sS"`, seconds(uint64(binary.LittleEndian.Uint32(b[8:])), time.Millisecond)), nil
 }
 
-// timeOfDayWriter writes what lies outside a day as a duration, for which fastparquet uses this type.
+// timeOfDayWriter returns a writer for times of day. Values outside the range of a day are written as
+// durations, because fastparquet uses this type for durations.
 func timeOfDayWriter(u format.TimeUnit) valueWriter {
 	unit, asTime := unitOf(u), timeWriter(unitOf(u), "15:04:05"+fractionOf(u))
 	return func(dst []byte, v *parquetgo.Value) ([]byte, error) {

@@ -12,19 +12,21 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// The limits of a file. docs/reference/limits.md states them.
+// Limits on a Parquet file, documented in docs/reference/limits.md.
 const (
 	maxFooter = 16 << 20
-	// maxPageHeader admits statistics with long values.
+	// maxPageHeader is large because a page header's statistics can contain long values.
 	maxPageHeader = 16 << 20
-	// maxPageMemory bounds what is decoded at once: the dictionary and one page of every column, and the copies
-	// that the library makes while it reads the largest.
+	// maxPageMemory limits the memory for the data that is decoded at one time: the dictionary and one page of
+	// every column, plus the copies that the library makes while it reads the largest page.
 	maxPageMemory = 128 << 20
-	// maxPageFiles bounds the same for the columns that are spooled.
+	// maxPageFiles limits the size of the temporary files that hold the dictionaries and pages of spooled
+	// columns.
 	maxPageFiles = 1 << 30
 )
 
-// spoolFrom is the memory from which a column is spooled, if it can be. Tests lower it.
+// spoolFrom is the memory requirement at which a column is spooled to disk, if its encoding allows that. It
+// is a variable so that tests can lower it.
 var spoolFrom int64 = 8 << 20
 
 const adviceOnPages = "write the file with smaller row groups or pages, or leave columns out with --ignore_columns"
@@ -34,9 +36,9 @@ var (
 	errPageFiles  = fmt.Errorf("the pages of the row group unpack to more than the limit of %d MiB; %s", maxPageFiles>>20, adviceOnPages)
 )
 
-// checkFooter returns the schema of a file whose footer is safe to decode.
+// checkFooter verifies that the file's footer is safe to decode, and returns the schema.
 func checkFooter(input *io.SectionReader) ([]format.SchemaElement, error) {
-	var tail [8]byte // the length of the footer, and the magic
+	var tail [8]byte // footer length and magic bytes
 	if _, err := input.ReadAt(tail[:], input.Size()-int64(len(tail))); err != nil || string(tail[4:]) != "PAR1" {
 		return nil, errors.New("the Parquet file was cut off: it has no footer")
 	}
@@ -61,18 +63,20 @@ func checkFooter(input *io.SectionReader) ([]format.SchemaElement, error) {
 	return footer.Schema, markFutureTypes(footer.Schema, data)
 }
 
-// pageBudget adds up the space that the columns of a row group need, from the headers of their pages.
+// pageBudget totals the memory and temporary disk space that the columns of a row group need, based on their
+// page headers.
 type pageBudget struct {
 	input  *io.SectionReader
 	codecs codecs
-	// padded says that pages end with spare bytes. For each such page of byte arrays, the library prints a message
-	// to standard error that cannot be turned off.
+	// padded is true if the file's pages end with padding bytes. For each such page of byte arrays, the library
+	// prints a message to standard error that cannot be turned off.
 	padded bool
 
 	memory, copies, files int64
 }
 
-// add admits a column. It returns nil if that is left to the library.
+// add adds a column to the budget, and returns an error if a limit is exceeded. It returns a spooledColumn if
+// this package must read the column itself, or nil if the library will read it.
 func (b *pageBudget) add(leaf *node, chunk *format.ColumnChunk) (spooled *spooledColumn, err error) {
 	first := page{leaf: leaf}
 	if first.codec, err = b.codecs.find(chunk.MetaData.Codec); err != nil {
@@ -88,7 +92,7 @@ func (b *pageBudget) add(leaf *node, chunk *format.ColumnChunk) (spooled *spoole
 	}
 	canStream := first.codec == nil || streamers[first.codec.CompressionCodec()] != nil
 	if size.canSpool && canStream && size.dictionary+size.largest >= spoolFrom {
-		const perValue = 12 // the place of each value of the dictionary, or its length
+		const perValue = 12 // bytes for the offset of a dictionary entry, or the length of a value
 		spooled = &spooledColumn{page: first, pages: pages}
 		b.files, b.memory = b.files+size.dictionary+size.largest, b.memory+perValue*size.listed
 	} else {
@@ -122,12 +126,12 @@ func pagesOf(input *io.SectionReader, chunk *format.ColumnChunk) (*io.SectionRea
 	return io.NewSectionReader(input, start, meta.TotalCompressedSize), nil
 }
 
-// columnSize describes the pages of a column of a row group. Sizes are in bytes, unpacked.
+// columnSize describes the pages of one column in a row group. Sizes are uncompressed, in bytes.
 type columnSize struct {
 	dictionary, largest int64
-	// copies is the most that the library needs besides: a page as it is in the file, and the page before it.
+	// copies is the maximum extra memory that the library needs: one compressed page plus the previous page.
 	copies int64
-	// listed is the most values of which a spooled column keeps a list.
+	// listed is the maximum number of values for which a spooled column keeps offsets or lengths in memory.
 	listed              int64
 	canSpool, hasDeltas bool
 }
@@ -158,15 +162,14 @@ func measure(first page, pages *io.SectionReader, memoryOf func(*page) (int64, e
 	return size, nil
 }
 
-// page is a page of a column.
 type page struct {
 	leaf   *node
-	codec  compress.Codec // nil: none
+	codec  compress.Codec // nil if uncompressed
 	header format.PageHeader
 	body   *io.SectionReader
 }
 
-// readHeader reads the header at an offset, and returns the offset of the next one.
+// readHeader reads the page header at offset at, and returns the offset of the next page.
 func (p *page) readHeader(pages *io.SectionReader, at int64) (next int64, err error) {
 	for window := int64(256); ; window *= 16 {
 		data := make([]byte, min(window, pages.Size()-at))
@@ -186,7 +189,7 @@ func (p *page) readHeader(pages *io.SectionReader, at int64) (next int64, err er
 	}
 }
 
-// content returns the number of the page's values, and their encoding.
+// content returns the number of values in the page, and their encoding.
 func (p *page) content() (int32, format.Encoding) {
 	switch h := &p.header; h.Type {
 	case format.DataPage:
@@ -206,17 +209,17 @@ func isDelta(e format.Encoding) bool {
 	return e == format.DeltaBinaryPacked || e == format.DeltaLengthByteArray || e == format.DeltaByteArray
 }
 
-// statedMemory returns about how many bytes the page takes when it is decoded, by its header.
+// statedMemory estimates the page's decoded size in bytes from its header.
 func (p *page) statedMemory() int64 {
 	values, encoding := p.content()
-	perValue := int64(2 + 4) // two levels, and an offset or an index
+	perValue := int64(2 + 4) // two levels, plus an offset or an index
 	if !isIndexed(encoding) && p.leaf.Type.V != format.ByteArray {
 		perValue = 2 + max(8, int64(p.leaf.TypeLength.V))
 	}
 	return int64(max(p.header.UncompressedPageSize, p.header.CompressedPageSize)) + int64(max(0, values))*perValue
 }
 
-// memory is statedMemory, and what the values of a delta encoding expand to.
+// memory returns statedMemory plus the number of bytes by which delta-encoded values expand.
 func (p *page) memory() (int64, error) {
 	memory := p.statedMemory()
 	values, encoding := p.content()
@@ -231,7 +234,8 @@ func (p *page) memory() (int64, error) {
 	return memory + expansion, err
 }
 
-// encodedValues returns the unpacked content of a data page, without its levels.
+// encodedValues returns the decompressed content of a data page, without its repetition and definition
+// levels.
 func (p *page) encodedValues() (data []byte, err error) {
 	data, size := make([]byte, p.body.Size()), int(p.header.UncompressedPageSize)
 	if _, err := io.ReadFull(p.body, data); err != nil {
@@ -257,8 +261,9 @@ func (p *page) encodedValues() (data []byte, err error) {
 	return s.rest, s.err
 }
 
-// deltaExpansion checks that data in a delta encoding has no more than so many values. With prefixes, each value
-// repeats the start of the one before it; the result is then the number of repeated bytes.
+// deltaExpansion verifies that delta-encoded data contains at most the given number of values. If prefixes is
+// true, each value shares a prefix with the previous one, and the result is the total length of those
+// prefixes. Otherwise the result is 0.
 func deltaExpansion(data []byte, values uint64, prefixes bool) (bytes int64, err error) {
 	if len(data) == 0 {
 		return 0, nil
@@ -285,8 +290,9 @@ func deltaExpansion(data []byte, values uint64, prefixes bool) (bytes int64, err
 	return bytes, nil
 }
 
-// skipDeltas passes over integers in the encoding DELTA_BINARY_PACKED: a header with the first, and then blocks
-// that each have a smallest delta, the bit widths of their miniblocks, and the miniblocks.
+// skipDeltas skips a sequence of at most most integers in DELTA_BINARY_PACKED encoding. The encoding is a
+// header with the first value, followed by blocks that each contain a minimum delta, the bit widths of the
+// miniblocks, and the miniblocks.
 func skipDeltas(s *scanner, most uint64) {
 	blockSize, miniblocks, count := s.varint(), s.varint(), s.varint()
 	s.varint()
@@ -298,7 +304,8 @@ func skipDeltas(s *scanner, most uint64) {
 		widths := s.rest[:min(uint64(len(s.rest)), miniblocks)]
 		s.skip(miniblocks)
 		for ; len(widths) > 0 && left > 0; widths, left = widths[1:], left-int64(blockSize/miniblocks) {
-			s.skip(min(uint64(len(s.rest)), uint64(widths[0])*(blockSize/miniblocks)/8)) // the last one may lack its padding
+			// the last miniblock may not be padded
+			s.skip(min(uint64(len(s.rest)), uint64(widths[0])*(blockSize/miniblocks)/8))
 		}
 	}
 }

@@ -15,14 +15,14 @@ import (
 
 const pandasKey = "pandas"
 
-// rangeIndex is an index of evenly spaced integers. pandas writes no column for it, but only this description.
+// rangeIndex is a pandas index of evenly spaced integers. pandas stores only this description, not a column.
 type rangeIndex struct {
 	Kind              string
 	Name              any // nil, a string or a number
 	Start, Stop, Step int64
 }
 
-// field returns the index of a row, counted from 0.
+// field returns the index value of the given row, counted from 0, as a field.
 func (x *rangeIndex) field(row int64) transfer.Field {
 	return transfer.Field{Name: fmt.Sprint(x.Name), JSON: strconv.AppendInt(nil, x.Start+row*x.Step, 10), RangeIndex: true}
 }
@@ -35,12 +35,13 @@ func (x *rangeIndex) length() int64 {
 	return n
 }
 
-// findRangeIndex makes a column of a range index that has a name. One without only numbers the rows.
+// findRangeIndex looks for a named pandas range index and, if there is one, exposes it as a column. An
+// unnamed range index only numbers the rows, and is not imported.
 func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	var described struct {
 		Indexes [1]rangeIndex `json:"index_columns"`
 	}
-	err := json.Unmarshal([]byte(r.metadata(pandasKey)), &described) // fails for an index that is a column
+	err := json.Unmarshal([]byte(r.metadata(pandasKey)), &described) // fails if the index is stored as a column
 	x := &described.Indexes[0]
 	name := fmt.Sprint(x.Name)
 	switch {
@@ -57,10 +58,11 @@ func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	}
 }
 
-// defaultIndex is the name under which fastparquet saves an index that has none.
+// defaultIndex is the column name that fastparquet gives to an unnamed index.
 const defaultIndex = "index"
 
-// findDefaultIndex tells such an index from an ordinary column of that name.
+// findDefaultIndex sets hasDefaultIndex if the column named "index" is fastparquet's unnamed index rather
+// than an ordinary column.
 func (r *reader) findDefaultIndex() {
 	var described struct {
 		Indexes []string `json:"index_columns"`
@@ -69,11 +71,11 @@ func (r *reader) findDefaultIndex() {
 	r.hasDefaultIndex = err == nil && r.isFromFastparquet() && slices.Contains(described.Indexes, defaultIndex)
 }
 
-// periodWriter writes periods as pandas prints them. They are stored as their number since 1970. It returns nil for
-// an unknown frequency.
+// periodWriter returns a writer that formats pandas periods as pandas prints them. A period is stored as the
+// number of periods since 1970. It returns nil if the frequency is not supported.
 func periodWriter(parameters []byte) valueWriter {
 	var p struct{ Freq string }
-	_ = json.Unmarshal(parameters, &p) // the frequency is then unknown
+	_ = json.Unmarshal(parameters, &p) // on error, the frequency is treated as unknown
 	unit, anchor, _ := strings.Cut(strings.TrimLeft(p.Freq, "0123456789"), "-")
 	switch unit {
 	case "Y", "A":

@@ -1,9 +1,11 @@
-// Package parquet reads the rows of a Parquet file as JSON values, and writes rows of text (writer.go).
+// Package parquet reads the rows of a Parquet file as JSON values, and writes rows of text to a Parquet file
+// (writer.go).
 //
-// The library parquet-go decodes the pages of each column. It allocates whatever the file claims, so the footer
-// and the pages of each row group are checked first (limits.go, thrift.go), and it gets decompressors that stay
-// within the checked sizes (codecs.go). Pages that are too large for it are read through temporary files
-// (spool.go). schema.go assembles nested values from the columns, and values.go writes each type as JSON.
+// The parquet-go library decodes the pages of each column. It allocates whatever sizes the file claims, so
+// this package first validates the footer and the pages of each row group (limits.go, thrift.go), and
+// supplies decompressors that stay within the validated sizes (codecs.go). Pages that are too large for
+// memory are read through temporary files (spool.go). schema.go assembles nested values from the columns, and
+// values.go converts each type to JSON.
 package parquet
 
 import (
@@ -18,9 +20,9 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// The limits of a row. docs/reference/limits.md states them.
+// Limits on a row, documented in docs/reference/limits.md.
 const (
-	maxRowBytes  = 32 << 20 // as JSON: the largest value in base64, and its keys
+	maxRowBytes  = 32 << 20 // size as JSON; allows for the largest value in base64 plus its keys
 	maxRowValues = 2_000_000
 )
 
@@ -31,11 +33,11 @@ type reader struct {
 	file   *parquetgo.File
 	codecs codecs
 	fields []*node // the columns that are read
-	group  int     // the next row group
-	left   int64   // rows of the current one
-	number int64   // of the latest row
+	group  int     // index of the next row group
+	left   int64   // rows left in the current row group
+	number int64   // number of the last row read
 
-	index    *rangeIndex // nil: there is none
+	index    *rangeIndex // nil if there is none
 	warnings []string
 
 	row    assembly
@@ -44,7 +46,7 @@ type reader struct {
 	hasDefaultIndex bool // see findDefaultIndex
 }
 
-// Open opens a file. It does not read the columns for which ignored returns true.
+// Open opens a Parquet file for reading. It does not read the columns for which ignored returns true.
 func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer.TypedRows, err error) {
 	defer recoverAsError(&err)
 	schema, err := checkFooter(input)
@@ -79,13 +81,13 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	for _, group := range r.file.RowGroups() {
 		rows -= max(0, group.NumRows())
 	}
-	if rows > 0 { // the footer has no checksum, and a row group that claims too few rows would lose the others
+	if rows > 0 { // the footer has no checksum, and a row count that is too low would silently drop rows
 		return nil, corrupt("its row groups have fewer rows than the file")
 	}
 	return r, nil
 }
 
-// metadata returns what the writer has noted in the footer under a key, or "".
+// metadata returns the value of a key in the footer's metadata, or "" if the key is absent.
 func (r *reader) metadata(key string) string {
 	value, _ := r.file.Lookup(key)
 	return value
@@ -174,18 +176,19 @@ func (r *reader) Close() (err error) {
 	return err
 }
 
-// cursor reads the values of one column of a row group.
+// cursor reads the values of one column in a row group.
 type cursor struct {
-	spooled *spooledColumn // nil: the library reads the pages
+	spooled *spooledColumn // nil if the library reads the pages
 
 	pages  parquetgo.Pages
 	page   parquetgo.Page
-	values parquetgo.ValueReader // of page; nil when they have all been read
+	values parquetgo.ValueReader // reads the values of page; nil once they are exhausted
 	buffer [16]parquetgo.Value
 	ahead  []parquetgo.Value
 }
 
-// peek returns the next value, which is valid until the one after it is asked for, or nil at the end.
+// peek returns the next value without consuming it, or nil at the end of the column. The value is valid until
+// the following value is requested.
 func (c *cursor) peek() (_ *parquetgo.Value, err error) {
 	if c.spooled != nil && len(c.ahead) == 0 {
 		if c.buffer[0], err = c.spooled.advance(); errors.Is(err, io.EOF) {
@@ -215,7 +218,7 @@ func (c *cursor) peek() (_ *parquetgo.Value, err error) {
 	return &c.ahead[0], nil
 }
 
-// need is peek for a value that must exist.
+// need is like peek, but returns an error at the end of the column.
 func (c *cursor) need() (*parquetgo.Value, error) {
 	v, err := c.peek()
 	if v == nil && err == nil {
@@ -224,7 +227,7 @@ func (c *cursor) need() (*parquetgo.Value, error) {
 	return v, err
 }
 
-// take is need, and advances.
+// take is like need, but also consumes the value.
 func (c *cursor) take() (*parquetgo.Value, error) {
 	v, err := c.need()
 	if err == nil {
@@ -245,12 +248,13 @@ func (c *cursor) close() (err error) {
 	return err
 }
 
-// corrupt never wraps its cause, which may be io.EOF.
+// corrupt returns an error for a corrupt file. It does not wrap cause, which may be io.EOF and would be
+// mistaken for the normal end of the file.
 func corrupt(cause any) error {
 	return fmt.Errorf("the Parquet file is corrupt: %.200s", fmt.Sprint(cause))
 }
 
-// recoverAsError turns a panic of the library into an error.
+// recoverAsError converts a panic in the library to an error. It must be called with defer.
 func recoverAsError(err *error) {
 	if cause := recover(); cause != nil {
 		*err = corrupt(cause)

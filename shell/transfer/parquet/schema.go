@@ -9,32 +9,34 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// Parquet stores each leaf of the schema as a column of its own. Every value has two levels, from which the nesting
-// follows. Its definition level counts the optional and repeated fields on its path that are present. Its
-// repetition level says at which repeated field of the path it begins a new element; 0 begins a row.
+// Parquet stores each leaf of the schema as a separate column. Every value has two levels, from which the
+// nesting is reconstructed. The definition level counts the optional and repeated fields on the value's path
+// that are present. The repetition level identifies the repeated field on the path at which the value starts
+// a new element, and 0 starts a new row.
 
-// The limits of a schema. docs/reference/limits.md states them.
+// Limits on a schema, documented in docs/reference/limits.md.
 const (
 	maxDepth   = 64
 	maxColumns = 32768
 )
 
-// node is a field of the schema.
+// node is a field in the schema tree.
 type node struct {
 	*format.SchemaElement
 	children []*node
-	leaves   []*node // below it, or itself
-	// definition and repetition are the levels of a value for which the field is present, and repeats.
+	leaves   []*node // the leaves under this field, or the field itself if it is a leaf
+	// definition is the definition level at which this field is present. repetition is the repetition level at
+	// which it repeats.
 	definition, repetition int
 	variant                bool   // see variant.go
-	unknown                string // names its type, if that is not understood
+	unknown                string // name of the field's type, if that type is not supported
 
-	// Only for a leaf.
+	// The following fields are set only for leaves.
 	column int
 	cursor *cursor
 	write  valueWriter
 	binary bool
-	// nonFinite says that NaN or an infinity has been read.
+	// nonFinite is true once NaN or an infinity has been read.
 	nonFinite bool
 }
 
@@ -44,7 +46,7 @@ func (n *node) isConverted(t deprecated.ConvertedType) bool {
 	return n.ConvertedType.Valid && n.ConvertedType.V == t
 }
 
-// parseSchema makes a tree of the fields, which the footer lists depth first.
+// parseSchema builds the schema tree from the footer's depth-first list of fields.
 func parseSchema(elements []format.SchemaElement) (*node, error) {
 	columns := 0
 	var parse func(parent *node, depth int) (*node, error)
@@ -88,12 +90,13 @@ func parseSchema(elements []format.SchemaElement) (*node, error) {
 	return parse(&node{}, 0)
 }
 
-// assembly writes one row as JSON.
+// assembly assembles one row from its columns and writes it as JSON.
 type assembly struct {
 	out    []byte
 	values int
-	loaded []byte // the latest value of a spooled column
-	// fault is why the row is rejected. Its values are still consumed, so that the next row can be read.
+	loaded []byte // buffer for the current value of a spooled column
+	// fault, if not nil, is the reason for rejecting the row. The row's values are still consumed, so that the
+	// next row can be read.
 	fault error
 }
 
@@ -109,7 +112,8 @@ func (a *assembly) field(n *node) error {
 	return a.value(n)
 }
 
-// isPresent reports whether the next occurrence of a field has a value. If not, it consumes the occurrence.
+// isPresent reports whether the next occurrence of a field has a value. If it does not, the occurrence is
+// consumed.
 func (a *assembly) isPresent(n *node) (bool, error) {
 	if a.values++; a.values > maxRowValues {
 		return false, errRowValues
@@ -126,7 +130,7 @@ func (a *assembly) isPresent(n *node) (bool, error) {
 	return false, nil
 }
 
-// repeat has element write each element of a repeated field, between two brackets.
+// repeat writes a repeated field between the brackets open and end, calling element to write each element.
 func (a *assembly) repeat(n *node, open, end byte, element func() error) error {
 	a.out = append(a.out, open)
 	more, err := a.isPresent(n)
@@ -149,7 +153,7 @@ func (a *assembly) repeat(n *node, open, end byte, element func() error) error {
 	return err
 }
 
-// value writes a field that is present.
+// value writes the value of a field that is known to be present.
 func (a *assembly) value(n *node) error {
 	if n.cursor != nil {
 		return a.leaf(n)
@@ -166,7 +170,7 @@ func (a *assembly) value(n *node) error {
 		case !isList && !n.isConverted(deprecated.List):
 		case len(inner.children) == 1 && inner.Name != "array" && inner.Name != n.Name+"_tuple":
 			return a.repeat(inner, '[', ']', func() error { return a.field(inner.children[0]) })
-		default: // older writers repeat the element itself
+		default: // older writers repeat the element directly, without a wrapper group
 			return a.field(inner)
 		}
 	}
@@ -183,7 +187,7 @@ func (a *assembly) value(n *node) error {
 	return nil
 }
 
-// entry writes an entry of a map. A key that is no string is written as a string of its JSON.
+// entry writes one entry of a map. A non-string key is converted to a string that contains its JSON.
 func (a *assembly) entry(key, value *node) error {
 	from := len(a.out)
 	if err := a.field(key); err != nil {
@@ -199,11 +203,12 @@ func (a *assembly) entry(key, value *node) error {
 
 func (a *assembly) quote(name string) {
 	if a.hasRoom(len(name)) {
-		a.out, _ = jsontext.AppendQuote(a.out, name) // it replaces what is not UTF-8
+		a.out, _ = jsontext.AppendQuote(a.out, name) // invalid UTF-8 is replaced, so the error can be ignored
 	}
 }
 
-// hasRoom reports whether the row is still wanted, and can take so many more bytes.
+// hasRoom reports whether the row has not been rejected and has room for the given number of additional
+// bytes. It rejects the row if the size limit would be exceeded.
 func (a *assembly) hasRoom(bytes int) bool {
 	if a.fault == nil && len(a.out)+bytes > maxRowBytes {
 		a.fault = fmt.Errorf("it is larger than the limit of %d MiB", maxRowBytes>>20)
@@ -211,7 +216,8 @@ func (a *assembly) hasRoom(bytes int) bool {
 	return a.fault == nil
 }
 
-// take consumes the value of a leaf that is present. It returns nil if the row has no room for it.
+// take consumes and returns the value of a leaf that is present. It returns nil if the row has been rejected
+// or has no room for the value.
 func (a *assembly) take(n *node) (*parquetgo.Value, error) {
 	v, err := n.cursor.take()
 	if err != nil {

@@ -16,11 +16,12 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// Writers end a page only after a thousand values or more, so a column of images or documents has pages of hundreds
-// of megabytes. The library holds a page in memory up to three times. Such a column is therefore spooled: each page
-// is unpacked into a temporary file (unpack.go), from which one value is read at a time.
+// Parquet writers end a page only after a thousand values or more, so a column of images or documents can
+// have pages of hundreds of megabytes. The library holds up to three copies of a page in memory. Such columns
+// are therefore spooled: each page is decompressed into a temporary file (unpack.go), and its values are read
+// from there one at a time.
 
-// canSpool reports whether a spooledColumn can decode a page once it is unpacked.
+// canSpool reports whether spooledColumn supports the page's type and encodings.
 func (p *page) canSpool() bool {
 	_, encoding := p.content()
 	v1 := &p.header.DataPageHeader.V
@@ -30,25 +31,27 @@ func (p *page) canSpool() bool {
 			(p.leaf.repetition == 0 || v1.RepetitionLevelEncoding == format.RLE) && (p.leaf.definition == 0 || v1.DefinitionLevelEncoding == format.RLE))
 }
 
-// spooledColumn reads the byte arrays of one column of a row group.
+// spooledColumn reads a byte-array column of a row group one value at a time, without holding whole pages in
+// memory.
 type spooledColumn struct {
-	page  page // the current one
+	page  page // the current page
 	pages *io.SectionReader
 	next  int64 // offset of the next page
 
 	dictionaryFile, pageFile spoolFile
 	dictionary               *io.SectionReader
-	entries                  []int64 // where each value of the dictionary begins, and then its end
+	entries                  []int64 // start offset of each dictionary value, followed by the end offset
 
-	left                   int32 // values of the page
-	repetition, definition *runs // nil: all are 0
-	indexes                *runs // nil: the values are in data
+	left                   int32 // values left in the current page
+	repetition, definition *runs // nil if all levels are 0
+	indexes                *runs // dictionary indexes; nil if the values are in data
 	lengths                []int32
 	data                   *bufio.Reader
-	value                  io.LimitedReader // the bytes of the latest value that have not been loaded
+	value                  io.LimitedReader // the unread bytes of the current value
 }
 
-// advance returns the levels of the next value, or io.EOF. load returns its bytes.
+// advance moves to the next value and returns its levels, or io.EOF at the end. Call load to read the value's
+// bytes.
 func (c *spooledColumn) advance() (v parquetgo.Value, err error) {
 	if c.value.N > 0 && c.indexes == nil {
 		if _, err := c.data.Discard(int(c.value.N)); err != nil {
@@ -97,7 +100,7 @@ func (c *spooledColumn) findValue() (err error) {
 	return err
 }
 
-// load reads the latest value into a buffer, which it enlarges if necessary.
+// load reads the current value into buffer, growing the buffer if necessary.
 func (c *spooledColumn) load(buffer *[]byte) (*parquetgo.Value, error) {
 	*buffer = slices.Grow((*buffer)[:0], int(c.value.N))[:c.value.N]
 	if _, err := io.ReadFull(&c.value, *buffer); err != nil {
@@ -106,7 +109,7 @@ func (c *spooledColumn) load(buffer *[]byte) (*parquetgo.Value, error) {
 	return new(parquetgo.ByteArrayValue(*buffer)), nil
 }
 
-// lengthBytes is the size of the length before a plain value, and before the levels in a page of version 1.
+// lengthBytes is the size of the length prefix of a plain value, and of the levels in a version 1 page.
 const lengthBytes = 4
 
 func readLength(in io.Reader) (int64, error) {
@@ -160,7 +163,8 @@ func (c *spooledColumn) readDictionary() (err error) {
 	return nil
 }
 
-// readLevels begins a page of version 1, which is compressed as a whole, and returns its values.
+// readLevels decompresses a version 1 data page, which is compressed as a whole. It sets up the level readers
+// and returns the section that contains the values.
 func (c *spooledColumn) readLevels() (rest *io.SectionReader, err error) {
 	p := &c.page
 	if rest, err = c.pageFile.unpack(p.codec, p.body, int64(p.header.UncompressedPageSize)); err != nil {
@@ -180,7 +184,7 @@ func (c *spooledColumn) readLevels() (rest *io.SectionReader, err error) {
 	return rest, nil
 }
 
-// readLevelsV2 is readLevels for version 2, in which only the values are compressed.
+// readLevelsV2 is like readLevels for a version 2 data page, in which only the values are compressed.
 func (c *spooledColumn) readLevelsV2() (*io.SectionReader, error) {
 	p, h := &c.page, &c.page.header.DataPageHeaderV2.V
 	repetition, definition := int64(max(0, h.RepetitionLevelsByteLength)), int64(max(0, h.DefinitionLevelsByteLength))
@@ -197,7 +201,7 @@ func (c *spooledColumn) beginValues(values *io.SectionReader) error {
 	count, encoding := c.page.content()
 	c.left, c.indexes, c.lengths, c.data = count, nil, nil, bufio.NewReader(values)
 	switch {
-	case values.Size() == 0: // all are null
+	case values.Size() == 0: // all values are null
 	case isIndexed(encoding):
 		width, err := c.data.ReadByte()
 		if err != nil || width > 32 {
@@ -205,7 +209,7 @@ func (c *spooledColumn) beginValues(values *io.SectionReader) error {
 		}
 		c.indexes = &runs{in: c.data, width: int(width)}
 	case encoding == format.DeltaLengthByteArray:
-		const largestBlock = 1 << 20 // with its padding
+		const largestBlock = 1 << 20 // including padding
 		head := make([]byte, min(values.Size(), largestBlock+5*int64(max(0, count))))
 		_, err := values.ReadAt(head, 0)
 		s := scanner{rest: head, err: err}
@@ -229,17 +233,18 @@ func tail(r *io.SectionReader, from int64) *io.SectionReader {
 	return io.NewSectionReader(r, from, max(0, r.Size()-from))
 }
 
-// runs reads the encoding of levels and indexes. Each run begins with a varint, whose lowest bit says whether it
-// counts groups of eight packed numbers or the repeats of one number.
+// runs decodes the RLE/bit-packing hybrid encoding that is used for levels and dictionary indexes. Each run
+// starts with a varint. Its lowest bit determines whether the rest counts groups of eight bit-packed numbers
+// or repetitions of a single number.
 type runs struct {
 	in    *bufio.Reader
-	width int // of a number, in bits
+	width int // bits per number
 
 	left     uint64
 	packed   bool
 	repeated int
-	bits     uint64 // that have been read and not used
-	count    int    // of those
+	bits     uint64 // bits that have been read but not yet used
+	count    int    // number of valid bits in bits
 }
 
 func levelRuns(in io.Reader, highest int) *runs {

@@ -9,18 +9,19 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 )
 
-// The footer and the headers of pages are structs in Thrift's compact protocol. The library's decoder has no limits
-// on their depth or on the memory of their lists, so they are measured before they are decoded.
+// The footer and the page headers are structs in Thrift's compact protocol. The library's decoder does not
+// limit their nesting depth or the memory for their lists, so this file scans and validates them before they
+// are decoded.
 
 const (
 	maxThriftDepth = 32
-	// maxThriftElements bounds the elements of all lists, in which a struct counts as structWeight. That admits
-	// some 50,000 column chunks.
+	// maxThriftElements limits the total number of list elements, where each struct counts as structWeight
+	// elements. That allows about 50,000 column chunks.
 	maxThriftElements = 4_000_000
 	structWeight      = 20
 )
 
-// The types of the compact protocol.
+// Type codes of the compact protocol.
 const (
 	thriftTrue = iota + 1
 	thriftFalse
@@ -38,7 +39,7 @@ const (
 
 var errMetadataSize = errors.New("its metadata has too many entries or is nested too deeply; write the file with fewer row groups")
 
-// decodeStruct decodes the struct with which data begins, and returns its length. The error is
+// decodeStruct decodes the Thrift struct at the start of data, and returns its length in bytes. It returns
 // io.ErrUnexpectedEOF if data is too short.
 func decodeStruct(data []byte, to any) (int, error) {
 	s := scanner{rest: data}
@@ -52,7 +53,8 @@ func decodeStruct(data []byte, to any) (int, error) {
 	return n, nil
 }
 
-// scanner passes over values. After an error it reads only zeros, which end every loop.
+// scanner skips over encoded values without decoding them. After an error, all reads return zero, which
+// terminates every loop.
 type scanner struct {
 	rest     []byte
 	elements uint64
@@ -102,14 +104,14 @@ func (s *scanner) value(kind byte, depth int) {
 		s.list(depth)
 	case thriftStruct:
 		for head := s.skip(1); head != 0; head = s.skip(1) {
-			if head>>4 == 0 { // the field's number follows
+			if head>>4 == 0 { // the field number follows as a varint
 				s.varint()
 			}
-			if head&15 > thriftFalse { // the type of a boolean field is its value
+			if head&15 > thriftFalse { // a boolean field's value is encoded in its type
 				s.value(head&15, depth+1)
 			}
 		}
-	default: // Parquet has no maps
+	default: // Parquet's metadata does not use maps
 		s.fail(corrupt(fmt.Sprint("its metadata has a value of the type ", kind)))
 	}
 }

@@ -10,14 +10,17 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// This file applies what Arrow and Spark note about the types of columns, and names the types that remain unknown.
+// This file applies the column types that Arrow and Spark record in the metadata, and warns about types that
+// are not supported.
 
-// futureType stands for a logical type that the library does not know, and would take for none.
+// futureType represents a logical type that the library does not recognise, and would otherwise treat as
+// absent.
 type futureType struct{ format.NullType }
 
 func (*futureType) String() string { return "of a later version of Parquet" }
 
-// markFutureTypes gives a futureType to the fields that have no other description than an unknown logical type.
+// markFutureTypes assigns futureType to each field whose only type annotation is an unrecognised logical
+// type.
 func markFutureTypes(schema []format.SchemaElement, footer []byte) error {
 	var annotated struct {
 		Schema []struct {
@@ -35,9 +38,11 @@ func markFutureTypes(schema []format.SchemaElement, footer []byte) error {
 	return nil
 }
 
-// applyArrowTypes gives durations and periods their writers, and marks the types that have none.
+// applyArrowTypes uses the Arrow schema to select the writers for durations and periods, and marks
+// unsupported types as unknown.
 func applyArrowTypes(leaves []*node, schema string) {
-	// A program that rewrites a file may keep a schema that no longer fits it. The columns are readable without.
+	// A program that rewrites a file may leave a stale Arrow schema in it. Ignore such a schema, because the
+	// columns can be read without it.
 	types, err := arrowTypes(schema)
 	if err != nil || len(types) != len(leaves) {
 		return
@@ -70,12 +75,13 @@ func applyArrowTypes(leaves []*node, schema string) {
 
 const sparkSchemaKey = "org.apache.spark.sql.parquet.row.metadata"
 
-// applySparkTypes finds the variants and intervals, which Spark writes without a logical type.
+// applySparkTypes uses Spark's schema to identify variants and intervals, which Spark writes without a
+// logical type.
 func applySparkTypes(fields []*node, schema string) {
 	var described struct {
 		Fields []struct{ Name, Type string }
 	}
-	_ = json.Unmarshal([]byte(schema), &described) // nested types are no strings, and stay empty
+	_ = json.Unmarshal([]byte(schema), &described) // nested types are not strings, so they fail to decode and stay empty
 	types := map[string]string{}
 	for _, f := range described.Fields {
 		types[f.Name] = f.Type
@@ -89,10 +95,11 @@ func applySparkTypes(fields []*node, schema string) {
 	}
 }
 
-// markGeometries finds the columns of GeoParquet 1, which have no logical type either.
+// markGeometries marks the geometry columns of GeoParquet 1 as unsupported. They have no logical type, and
+// are listed only in the file's metadata.
 func markGeometries(fields []*node, description string) {
 	var described struct{ Columns map[string]any }
-	_ = json.Unmarshal([]byte(description), &described) // most files have none
+	_ = json.Unmarshal([]byte(description), &described) // most files have no such metadata
 	for _, n := range fields {
 		if described.Columns[n.Name] != nil {
 			n.unknown = "GEOMETRY"
@@ -100,7 +107,7 @@ func markGeometries(fields []*node, description string) {
 	}
 }
 
-// applyLogicalType marks a variant, or a type for which there is no writer.
+// applyLogicalType marks the field as a variant, or as unknown if its logical type is not supported.
 func (n *node) applyLogicalType() {
 	switch n.LogicalType.Value.(type) {
 	case *format.VariantType:
@@ -113,13 +120,13 @@ func (n *node) applyLogicalType() {
 		}
 	case *format.NullType:
 	default:
-		if n.binary { // the type does not fit the bytes
+		if n.binary { // the logical type does not match the physical type
 			n.unknown = n.LogicalType.String()
 		}
 	}
 }
 
-// firstUnknown returns the first type in or below a field that is not understood, or "".
+// firstUnknown returns the name of the first unsupported type in the field or its descendants, or "".
 func (n *node) firstUnknown() string {
 	name := n.unknown
 	for i := 0; name == "" && i < len(n.children); i++ {
@@ -137,13 +144,13 @@ func (r *reader) warnOfUnknownTypes() {
 	}
 }
 
-// isFloat reports whether a leaf holds floating-point numbers.
+// isFloat reports whether a leaf contains floating-point numbers.
 func (n *node) isFloat() bool {
 	_, isHalf := n.LogicalType.Value.(*format.Float16Type)
 	return n.Type.V == format.Float || n.Type.V == format.Double || (isHalf && !n.binary)
 }
 
-// nonFiniteWarnings names the columns in which NaN or an infinity has been read so far.
+// nonFiniteWarnings returns a warning for each column in which NaN or an infinity has been read so far.
 func (r *reader) nonFiniteWarnings() (all []string) {
 	for _, field := range r.fields {
 		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.nonFinite }) {

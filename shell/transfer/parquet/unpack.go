@@ -18,14 +18,14 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// spoolFile is a temporary file that holds one unpacked page. It is created when it is first needed.
+// spoolFile is a temporary file that holds one decompressed page. It is created on first use.
 type spoolFile struct {
 	file *os.File
-	// inMemory does without the file, for pages that are within the limit of memory.
+	// inMemory uses a buffer instead of a file, for pages that are within the memory limit.
 	inMemory bool
 }
 
-// unpack returns the content of a page, which may have up to size bytes. It is valid until the next call.
+// unpack decompresses a page to at most size bytes. The result is valid until the next call.
 func (f *spoolFile) unpack(codec compress.Codec, packed *io.SectionReader, size int64) (_ *io.SectionReader, err error) {
 	if codec == nil || packed.Size() == 0 {
 		return packed, nil
@@ -68,7 +68,7 @@ func (f *spoolFile) remove() error {
 	return errors.Join(f.file.Close(), os.Remove(f.file.Name()))
 }
 
-// pageWriter writes a file from its start, and refuses more than size bytes.
+// pageWriter writes a file from offset 0, and fails if more than size bytes are written.
 type pageWriter struct {
 	file          *os.File
 	written, size int64
@@ -88,10 +88,11 @@ func (w *pageWriter) copyFrom(r io.Reader) error {
 	return err
 }
 
-// maxWindow bounds the memory of the zstd decoder.
+// maxWindow is the maximum zstd window size, which limits the decoder's memory.
 const maxWindow = 128 << 20
 
-// streamers unpack a page without holding it in memory. LZ4's library cannot do that.
+// streamers has a streaming decompressor for each codec, which does not hold the page in memory. LZ4 is
+// missing because its library cannot stream a block.
 var streamers = map[format.CompressionCodec]func(out *pageWriter, in *bufio.Reader) error{
 	format.Snappy: streamSnappy,
 	format.Brotli: func(out *pageWriter, in *bufio.Reader) error { return out.copyFrom(brotli.NewReader(in)) },
@@ -112,19 +113,20 @@ var streamers = map[format.CompressionCodec]func(out *pageWriter, in *bufio.Read
 	},
 }
 
-// snappyWindow is how much of its latest output streamSnappy keeps in memory. Most encoders look back 64 KiB.
+// snappyWindow is the number of recent output bytes that streamSnappy keeps in memory. Most encoders refer
+// back at most 64 KiB.
 const snappyWindow = 256 << 10
 
 var errSnappy = errors.New("a page is not valid Snappy")
 
-// streamSnappy unpacks a block of Snappy, which its libraries only do in memory. After the unpacked length, each
-// element of a block is either literal bytes, or a copy of earlier output.
+// streamSnappy decompresses a Snappy block as a stream, which the Snappy libraries cannot do. A block starts
+// with the uncompressed length. Each following element is either literal bytes or a copy of earlier output.
 func streamSnappy(out *pageWriter, in *bufio.Reader) error {
 	total, err := binary.ReadUvarint(in)
 	if err != nil || total > uint64(max(0, out.size)) {
 		return errPageSize
 	}
-	var recent []byte // follows what has been written
+	var recent []byte // output that has not been written to the file yet
 	for left := int64(total); left > 0; {
 		length, distance, err := snappyElement(in)
 		from := out.written + int64(len(recent)) - distance
@@ -147,7 +149,7 @@ func streamSnappy(out *pageWriter, in *bufio.Reader) error {
 			default:
 				copy(recent[at:], recent[from-out.written:])
 			}
-			if n < available { // else the copy goes on to repeat its own output, which has now doubled
+			if n < available { // otherwise the copy overlaps its own output, and the repeatable part has just doubled
 				from += n
 			}
 			if length -= n; len(recent) >= 2*snappyWindow && err == nil {
@@ -166,7 +168,7 @@ func streamSnappy(out *pageWriter, in *bufio.Reader) error {
 	return err
 }
 
-// snappyElement reads the head of an element. The distance of literal bytes is 0.
+// snappyElement reads the header of an element. distance is 0 for literal bytes.
 func snappyElement(in *bufio.Reader) (length, distance int64, err error) {
 	number := func(size int64) (n int64) {
 		for i := int64(0); i < size && err == nil; i++ {
@@ -186,7 +188,7 @@ func snappyElement(in *bufio.Reader) (length, distance int64, err error) {
 		return length, 0, err
 	case shortCopy:
 		length, distance = tag>>2&7+4, tag>>5<<8|number(1)
-	default: // with a distance of two or four bytes
+	default: // a copy with a two-byte or four-byte distance
 		length, distance = tag>>2+1, number(2*kind-2)
 	}
 	if distance == 0 {

@@ -17,10 +17,11 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// valueWriter appends a value that is not null as JSON. An error rejects its row.
+// valueWriter appends a non-null value to dst as JSON. If it returns an error, the row is rejected.
 type valueWriter func(dst []byte, v *parquetgo.Value) ([]byte, error)
 
-// logicalTypeOf returns what the values of a leaf mean, from its annotation in either the new or the old form.
+// logicalTypeOf returns the logical type of a leaf, from either its LogicalType or its older ConvertedType
+// annotation.
 func logicalTypeOf(n *node) any {
 	if n.LogicalType.Value != nil || !n.ConvertedType.Valid {
 		return n.LogicalType.Value
@@ -47,7 +48,7 @@ func logicalTypeOf(n *node) any {
 	return nil
 }
 
-// writerOf returns the writer for a leaf, and whether it writes bytes in base64.
+// writerOf returns the valueWriter for a leaf, and whether that writer outputs base64-encoded bytes.
 func writerOf(n *node) (write valueWriter, isBinary bool) {
 	physical := n.Type.V
 	isInteger, isBytes := physical == format.Int32 || physical == format.Int64, physical == format.ByteArray || physical == format.FixedLenByteArray
@@ -99,7 +100,7 @@ func appendPhysical(dst []byte, v *parquetgo.Value) ([]byte, error) {
 		return strconv.AppendBool(dst, v.Boolean()), nil
 	case parquetgo.Int32, parquetgo.Int64:
 		return strconv.AppendInt(dst, integerOf(v), 10), nil
-	case parquetgo.Int96: // the timestamp of Spark and Hive: nanoseconds of the day, and the Julian day
+	case parquetgo.Int96: // a Spark or Hive timestamp: nanoseconds within the day, and the Julian day
 		const julianDayOf1970 = 2440588
 		words := v.Int96()
 		t := time.Unix((int64(words[2])-julianDayOf1970)*86400, int64(words[1])<<32|int64(words[0]))
@@ -139,7 +140,8 @@ func appendUUID(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	return fmt.Appendf(dst, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
 }
 
-// appendFloat writes the shortest digits that give f back. JSON has no number for NaN and the infinities.
+// appendFloat appends the shortest decimal that parses back to f. NaN and the infinities are written as
+// strings, because JSON has no numbers for them.
 func appendFloat(dst []byte, f float64, bits int) []byte {
 	switch abs := math.Abs(f); {
 	case math.IsNaN(f):
@@ -154,7 +156,7 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
-// appendFloat16 reads half precision: a sign, 5 bits of exponent and 10 of fraction.
+// appendFloat16 appends a half-precision float, which has a sign bit, 5 exponent bits and 10 fraction bits.
 func appendFloat16(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	bits := binary.LittleEndian.Uint16(v.ByteArray())
 	exponent, fraction := int(bits>>10&31), float64(bits&1023)
@@ -170,7 +172,8 @@ func appendFloat16(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	return appendFloat(dst, math.Copysign(f, float64(int16(bits))), 32), nil
 }
 
-// maxDecimalDigits is far more than any database has, and keeps the conversion to digits short.
+// maxDecimalDigits limits the cost of converting a decimal to text. It is far above the precision of any
+// database.
 const maxDecimalDigits = 1000
 
 func decimalWriter(scale int) valueWriter {
@@ -210,17 +213,17 @@ func unitOf(u format.TimeUnit) time.Duration {
 
 const toSeconds = "2006-01-02T15:04:05"
 
-// fractionOf returns the layout for a fraction of a second. All times of a column have the same width, so that
-// they are in order as sort keys.
+// fractionOf returns the time layout for fractional seconds in unit u. The width is fixed, so that a column's
+// times sort chronologically when they are used as sort keys.
 func fractionOf(u format.TimeUnit) string {
 	return "." + strconv.FormatInt(int64(time.Second/unitOf(u)), 10)[1:]
 }
 
-// timeWriter writes a number of units since 1970.
+// timeWriter returns a writer for times that are stored as a number of units since 1970.
 func timeWriter(unit time.Duration, layout string) valueWriter {
 	return func(dst []byte, v *parquetgo.Value) ([]byte, error) {
 		switch n, perSecond := integerOf(v), int64(time.Second/unit); {
-		case n == math.MaxInt64 || perSecond == 0 && n == math.MaxInt32: // as DuckDB writes it
+		case n == math.MaxInt64 || perSecond == 0 && n == math.MaxInt32: // DuckDB's representation of infinity
 			return append(dst, `"infinity"`...), nil
 		case n == -math.MaxInt64 || perSecond == 0 && n == -math.MaxInt32:
 			return append(dst, `"-infinity"`...), nil

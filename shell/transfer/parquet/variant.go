@@ -9,9 +9,10 @@ import (
 	"github.com/parquet-go/parquet-go/variant"
 )
 
-// A variant holds a value of any type, as JSON does. Its group has the names of all members in the column metadata,
-// and the encoded value in the column value (variantvalue.go). A writer may also shred it: what has the expected type
-// then goes to typed_value, in which each member or element is again such a pair. This file joins the pieces.
+// This file reassembles variants. A variant holds a value of any type, like JSON. Its group has a metadata
+// column with the names of all members, and a value column with the encoded value (variantvalue.go). A writer
+// may also shred the variant: the parts that have the expected type are then stored in typed_value, in which
+// each member or element is again a pair of value and typed_value.
 
 func (n *node) child(name string) *node {
 	for _, c := range n.children {
@@ -26,7 +27,7 @@ func (n *node) isBytes() bool {
 	return n != nil && n.cursor != nil && n.Type.V == format.ByteArray && !n.is(format.Repeated)
 }
 
-// listed returns the repeated group of a list, or nil if the field is no list.
+// listed returns the repeated group of a list field, or nil if the field is not a list.
 func (n *node) listed() *node {
 	if len(n.children) == 1 && n.children[0].is(format.Repeated) && len(n.children[0].children) == 1 {
 		return n.children[0]
@@ -42,7 +43,8 @@ func (n *node) markVariant() {
 	}
 }
 
-// isPair reports whether a group has nothing but a value and a typed value, and the child besides.
+// isPair reports whether a group is a valid pair of value and typed_value with no other children, apart from
+// besides.
 func (n *node) isPair(besides *node) bool {
 	for _, c := range n.children {
 		pairs := c.children
@@ -60,10 +62,11 @@ func (n *node) isPair(besides *node) bool {
 	return len(n.children) > 0
 }
 
-// maxVariantNames bounds the metadata of a variant, each byte of which can take 24 when it is decoded.
+// maxVariantNames is the maximum size of a variant's metadata, in bytes. Each byte can need 24 bytes of
+// memory when decoded.
 const maxVariantNames = 1 << 20
 
-// variantAssembly writes one variant.
+// variantAssembly writes one variant as JSON.
 type variantAssembly struct {
 	*assembly
 	column string
@@ -84,14 +87,14 @@ func (a *assembly) variant(n *node) error {
 	return v.element(n)
 }
 
-// reject rejects the row for the first cause that is not nil.
+// reject rejects the row because of cause, unless cause is nil or the row has already been rejected.
 func (v *variantAssembly) reject(cause error) {
 	if v.fault == nil && cause != nil {
 		v.fault = fmt.Errorf("%.60s: %w", v.column, cause)
 	}
 }
 
-// has is isPresent for a field that the schema may lack.
+// has is like isPresent, but returns false if n is nil because the schema has no such field.
 func (v *variantAssembly) has(n *node) (bool, error) {
 	if n == nil {
 		return false, nil
@@ -99,7 +102,7 @@ func (v *variantAssembly) has(n *node) (bool, error) {
 	return v.isPresent(n)
 }
 
-// bytes consumes a leaf, and returns a copy of its value, if it has one.
+// bytes consumes a leaf and returns a copy of its value, or nil if it has none.
 func (v *variantAssembly) bytes(n *node) ([]byte, error) {
 	if present, err := v.has(n); !present {
 		return nil, err
@@ -111,7 +114,7 @@ func (v *variantAssembly) bytes(n *node) ([]byte, error) {
 	return bytes.Clone(value.ByteArray()), nil
 }
 
-// element writes a pair, or null if it has no value.
+// element writes the value of a value/typed_value pair, or null if it has none.
 func (v *variantAssembly) element(n *node) error {
 	written, err := v.pair(n)
 	if !written {
@@ -120,9 +123,9 @@ func (v *variantAssembly) element(n *node) error {
 	return err
 }
 
-// pair writes the value of a pair, and reports whether it has one.
+// pair writes the value of a value/typed_value pair, and reports whether there was one.
 func (v *variantAssembly) pair(n *node) (bool, error) {
-	if !n.variant { // the variant itself is present, and its metadata has been consumed
+	if !n.variant { // the top-level variant is known to be present, and its metadata has been consumed
 		if present, err := v.isPresent(n); !present {
 			return false, err
 		}
@@ -148,7 +151,8 @@ func (v *variantAssembly) pair(n *node) (bool, error) {
 	return true, v.object(typed, encoded)
 }
 
-// object writes the shredded members, and then those of the encoded rest.
+// object writes an object: first its shredded members from typed, and then the remaining members encoded in
+// rest.
 func (v *variantAssembly) object(typed *node, rest []byte) error {
 	v.out = append(v.out, '{')
 	for _, member := range typed.children {
@@ -171,7 +175,7 @@ func (v *variantAssembly) object(typed *node, rest []byte) error {
 	return nil
 }
 
-// name begins a member of the object that is being written.
+// name writes the name of the next member of the current object.
 func (v *variantAssembly) name(name string) {
 	if v.out[len(v.out)-1] != '{' {
 		v.out = append(v.out, ',')

@@ -10,14 +10,15 @@ import (
 	"github.com/parquet-go/parquet-go/variant"
 )
 
-// This file writes the encoded value of a variant as JSON. The library decodes only the scalars, because it bounds
-// neither the depth of objects and arrays nor the members that share their bytes.
+// This file converts the binary encoding of a variant to JSON. The library is used only for scalars, because
+// it limits neither the nesting depth of objects and arrays nor the number of members that share the same
+// bytes.
 
 var errVariant = errors.New("it is not a valid variant")
 
 func basicType(encoded []byte) variant.BasicType { return variant.BasicType(encoded[0] & 3) }
 
-// decode writes the value with which encoded begins. An error rejects the row.
+// decode writes the value at the start of encoded as JSON. If it returns an error, the row is rejected.
 func (v *variantAssembly) decode(encoded []byte, depth int) (err error) {
 	v.values++
 	switch {
@@ -45,7 +46,8 @@ func (v *variantAssembly) decode(encoded []byte, depth int) (err error) {
 	return err
 }
 
-// children writes the content of an object or array. The header has the sizes of the numbers in
+// children writes the members of an object or the elements of an array. The header byte gives the widths of
+// the numbers in this layout:
 //
 //	header │ count │ the id of each name, in an object │ count+1 offsets │ values
 func (v *variantAssembly) children(encoded []byte, depth int) error {
@@ -88,7 +90,7 @@ func littleEndian(b []byte) (n int64) {
 	return n
 }
 
-// variantIntegers has the writers for the scalars that are stored as an integer.
+// variantIntegers maps the scalar types that are stored as integers to their writers.
 var variantIntegers = map[variant.PrimitiveType]valueWriter{
 	variant.PrimitiveInt8:              appendPhysical,
 	variant.PrimitiveInt16:             appendPhysical,
@@ -102,7 +104,7 @@ var variantIntegers = map[variant.PrimitiveType]valueWriter{
 	variant.PrimitiveTimestampNTZNanos: timeWriter(time.Nanosecond, toSeconds+".000000000"),
 }
 
-// appendScalar writes a scalar as a column of its type would be written.
+// appendScalar appends a variant scalar as JSON, in the same form as a column of that type.
 func appendScalar(dst, encoded []byte) ([]byte, error) {
 	s, err := variant.Decode(variant.Metadata{}, encoded)
 	if err != nil {

@@ -12,19 +12,21 @@ import (
 )
 
 const (
-	// groupBytes ends a row group, which the library holds in memory.
+	// groupBytes is the size at which a row group is flushed. The library holds the current row group in
+	// memory.
 	groupBytes = 32 << 20
-	// longestText keeps a row within maxRowBytes, even if JSON escapes each of its characters.
+	// longestText is the maximum length of a text cell. It keeps a row within maxRowBytes on import, even if
+	// JSON escapes every character.
 	longestText = maxRowBytes/2 - 1<<20
 )
 
 type writer struct {
 	out     *parquetgo.GenericWriter[any]
 	columns []transfer.Column
-	bytes   int // of the current row group
+	bytes   int // size of the current row group
 }
 
-// orderedGroup keeps the order of its fields, which a Group sorts by name.
+// orderedGroup is a Group that preserves the order of its fields. A plain Group sorts them by name.
 type orderedGroup struct {
 	parquetgo.Group
 	fields []parquetgo.Field
@@ -32,7 +34,8 @@ type orderedGroup struct {
 
 func (g orderedGroup) Fields() []parquetgo.Field { return g.fields }
 
-// GoType is not needed to write rows, and a Group panics if its names are no identifiers.
+// GoType overrides Group.GoType, which panics if a field name is not a Go identifier. The result is not used
+// for writing rows.
 func (orderedGroup) GoType() reflect.Type { return reflect.TypeFor[map[string]any]() }
 
 var columnNodes = map[transfer.ColumnType]parquetgo.Node{
@@ -43,7 +46,7 @@ var columnNodes = map[transfer.ColumnType]parquetgo.Node{
 	transfer.BoolColumn:    parquetgo.Leaf(parquetgo.BooleanType),
 }
 
-// Create begins a file with the encodings that all readers know.
+// Create returns a writer for a new Parquet file. It uses only encodings that all readers support.
 func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error) {
 	options := []parquetgo.WriterOption{parquetgo.Compression(&parquetgo.Snappy), parquetgo.DataPageVersion(1), parquetgo.DataPageStatistics(false)}
 	root := orderedGroup{Group: parquetgo.Group{}}
@@ -54,7 +57,7 @@ func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error
 		}
 		root.Group[c.Name] = node
 		root.fields = append(root.fields, parquetgo.Group{c.Name: node}.Fields()...)
-		options = append(options, parquetgo.SkipPageBounds(c.Name)) // they would copy whole values into the footer
+		options = append(options, parquetgo.SkipPageBounds(c.Name)) // page bounds would copy whole values into the footer
 	}
 	options = append(options, parquetgo.NewSchema("records", root))
 	return &writer{out: parquetgo.NewGenericWriter[any](out, options...), columns: columns}, nil
