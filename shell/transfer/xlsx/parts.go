@@ -25,7 +25,8 @@ const (
 	maxRatio = 200
 )
 
-var errNoWorkbook = errors.New("the file is a ZIP archive but no .xlsx workbook; unpack it, or save the sheet as .xlsx or CSV")
+var errNoWorkbook = errors.New(
+	"the file is a ZIP archive but not an .xlsx workbook; unpack it, or save the sheet as .xlsx or CSV")
 
 // archive has the parts of a workbook by their names in lower case.
 type archive map[string]*zip.File
