@@ -14,17 +14,17 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// The limits of the XML in a part. A unit is what the library holds in memory at once: a row, a shared string,
-// or the whole of a small part.
+// Limits on the XML in a part of the workbook. A unit is the amount that the library holds in memory at once:
+// a row, a shared string, or a whole small part.
 const (
 	maxUnitBytes    = 8 << 20
 	maxUnitElements = 200_000
 	maxDepth        = 32
-	// maxStrings bounds the shared strings, for each of which the library keeps 40 bytes.
+	// maxStrings is the maximum number of shared strings. The library uses 40 bytes of memory for each.
 	maxStrings = 2_000_000
 )
 
-// findings is what the check of a sheet has learnt.
+// findings holds the results of validating a sheet.
 type findings struct {
 	warnings     []string
 	longIntegers bool
@@ -32,21 +32,22 @@ type findings struct {
 	needsRewrite bool // see copy.go
 	numeric      *numericCells
 	name         string
-	isDefault    bool // it is the first visible sheet
+	isDefault    bool // this is the first visible sheet
 }
 
 func (f *findings) note(text string) { f.warnings = append(f.warnings, text) }
 
 func (f *findings) Warnings() []string { return f.warnings[:len(f.warnings):len(f.warnings)] }
 
-// isLongInteger reports whether text is a whole number of more digits than a spreadsheet shows.
+// isLongInteger reports whether text is an integer with more than the 15 digits that a spreadsheet displays.
 func isLongInteger(text string) bool {
 	digits := strings.TrimPrefix(text, "-")
 	return len(digits) > 15 && strings.Trim(digits, "0123456789") == ""
 }
 
-// walkPart calls visit with each token of a part, which may be absent, and the depth of the innermost open element.
-// It returns an error if the part is not well formed or breaks a limit. Each element at unitDepth is a unit.
+// walkPart calls visit for each XML token of a part, with the depth of the innermost open element. part may
+// be nil. It returns an error if the part is malformed or exceeds a limit. The size limits apply to each
+// element at unitDepth.
 func walkPart(part *zip.File, unitDepth int, visit func(token xml.Token, depth int) error) error {
 	if part == nil {
 		return nil
@@ -91,7 +92,7 @@ func checkSmallPart(part *zip.File) error {
 	return walkPart(part, 0, func(xml.Token, int) error { return nil })
 }
 
-// stringLengths checks the shared strings, and returns the length of each.
+// stringLengths validates the shared strings and returns the length of each.
 func stringLengths(part *zip.File, found *findings) (lengths []int32, err error) {
 	const stringDepth = 2 // sst, si
 	err = walkPart(part, stringDepth, func(token xml.Token, depth int) error {
@@ -117,23 +118,23 @@ func stringLengths(part *zip.File, found *findings) (lengths []int32, err error)
 	return lengths, err
 }
 
-// sheetCheck follows the rows and cells of a sheet.
+// sheetCheck holds the state for validating the rows and cells of a sheet.
 type sheetCheck struct {
 	*findings
-	lengths     []int32 // of the shared strings
+	lengths     []int32 // length of each shared string
 	row, column int
-	rowBytes    int // of the shared strings that the row uses
+	rowBytes    int // total length of the shared strings that the current row uses
 
-	// The current cell.
+	// State of the current cell.
 	kind              string
 	value             []byte
 	inValue, computed bool
 
 	errorCells, uncomputed, merged, unknown tally
-	unknownKind                             string // of the first such cell
+	unknownKind                             string // type of the first cell with an unknown type
 }
 
-// tally counts cells of one kind, and names the first.
+// tally counts the cells of one kind, and records the name of the first.
 type tally struct {
 	count int
 	first string
@@ -197,7 +198,7 @@ func (s *sheetCheck) start(e *xml.StartElement, depth int) (err error) {
 	case "row":
 		next := s.row + 1
 		if place != "" {
-			next, _ = strconv.Atoi(place) // 0 is refused
+			next, _ = strconv.Atoi(place) // an invalid number yields 0, which is rejected below
 		}
 		if next <= s.row || next > excelize.TotalRows || depth != rowDepth {
 			return corrupt("the next row is out of order")
@@ -223,7 +224,8 @@ func (s *sheetCheck) start(e *xml.StartElement, depth int) (err error) {
 	return nil
 }
 
-// checkStyle refuses a style that is neither empty nor a number, since it could be what makes the cell a date.
+// checkStyle rejects a cell whose style attribute is neither empty nor a number. The style cannot be ignored,
+// because it may mark the cell as a date.
 func (s *sheetCheck) checkStyle(cell *xml.StartElement) error {
 	for _, a := range cell.Attr {
 		if a.Name.Local != "s" {
@@ -239,11 +241,11 @@ func (s *sheetCheck) checkStyle(cell *xml.StartElement) error {
 }
 
 func (s *sheetCheck) cellName() string {
-	name, _ := excelize.CoordinatesToCellName(s.column, s.row) // start has checked both
+	name, _ := excelize.CoordinatesToCellName(s.column, s.row) // start has validated the column and row
 	return name
 }
 
-// cellKinds are the types that a cell can have.
+// cellKinds lists the valid values of a cell's type attribute.
 var cellKinds = []string{"", "n", "s", "str", "inlineStr", "b", "d", "e"}
 
 func (s *sheetCheck) endCell() error {

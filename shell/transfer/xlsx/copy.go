@@ -12,11 +12,12 @@ import (
 	"unicode/utf16"
 )
 
-// This file writes the copy that the library reads: a workbook of one sheet, whose parts have the usual names.
+// This file writes the sanitised copy of the workbook that the library reads. The copy has a single sheet,
+// and its parts have the standard names.
 //
-// The library misreads three things without an error. It drops a cell whose style is no plain number, leaves the
-// escapes in a cell of the type str, and drops a character that is escaped as two surrogates. If the check has met
-// one of them, the parts are rewritten in a form that it reads correctly.
+// The library silently misreads three things. It drops a cell whose style is not a plain number, does not
+// decode the escapes in a cell of type str, and drops a character that is escaped as a surrogate pair. If
+// validation finds any of these, the parts are rewritten in a form that the library reads correctly.
 
 const (
 	copiedSheet = "Sheet"
@@ -26,7 +27,7 @@ const (
 	linksStart = `<Relationships xmlns="` + schemas + `package/2006/relationships">`
 )
 
-// frame has the parts that are the same in every copy.
+// frame contains the parts that are identical in every copy, by name.
 var frame = map[string]string{
 	"[Content_Types].xml":        `<Types xmlns="` + schemas + `package/2006/content-types"/>`,
 	"_rels/.rels":                linksStart + `<Relationship Id="rId1" Type="` + linkTypes + `/officeDocument" Target="xl/workbook.xml"/></Relationships>`,
@@ -35,7 +36,7 @@ var frame = map[string]string{
 		`<sheets><sheet name="` + copiedSheet + `" sheetId="1" r:id="rId1"/></sheets></workbook>`,
 }
 
-// copyChecked checks the parts, and writes the copy to a new file.
+// copyChecked validates the selected parts and writes the copy to a new file at path.
 func (s *selection) copyChecked(path string, found *findings) error {
 	if err := checkSmallPart(s.styles); err != nil {
 		return err
@@ -75,7 +76,7 @@ func writeFrame(z *zip.Writer) error {
 	return nil
 }
 
-// copyPart adds a part, if it exists, without compressing it again.
+// copyPart adds part to z under the given name, without recompressing it. It does nothing if part is nil.
 func copyPart(z *zip.Writer, name string, part *zip.File) error {
 	if part == nil {
 		return nil
@@ -85,7 +86,8 @@ func copyPart(z *zip.Writer, name string, part *zip.File) error {
 	return z.Copy(&renamed)
 }
 
-// rewritePart adds a sheet or the shared strings, if they exist, without what the library misreads.
+// rewritePart adds a sheet or the shared strings to z, rewriting the constructs that the library misreads. It
+// does nothing if part is nil.
 func rewritePart(z *zip.Writer, name string, part *zip.File) error {
 	if part == nil {
 		return nil
@@ -103,7 +105,7 @@ func rewritePart(z *zip.Writer, name string, part *zip.File) error {
 
 type rewriter struct {
 	out *xml.Encoder
-	// inline says that the current cell had the type str, and becomes an inline string.
+	// inline is true if the current cell has type str and is being converted to an inline string.
 	inline bool
 }
 
@@ -133,7 +135,8 @@ func (r *rewriter) visit(token xml.Token, depth int) error {
 	return nil
 }
 
-// shortName leaves the namespace to the root, since the encoder would repeat it on every element.
+// shortName removes the namespace from all elements except the root, because the encoder would repeat it on
+// every element.
 func shortName(name xml.Name, depth int) xml.Name {
 	if depth > 1 {
 		name.Space = ""
@@ -141,7 +144,7 @@ func shortName(name xml.Name, depth int) xml.Name {
 	return name
 }
 
-// plainAttributes keeps the place, the style and the type.
+// plainAttributes keeps only the attributes for the cell reference, style and type.
 func plainAttributes(all []xml.Attr) (kept []xml.Attr) {
 	for _, a := range all {
 		name := a.Name.Local
@@ -156,11 +159,12 @@ func plainAttributes(all []xml.Attr) (kept []xml.Attr) {
 	return kept
 }
 
-// escapedPair matches a character beyond U+FFFF, such as an emoji, as some writers of .NET escape it.
+// escapedPair matches a character above U+FFFF, such as an emoji, that is escaped as a surrogate pair. Some
+// .NET writers do this.
 var escapedPair = regexp.MustCompile(`_x[dD][89abAB][[:xdigit:]]{2}__x[dD][c-fC-F][[:xdigit:]]{2}_`)
 
 func joinPair(pair []byte) []byte {
-	high, _ := strconv.ParseUint(string(pair[2:6]), 16, 16) // escapedPair has matched the digits
+	high, _ := strconv.ParseUint(string(pair[2:6]), 16, 16) // escapedPair has validated the digits
 	low, _ := strconv.ParseUint(string(pair[9:13]), 16, 16)
 	return []byte(string(utf16.DecodeRune(rune(high), rune(low))))
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// A workbook stores a date as a number of days, which only the cell's number format tells from other numbers.
-// But formats also round, abbreviate years and add currency signs. So each format is replaced by one that loses
-// nothing, before the library applies it. The library would round a time to seconds, so for times it only marks the
-// number, and times.go writes it. Numbers with leading zeros are marked likewise, for numbers.go.
+// A workbook stores a date as a number of days, and only the cell's number format distinguishes it from other
+// numbers. However, formats also round, abbreviate years and add currency signs. Each format is therefore
+// replaced by a lossless one before the library applies it. The library would round times to seconds, so the
+// replacement for a time format only adds a marker to the number, and times.go formats it. Numbers with
+// leading zeros are marked in the same way for numbers.go.
 
-// The formats that remain. With noFormat a number keeps its digits.
+// The replacement formats. With noFormat, a number keeps all its digits.
 const (
 	noFormat       = ""
 	dateFormat     = `"` + dateMark + days
@@ -24,7 +25,8 @@ const (
 	days = `"0.0000000000`
 )
 
-// maxFormats bounds the replacements, each of which the library compares with all styles. Excel allows about 250.
+// maxFormats limits the number of replacement formats, because the library compares each one with all styles.
+// Excel itself allows about 250.
 const maxFormats = 1000
 
 func simplifyFormats(book *excelize.File, numbers numberFormats) error {
@@ -67,18 +69,19 @@ func simplifyFormats(book *excelize.File, numbers numberFormats) error {
 }
 
 var (
-	// decoration is the text, the colours, the locales and the padding in a format.
+	// decoration matches the literal text, colours, locales and padding in a number format.
 	decoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|am/pm|a/p`)
 	elapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
-	// quantity matches the places for digits beside a unit that lacks its quotes, as in 0.00 USD or CHF #,##0.
+	// quantity matches digit placeholders. They identify a number format even if it has an unquoted unit whose
+	// letters look like date codes, as in 0.00 USD or CHF #,##0.
 	quantity = regexp.MustCompile(`[0#?]|general`)
-	// timeParts matches what only a time has, even one with zeros such as ss.00 or hh:00. It does not match
-	// the double letter in a unit such as SSP.
+	// timeParts matches tokens that occur only in time formats, including those with zeros such as ss.00 or
+	// hh:00. It does not match a double letter in a unit such as SSP.
 	timeParts = regexp.MustCompile(`:|\b[\dymdhst]*(yy|dd|hh|ss)[\dymdhstz]*\b|\bs[.,]?0`)
 )
 
-// simpleFormat returns the replacement for a format of times. The numbers of those that are built in come from ECMA-376,
-// part 1, section 18.8.30.
+// simpleFormat returns the replacement for a date or time format, and noFormat for any other format. The IDs
+// of the built-in formats are from ECMA-376, part 1, section 18.8.30.
 func simpleFormat(id int, custom map[int]string) string {
 	code, isCustom := custom[id]
 	code, _, _ = strings.Cut(strings.ToLower(code), ";")

@@ -8,31 +8,33 @@ import (
 	"strings"
 )
 
-// Postal codes, phone numbers and identifiers are often stored as numbers, and only their format has the leading
-// zeros. This file puts those back. It never rounds, and names a format that shows more than it can give.
+// Postal codes, phone numbers and identifiers are often stored as numbers, and their leading zeros exist only
+// in the number format. This file restores those zeros. It never rounds, and warns about formats that display
+// text which it cannot restore.
 
-// numberMark is followed by the id of a format and a colon.
+// numberMark is the marker for a number with a format in numberFormats. It is followed by the format's ID and
+// a colon.
 const numberMark = mark + "n"
 
-// numberFormats has the formats that pad a number or deserve a warning, by their ids.
+// numberFormats holds the formats that add leading zeros or need a warning, by ID.
 type numberFormats map[string]*numberFormat
 
 type numberFormat struct {
 	sections []section
-	// layout is set for a format such as 000-00-0000, which also keeps its dashes and blanks.
+	// layout is set for a format such as 000-00-0000, whose dashes and spaces are also restored.
 	layout string
-	// warning is given for the first cell that has the format.
+	// warning is reported for the first cell that uses the format.
 	warning string
 }
 
-// section is a part of a format between semicolons.
+// section is one of the semicolon-separated sections of a number format.
 type section struct {
-	comparison string // of its condition, as in [<=99999]; empty = it has none
+	comparison string // operator of the section's condition, as in [<=99999]; empty if none
 	bound      float64
-	zeros      string // literal ones before the number, as in "0"#
-	places     string // for digits: 0, # or ?
-	signs      string // that make it a quantity: a decimal point, a comma, a percent sign, an exponent
-	hasText    bool   // it shows further letters or digits, or the plus of a phone number
+	zeros      string // literal zeros before the number, as in "0"#
+	places     string // digit placeholders: 0, # or ?
+	signs      string // characters that mark a quantity: decimal point, comma, percent sign, exponent
+	hasText    bool   // displays extra letters or digits, or the plus sign of a phone number
 }
 
 var (
@@ -43,13 +45,14 @@ var (
 )
 
 const (
-	// lastPlainID is the last of the built-in formats that are the same in all languages.
+	// lastPlainID is the highest ID of the built-in formats that are the same in all locales.
 	lastPlainID = 49
-	// longestFormat is Excel's limit.
+	// longestFormat is Excel's limit on the length of a format code.
 	longestFormat = 255
 )
 
-// add returns the replacement for a format that is not one of times.
+// add registers a format that is not a date or time format, and returns its replacement. It returns noFormat
+// if the format needs neither padding nor a warning.
 func (all numberFormats) add(id int, custom map[int]string) string {
 	f := &numberFormat{}
 	code, isCustom := custom[id]
@@ -72,7 +75,7 @@ func (all numberFormats) add(id int, custom map[int]string) string {
 	if !pads && f.warning == "" {
 		return noFormat
 	}
-	name := strings.ReplaceAll(strconv.Itoa(id), "0", "o") // the library takes even a quoted 0 for the place of a digit
+	name := strings.ReplaceAll(strconv.Itoa(id), "0", "o") // the library treats even a quoted 0 as a digit placeholder
 	all[name] = f
 	return `"` + numberMark + name + `:"0`
 }
@@ -87,7 +90,7 @@ func sectionsOf(code string) []section {
 			all = append(all, section{})
 		case found != nil:
 			s.comparison = found[1]
-			s.bound, _ = strconv.ParseFloat(found[2], 64) // no spreadsheet saves a malformed one
+			s.bound, _ = strconv.ParseFloat(found[2], 64) // spreadsheets do not save malformed conditions
 		case strings.ContainsAny(token[:1], "[_*"): // a colour, a currency or padding
 		case strings.EqualFold(token, "general"):
 			s.places += "#"
@@ -114,16 +117,17 @@ func (s *section) appliesTo(n float64) bool {
 	return s.comparison == "" || strings.Contains(s.comparison, relation)
 }
 
-// pad puts the zeros before a whole number that the section shows there.
+// pad adds the leading zeros that the section would display before the given integer.
 func (s *section) pad(digits string) string {
-	if s.places == "" || s.signs != "" && !strings.HasPrefix(s.signs, "..") { // several points only separate groups
+	// a format with several points uses them as group separators
+	if s.places == "" || s.signs != "" && !strings.HasPrefix(s.signs, "..") {
 		return digits
 	}
 	unfilled := s.places[:max(0, len(s.places)-len(digits))]
 	return s.zeros + strings.Repeat("0", strings.Count(unfilled, "0")) + digits
 }
 
-// of returns the format whose mark a cell has, or nil.
+// of returns the format identified by the marker in a cell, or nil if the cell has no such marker.
 func (all numberFormats) of(cell string) *numberFormat {
 	rest, marked := strings.CutPrefix(strings.TrimPrefix(cell, "-"), numberMark)
 	if !marked {
@@ -133,8 +137,9 @@ func (all numberFormats) of(cell string) *numberFormat {
 	return all[id]
 }
 
-// expandInteger returns the plain digits of a whole number of 16 digits that a double holds exactly. Libraries store
-// an identifier as 1.234567890123456E15 or 1234567890123456.0. Any other text is returned as it is.
+// expandInteger converts a 16-digit integer that a float64 represents exactly to plain digits. Some libraries
+// store such an identifier as 1.234567890123456E15 or 1234567890123456.0. Any other text is returned
+// unchanged.
 func expandInteger(stored string) string {
 	if !strings.HasSuffix(stored, "15") && !strings.Contains(stored, ".0") {
 		return stored
@@ -146,7 +151,7 @@ func expandInteger(stored string) string {
 	return strconv.FormatFloat(n, 'f', 0, 64)
 }
 
-// write returns the text for a number as the sheet stores it.
+// write formats a number, given as stored in the sheet, with the format's leading zeros and separators.
 func (f *numberFormat) write(stored string) string {
 	n, err := strconv.ParseFloat(stored, 64)
 	if err != nil {
@@ -167,7 +172,8 @@ func (f *numberFormat) write(stored string) string {
 	return stored
 }
 
-// separate puts the dashes and blanks of the layout between digits that have been padded to it.
+// separate inserts the dashes and spaces of f.layout into digits, which must already be padded to the
+// layout's length.
 func (f *numberFormat) separate(digits string) string {
 	text := []byte(f.layout)
 	for i := len(text) - 1; i >= 0; i-- {

@@ -11,13 +11,14 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// numericCells remembers which cells hold numbers, because the library delivers the number 1.125 and the text "1.125"
-// alike. A sheet may have too many for memory, so a temporary file has the distance from each such cell to the next.
+// numericCells records which cells contain numbers, because the library returns the same string for the
+// number 1.125 and the text "1.125". A sheet may have too many cells to track in memory, so their positions
+// are delta-encoded in a temporary file.
 type numericCells struct {
 	file *os.File
 	out  *bufio.Writer
 	in   *bufio.Reader
-	at   uint64 // the place that was last written or read
+	at   uint64 // the position last written or read
 }
 
 func newNumericCells(dir string) (*numericCells, error) {
@@ -30,7 +31,7 @@ func newNumericCells(dir string) (*numericCells, error) {
 
 func placeOf(row, column int) uint64 { return uint64(row)*excelize.MaxColumns + uint64(column) }
 
-// add notes a cell. Cells must come in the order of the sheet.
+// add records a numeric cell. Cells must be added in sheet order.
 func (n *numericCells) add(row, column int) error {
 	place := placeOf(row, column)
 	_, err := n.out.Write(binary.AppendUvarint(n.out.AvailableBuffer(), place-n.at))
@@ -38,7 +39,7 @@ func (n *numericCells) add(row, column int) error {
 	return err
 }
 
-// rewind ends the writing, and begins the reading.
+// rewind switches from writing to reading.
 func (n *numericCells) rewind() error {
 	if err := n.out.Flush(); err != nil {
 		return err
@@ -48,7 +49,7 @@ func (n *numericCells) rewind() error {
 	return err
 }
 
-// has reports whether a cell was added. Cells must be asked for in the order of the sheet.
+// has reports whether a cell was added. Cells must be queried in sheet order.
 func (n *numericCells) has(row, column int) (bool, error) {
 	place := placeOf(row, column)
 	for n.at < place {

@@ -12,32 +12,34 @@ import (
 	"strings"
 )
 
-// A workbook is a ZIP archive of XML files, which are called parts. Their names are free: each part lists those that
-// it refers to, and the archive lists the workbook.
+// A workbook is a ZIP archive of XML files, which are called parts. Part names are not fixed: each part lists
+// the parts that it refers to, and the archive's root relationships point to the workbook part.
 
-// The limits of the archive. docs/reference/limits.md states them.
+// Limits on the archive, documented in docs/reference/limits.md.
 const (
-	// maxDirectory bounds the list of the archive's files, which is held in memory.
+	// maxDirectory is the maximum size of the archive's file list, which is held in memory.
 	maxDirectory = 4 << 20
-	// maxPart bounds a sheet and the shared strings, which are unpacked into temporary files.
+	// maxPart is the maximum uncompressed size of a sheet or of the shared strings, which are extracted to
+	// temporary files.
 	maxPart = 4 << 30
-	// maxRatio is how much a large part may be compressed. Sheets reach 10 to 50, and a run of one byte 1,000.
+	// maxRatio is the maximum compression ratio of a large part, as a defence against ZIP bombs. Real sheets
+	// reach 10 to 50, and a run of one repeated byte reaches 1,000.
 	maxRatio = 200
 )
 
 var errNoWorkbook = errors.New(
 	"the file is a ZIP archive but not an .xlsx workbook; unpack it, or save the sheet as .xlsx or CSV")
 
-// archive has the parts of a workbook by their names in lower case.
+// archive maps lower-case part names to the parts of a workbook.
 type archive map[string]*zip.File
 
-// selection has what is needed to read one sheet. The styles and the shared strings may be nil.
+// selection holds the parts needed to read one sheet. styles and sharedStrings may be nil.
 type selection struct {
 	sheet, styles, sharedStrings *zip.File
-	from1904                     bool // days count from 1904, as on old Macs
+	from1904                     bool // dates count from 1904, as on old Macs
 }
 
-// selectSheet finds the parts of the sheet with that name, or of the first visible one.
+// selectSheet finds the parts of the named sheet, or of the first visible sheet if name is empty.
 func selectSheet(file *io.SectionReader, name string, found *findings) (*selection, error) {
 	a, err := openArchive(file)
 	if err != nil {
@@ -75,15 +77,15 @@ func selectSheet(file *io.SectionReader, name string, found *findings) (*selecti
 	return s, err
 }
 
-// link is a relationship of one part to another.
+// link is a relationship from one part to another.
 type link struct {
 	ID     string `xml:"Id,attr"`
 	Type   string `xml:"Type,attr"`
 	Target string `xml:"Target,attr"`
 }
 
-// linksOf returns the links of a part, or of the archive if the name is empty. Each has the last word of its type,
-// and its target's key in the archive.
+// linksOf returns the relationships of a part, or of the archive itself if part is empty. In the result, Type
+// is reduced to its last path element, and Target is a key of the archive map.
 func (a archive) linksOf(part string) ([]link, error) {
 	dir, name := path.Split(part)
 	var list struct {
@@ -98,7 +100,7 @@ func (a archive) linksOf(part string) ([]link, error) {
 	return list.Links, nil
 }
 
-// partKey returns the key in an archive for a name that is absolute, or relative to dir.
+// partKey converts a part name, either absolute or relative to dir, to a key of the archive map.
 func partKey(dir, name string) string {
 	if plain, err := url.PathUnescape(name); err == nil {
 		name = plain
@@ -110,7 +112,8 @@ func partKey(dir, name string) string {
 	return path.Join("/", dir, name)[1:]
 }
 
-// targetOf returns the first target of a type. Some writers leave the link out, and rely on the usual name.
+// targetOf returns the target of the first link of the given kind. If there is none, it returns usual,
+// because some writers omit the link and rely on the standard name.
 func targetOf(links []link, kind, usual string) string {
 	for _, l := range links {
 		if l.Type == kind {
@@ -126,7 +129,7 @@ func openArchive(file *io.SectionReader) (archive, error) {
 	switch {
 	case errors.Is(err, errDirectorySize):
 		return nil, err
-	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // no name in it becomes that of a file
+	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // safe, because the names are never used as file paths
 		return nil, errors.New("the ZIP archive or workbook is corrupt or was cut off")
 	}
 	limited.left = -1
@@ -139,10 +142,10 @@ func openArchive(file *io.SectionReader) (archive, error) {
 
 var errDirectorySize = fmt.Errorf("the list of the files in the ZIP archive is larger than the limit of %d MiB", maxDirectory>>20)
 
-// limitedReaderAt fails once a number of bytes has been read.
+// limitedReaderAt is an io.ReaderAt that fails once a given total number of bytes has been read.
 type limitedReaderAt struct {
 	file io.ReaderAt
-	left int // negative = no limit
+	left int // bytes remaining; negative means no limit
 }
 
 func (r *limitedReaderAt) ReadAt(p []byte, offset int64) (int, error) {
@@ -161,7 +164,7 @@ type listedSheet struct {
 	Relation string `xml:"id,attr"`
 }
 
-// chooseSheet returns the part of a sheet.
+// chooseSheet returns the part of the named sheet, or of the first visible sheet if name is empty.
 func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, found *findings) (*zip.File, error) {
 	parts := map[string]string{}
 	for _, l := range links {
@@ -169,7 +172,7 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 			parts[l.ID] = l.Target
 		}
 	}
-	sheets = slices.DeleteFunc(sheets, func(s listedSheet) bool { return parts[s.Relation] == "" }) // charts
+	sheets = slices.DeleteFunc(sheets, func(s listedSheet) bool { return parts[s.Relation] == "" }) // drop chart sheets
 	first := slices.IndexFunc(sheets, func(s listedSheet) bool { return s.State == "" || s.State == "visible" })
 	i := first
 	if name != "" {
@@ -196,7 +199,7 @@ func sheetNames(sheets []listedSheet) string {
 	return strings.Join(names, ", ")
 }
 
-// decodePart checks and decodes a small part. An absent one leaves to as it is.
+// decodePart validates a small part and decodes its XML into to. If part is nil, to is left unchanged.
 func decodePart(part *zip.File, to any) error {
 	if err := checkSmallPart(part); err != nil || part == nil {
 		return err

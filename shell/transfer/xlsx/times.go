@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The marks that formats put before a number of days. XML cannot hold their first character.
+// Markers that the replacement formats put before a number of days. They start with a character that is not
+// allowed in XML, so they cannot occur in cell text.
 const (
 	mark         = "\uffff"
 	dateMark     = mark + "d"
@@ -19,16 +20,18 @@ const (
 
 const (
 	msPerDay = 86_400_000
-	// lastDay is 9999-12-31, after which spreadsheets show no date.
+	// lastDay is the serial number of 9999-12-31, the last date that spreadsheets display.
 	lastDay = 2958465
-	// firstLikelyDate is in 1927. A smaller number that is shown as a time of day is a sum of hours.
+	// firstLikelyDate is a serial number in 1927. A smaller number that is formatted as a time of day is
+	// treated as a total of hours, not as a date.
 	firstLikelyDate = 10_000
-	// leapDay is 1900-02-29, which Excel counts although it did not exist.
+	// leapDay is the serial number of 1900-02-29, which Excel counts although that day did not exist.
 	leapDay = 60
 )
 
-// writeTime returns a marked number as a date, a time or a duration, to the millisecond, which is all that a
-// spreadsheet keeps. What the cell's format hides is written too. Any other text is returned as it is.
+// writeTime converts a marked number to a date, time or duration with millisecond precision, which is all
+// that a spreadsheet keeps. It includes any parts that the cell's format hides. Any other text is returned
+// unchanged.
 func writeTime(text string, from1904 bool) string {
 	marked, negative := strings.CutPrefix(text, "-")
 	if !strings.HasPrefix(marked, mark) || len(marked) < len(dateMark) {

@@ -19,13 +19,14 @@ import (
 )
 
 const (
-	// textFormat is the built-in format @, with which a cell stays text when it is edited.
+	// textFormat is the ID of the built-in format @, which keeps a cell as text when it is edited.
 	textFormat   = 49
 	columnWidth  = 24
 	adviceOnSize = "export to .parquet, .csv or .jsonl instead"
 )
 
-// writer collects the rows in a temporary file of the library, and packs them at the end.
+// writer writes a workbook. The library buffers the rows in a temporary file, and End compresses them into
+// the output.
 type writer struct {
 	book    *excelize.File
 	stream  *excelize.StreamWriter
@@ -34,10 +35,11 @@ type writer struct {
 	columns []transfer.Column
 }
 
-// Create begins a workbook with one sheet.
+// Create returns a writer for a new workbook with one sheet.
 func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error) {
 	w := &writer{book: excelize.NewFile(), columns: columns}
-	w.book.SetZipWriter(func(io.Writer) excelize.ZipWriter { // the library would build the archive in memory
+	// write directly to out, because the library would build the archive in memory
+	w.book.SetZipWriter(func(io.Writer) excelize.ZipWriter {
 		z := zip.NewWriter(out)
 		z.RegisterCompressor(zip.Deflate, newPacker)
 		return z
@@ -53,7 +55,7 @@ func (w *writer) begin(columns []transfer.Column) (err error) {
 		return err
 	}
 	name := w.book.GetSheetName(0)
-	// A new sheet claims to end at A1, and some readers would stop there.
+	// Clear the dimension. A new sheet declares that it ends at A1, and some readers would stop there.
 	if err := w.book.SetSheetDimension(name, ""); err != nil {
 		return err
 	}
@@ -70,11 +72,12 @@ func (w *writer) begin(columns []transfer.Column) (err error) {
 	return w.Write(header)
 }
 
-// escapeLike matches text that looks like an escape of a workbook. Programs disagree on how to protect it.
+// escapeLike matches text that looks like a workbook escape sequence, such as _x000D_. Programs disagree on
+// how to escape such text.
 var escapeLike = regexp.MustCompile(`_x[[:xdigit:]]{4}_`)
 
 func (*writer) Keeps(text []byte) bool {
-	blank := len(text) > 0 && len(bytes.TrimSpace(text)) == 0 // it would count as an empty cell
+	blank := len(text) > 0 && len(bytes.TrimSpace(text)) == 0 // would be read back as an empty cell
 	return !blank && !escapeLike.Match(text) && !bytes.ContainsAny(text, "\ufffe\uffff")
 }
 
@@ -84,7 +87,7 @@ func (w *writer) Write(texts []string) error {
 	}
 	cells := make([]any, len(texts))
 	for i, text := range texts {
-		if isTooLong(text) { // the library would cut it off
+		if isTooLong(text) { // the library would truncate it
 			return fmt.Errorf("a cell of a workbook holds only %d characters; %s", excelize.TotalCellChars, adviceOnSize)
 		}
 		if text != "" && text != transfer.NullCell {
@@ -98,11 +101,13 @@ func (w *writer) Write(texts []string) error {
 const (
 	// exactDigits is the number of significant digits that a spreadsheet keeps.
 	exactDigits = 15
-	// largestExact bounds the whole numbers that a spreadsheet shows with all their digits.
+	// largestExact is the exclusive upper bound of the integers that a spreadsheet displays with all their
+	// digits.
 	largestExact = 1e15
 )
 
-// isRoundedInteger reports whether a JSON number is written as an integer, of which a spreadsheet would lose digits.
+// isRoundedInteger reports whether a JSON number is an integer with more significant digits than a
+// spreadsheet keeps.
 func isRoundedInteger(number string) bool {
 	return !strings.ContainsAny(number, ".eE") && len(strings.Trim(number, "-0")) > exactDigits
 }
@@ -138,7 +143,8 @@ func (w *writer) End() error {
 
 func (w *writer) Close() error { return w.book.Close() }
 
-// packer compresses a part within the limits of the reader, which takes a very high ratio for a ZIP bomb.
+// packer compresses a part, keeping the compression ratio within maxRatio. The reader would reject a higher
+// ratio as a ZIP bomb.
 type packer struct {
 	*flate.Writer
 	packed   countingWriter
@@ -158,7 +164,7 @@ func (p *packer) Write(b []byte) (int, error) {
 	}
 	n, err := p.Writer.Write(b)
 	for err == nil && p.unpacked/maxRatio > p.packed.count {
-		err = p.Flush() // adds at least an empty block
+		err = p.Flush() // each flush adds at least an empty block, which lowers the ratio
 	}
 	return n, err
 }

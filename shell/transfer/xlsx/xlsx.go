@@ -1,8 +1,8 @@
-// Package xlsx reads and writes a sheet of an Excel workbook as rows of text.
+// Package xlsx reads and writes one sheet of an Excel workbook as rows of text.
 //
-// The library excelize decodes the cells. It trusts its input, and takes an error in a sheet for the end of the
-// sheet. So it only gets a copy of the workbook that has nothing but the needed parts (parts.go, copy.go), each of which
-// has been checked (check.go).
+// The excelize library decodes the cells. It trusts its input, and treats an error in a sheet as the end of
+// the sheet. It is therefore given only a copy of the workbook that contains just the required parts
+// (parts.go, copy.go), each of which has been validated (check.go).
 package xlsx
 
 import (
@@ -19,7 +19,8 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// inMemory is the size up to which the library keeps a sheet or the shared strings in memory and not in a file.
+// inMemory is the maximum size of a sheet or of the shared strings that the library keeps in memory. Larger
+// parts go to temporary files.
 const inMemory = 4 << 20
 
 type sheet struct {
@@ -27,14 +28,15 @@ type sheet struct {
 	dir  string // holds all temporary files
 	book *excelize.File
 	rows *excelize.Rows
-	// raw delivers the same rows without formatting, which rounds to 15 digits. It is nil if no cell needs that.
+	// raw reads the same rows without formatting, because formatting rounds to 15 digits. It is nil if no cell
+	// needs raw values.
 	raw      *excelize.Rows
 	numbers  numberFormats
 	number   int64
-	from1904 bool // days count from 1904, as on old Macs
+	from1904 bool // dates count from 1904, as on old Macs
 }
 
-// Open opens the sheet of that name, or the first visible one if the name is empty.
+// Open opens the named sheet, or the first visible sheet if name is empty.
 func Open(file *io.SectionReader, name string) (_ transfer.Sheet, err error) {
 	s := &sheet{numbers: numberFormats{}}
 	if s.dir, err = os.MkdirTemp("", "arion-workbook-*"); err != nil {
@@ -93,7 +95,8 @@ func (s *sheet) Next() (transfer.SheetRow, error) {
 	return next, nil
 }
 
-// isPlainNumber is false for a number that its format has made a date, or a code such as 01067.
+// isPlainNumber reports whether text is a JSON number. It is false for a numeric cell that its format has
+// turned into a date or into a code such as 01067.
 func isPlainNumber(text string) bool {
 	return strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text))
 }
@@ -111,7 +114,7 @@ func (s *sheet) nextTexts() (cells []string, err error) {
 		var raw []string
 		raw, err = s.raw.Columns(excelize.Options{RawCellValue: true})
 		for i := range min(len(cells), len(raw)) {
-			if cells[i] != raw[i] { // only numbers are formatted
+			if cells[i] != raw[i] { // only numeric cells differ after formatting
 				raw[i] = expandInteger(raw[i])
 			}
 			if f := s.numbers.of(cells[i]); f != nil {
@@ -131,10 +134,11 @@ func (s *sheet) nextTexts() (cells []string, err error) {
 	return cells, nil
 }
 
-// warnOnce gives the warning of a format, if it has one, for a column of the current row.
+// warnOnce reports the warning of format f, if it has one, for the given column of the current row. It then
+// clears the warning.
 func (s *sheet) warnOnce(f *numberFormat, column int) {
 	if f.warning != "" {
-		cell, _ := excelize.CoordinatesToCellName(column, int(s.number)) // the check has seen the cell
+		cell, _ := excelize.CoordinatesToCellName(column, int(s.number)) // the cell's coordinates have been validated
 		s.note("cell " + cell + ": " + f.warning)
 		f.warning = ""
 	}
@@ -157,12 +161,13 @@ func (s *sheet) Close() (err error) {
 	return errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// corrupt never wraps its cause, which may be io.EOF.
+// corrupt returns an error for a corrupt workbook. It does not wrap cause, which may be io.EOF and would be
+// mistaken for the normal end of the sheet.
 func corrupt(cause any) error {
 	return fmt.Errorf("the workbook is corrupt: %.200s", fmt.Sprint(cause))
 }
 
-// recoverAsError turns a panic of the library into an error.
+// recoverAsError converts a panic in the library to an error. It must be called with defer.
 func recoverAsError(err *error) {
 	if cause := recover(); cause != nil {
 		*err = corrupt(cause)
