@@ -85,7 +85,8 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 	refused(p, p.negotiate(admin.NegotiationStatus_SASL_CHALLENGE_RESP, nil).Status, acl.Anonymous, "out of order")
 	p = r.dial(t)
 	p.negotiate(admin.NegotiationStatus_SASL_LIST_MECHANISMS, nil)
-	refused(p, p.negotiate(admin.NegotiationStatus_SASL_SELECT_MECHANISMS, []byte("PLAIN")).Status, acl.Anonymous, "only mechanism")
+	refused(p, p.negotiate(admin.NegotiationStatus_SASL_SELECT_MECHANISMS, []byte("PLAIN")).Status, acl.Anonymous,
+		"only supported mechanism")
 
 	bob := r.dial(t)
 	require.Equal(t, admin.NegotiationStatus_SASL_SUCC, bob.authenticate(k.Ticket("bob").Begin(true)))
