@@ -55,7 +55,7 @@ func TestChanges(t *testing.T) {
 		{"/updateConfig?limit=5", 200, `"update_status":"ERR_OK"`},
 		{"/updateConfig?limit=many", 200, "ERR_INVALID_PARAMETERS"},
 		{"/updateConfig?limit=6&log.level=debug", 400, "exactly one"},
-		{"/updateConfig?rpc.listen=:1", 200, "fixed while the server runs"},
+		{"/updateConfig?rpc.listen=:1", 200, "cannot be changed while the server is running"},
 		{"/updateConfig?limits=7", 200, "no setting"},
 		{"/config?name=limit", 200, `"value":"5"`},
 		{"/config?name=limits", 404, "no setting"},
