@@ -59,8 +59,8 @@ func TestWhatCannotBeReadIsNamed(t *testing.T) {
 		"\ufeffJos\xe9":                  "line 1: it is not valid UTF-8",
 		"\xff\xfea\x00\x00\xd8b\x00":     "line 1: it is not valid UTF-16",
 		"PK\x03\x04":                     "save the sheet as CSV",
-		gzipped[:len(gzipped)-3]:         "gzip data is damaged or cut off",
-		zstandard[:len(zstandard)-3]:     "zstd data is damaged or cut off",
+		gzipped[:len(gzipped)-3]:         "gzip data is damaged or truncated",
+		zstandard[:len(zstandard)-3]:     "zstd data is damaged or truncated",
 		strings.Repeat("abc\n", 300_000): "larger than the limit of 1 MiB",
 	} {
 		_, err := ReadAll(strings.NewReader(file), 1<<20)
