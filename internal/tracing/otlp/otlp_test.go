@@ -18,7 +18,7 @@ func TestEnvironment(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, off)
 	_, err = open("collector:4318", "")
-	require.ErrorContains(t, err, "give a URL")
+	require.ErrorContains(t, err, "expected a URL")
 	_, err = open("http://collector:4318", "5")
 	require.ErrorContains(t, err, "from 0 to 1")
 }
