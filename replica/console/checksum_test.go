@@ -21,7 +21,8 @@ func TestCommandsAboutShards(t *testing.T) {
 		require.NoError(t, err)
 		require.Regexp(t, want, text)
 	}
-	for arg, problem := range map[string]string{"1": "no shard", "1.-1": "no shard", "4294967297.0": "no shard", "1.0.0": "no shard", "1.2": "no open replica"} {
+	for arg, problem := range map[string]string{"1": "is not a shard", "1.-1": "is not a shard",
+		"4294967297.0": "is not a shard", "1.0.0": "is not a shard", "1.2": "no open replica"} {
 		_, err := s.compare([]string{arg})
 		require.ErrorContains(t, err, problem)
 	}

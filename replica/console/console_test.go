@@ -65,7 +65,7 @@ func TestCommands(t *testing.T) {
 	commands := remotecmd.New()
 	newConsole(t).Register(commands)
 	for _, tc := range []struct{ command, want string }{
-		{"replica.heat", "error: give a number of minutes"},
+		{"replica.heat", "error: expected a number of minutes"},
 		{"replica.heat 0", `error: "0" is not a number of minutes from 1 to 1440`},
 		{"replica.heat 1441", "is not a number of minutes"},
 		{"replica.heat 5", "[]"},
