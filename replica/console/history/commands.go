@@ -16,17 +16,18 @@ import (
 func (r *Recorder) Register(commands *remotecmd.Registry) {
 	commands.Add(remotecmd.Command{
 		Name: ops.HistoryCommand, Args: "minutes [table]", Run: r.show,
-		Help: "requests, latency, errors, processor and disk over the last minutes, of this server and of those it keeps copies of",
+		Help: "requests, latency, errors, CPU and disk usage for the given number of minutes, for this server and the " +
+			"servers whose history it copies",
 	})
 	commands.Add(remotecmd.Command{
 		Name: ops.HistoryCopyCommand, Args: "address minute", Run: r.copy,
-		Help: "for replica servers: the history of one server from a minute on",
+		Help: "used by replica servers: the history of one server, starting at the given minute",
 	})
 }
 
 func (r *Recorder) show(args []string) (string, error) {
 	if len(args) == 0 || len(args) > 2 {
-		return "", errors.New("give a number of minutes, and optionally a table")
+		return "", errors.New("expected a number of minutes, and optionally a table")
 	}
 	minutes, err := strconv.ParseInt(args[0], 10, 64)
 	if err != nil || minutes < 1 || minutes > ops.HistoryMinutes {
@@ -46,11 +47,11 @@ func (r *Recorder) show(args []string) (string, error) {
 
 func (r *Recorder) copy(args []string) (string, error) {
 	if len(args) != 2 {
-		return "", errors.New("give the address of a replica server and a minute since 1970")
+		return "", errors.New("expected the address of a replica server and a time in minutes since 1970")
 	}
 	since, err := strconv.ParseInt(args[1], 10, 64)
 	if err != nil {
-		return "", fmt.Errorf("%q is not a minute since 1970", args[1])
+		return "", fmt.Errorf("%q is not a time in minutes since 1970", args[1])
 	}
 	r.record() // the caller's timer fires together with ours, and may be first
 	r.mu.Lock()
