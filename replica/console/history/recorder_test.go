@@ -135,7 +135,7 @@ func TestHistoryIsBounded(t *testing.T) {
 func TestBadArguments(t *testing.T) {
 	simulate(t, func(t *testing.T, s *servers) {
 		s.start("a")
-		require.Contains(t, s.call("a", ops.HistoryCommand), "error: give a number of minutes")
+		require.Contains(t, s.call("a", ops.HistoryCommand), "error: expected a number of minutes")
 		require.Contains(t, s.call("a", ops.HistoryCommand, "1441"), "from 1 to 1440")
 		require.Contains(t, s.call("a", ops.HistoryCopyCommand, "a", "soon"), `"soon" is not a minute`)
 	})
