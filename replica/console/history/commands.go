@@ -53,7 +53,7 @@ func (r *Recorder) copy(args []string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%q is not a time in minutes since 1970", args[1])
 	}
-	r.record() // the caller's timer fires together with ours, and may be first
+	r.record() // the caller's timer fires at the same time as ours, and may win
 	r.mu.Lock()
 	samples := slices.Clone(r.history.Since(args[0], since))
 	r.mu.Unlock()

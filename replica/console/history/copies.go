@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	// copyTimeout bounds one call to a neighbour. A round has at most four, and should end within interval.
+	// copyTimeout is the timeout of one call to a neighbour. A round makes at most four calls, and should
+	// finish within interval.
 	copyTimeout = 2 * time.Second
-	// maxNodes bounds the nodes whose history a server holds. Neighbours change when servers die or
-	// join, and the copies of former ones are kept.
+	// maxNodes limits the number of nodes whose history a server holds. Neighbours change when servers fail or
+	// join, and the copies of former neighbours are kept.
 	maxNodes = 8
 )
 
-// neighbours returns the servers before and after self in the ring of all addresses.
+// neighbours returns the predecessor and successor of self in the sorted ring of all addresses.
 func neighbours(self string, peers []string) []string {
 	if len(peers) <= 2 {
 		return peers
@@ -30,8 +31,8 @@ func neighbours(self string, peers []string) []string {
 	return []string{peers[(next+len(peers)-1)%len(peers)], peers[next%len(peers)]}
 }
 
-// updateCopies fetches the new samples of the neighbours, and once from each what it has of this
-// server. A call that fails is made again in the next round.
+// updateCopies fetches new samples from the neighbours. It also fetches, once from each neighbour, that
+// neighbour's copy of this server's history. A failed call is retried in the next round.
 func (r *Recorder) updateCopies(ctx context.Context) {
 	for _, peer := range neighbours(r.o.Self, r.o.Peers()) {
 		if r.fetch(ctx, peer, peer, r.copiedUntil(peer)) && !r.restored[peer] {
@@ -40,7 +41,7 @@ func (r *Recorder) updateCopies(ctx context.Context) {
 	}
 }
 
-// copiedUntil returns the minute from which the copy of a node may be out of date.
+// copiedUntil returns the first minute for which the local copy of a node's history may be out of date.
 func (r *Recorder) copiedUntil(node string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -48,10 +49,11 @@ func (r *Recorder) copiedUntil(node string) int64 {
 	if len(samples) == 0 {
 		return 0
 	}
-	return min(samples[len(samples)-1].Minute, time.Now().Unix()/60) // its clock may have been ahead
+	return min(samples[len(samples)-1].Minute, time.Now().Unix()/60) // the node's clock may have been ahead
 }
 
-// fetch adds the samples of a node from a minute on, as peer has them, and reports whether it could.
+// fetch requests node's samples from peer, starting at minute since, and adds them to the history. It reports
+// whether it succeeded.
 func (r *Recorder) fetch(ctx context.Context, peer, node string, since int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
@@ -66,8 +68,8 @@ func (r *Recorder) fetch(ctx context.Context, peer, node string, since int64) bo
 	return true
 }
 
-// expireLocked drops the samples that are older than a day, and the copies beyond maxNodes that were
-// updated longest ago.
+// expireLocked drops samples that are older than a day. If there are more than maxNodes histories, it also
+// drops the least recently updated copies.
 func (r *Recorder) expireLocked(now int64) {
 	for node := range r.history {
 		kept := r.history.Since(node, now-ops.HistoryMinutes)
@@ -75,7 +77,7 @@ func (r *Recorder) expireLocked(now int64) {
 			delete(r.history, node)
 			continue
 		}
-		r.history[node] = kept[max(0, len(kept)-ops.HistoryMinutes-1):] // clocks may jump
+		r.history[node] = kept[max(0, len(kept)-ops.HistoryMinutes-1):] // also limit the count, because clocks may jump
 	}
 	newest := func(node string) int64 { return r.history[node][len(r.history[node])-1].Minute }
 	others := slices.DeleteFunc(slices.Collect(maps.Keys(r.history)), func(node string) bool { return node == r.o.Self })

@@ -1,9 +1,9 @@
-// Package history records what a replica server has done in each minute of the last day, for the
-// charts of the web console.
+// Package history records a replica server's activity for each minute of the last day, for the charts in the
+// web console.
 //
-// The charts matter most after a server has died, so each server also keeps a copy of the history of
-// its two neighbours in the order of addresses, and fetches its own from them after a restart
-// (copies.go). Everything is in memory: a cluster that stops as a whole starts with empty charts.
+// The charts matter most after a server has failed, so each server also keeps a copy of the history of its
+// two neighbours in address order, and restores its own history from them after a restart (copies.go). All
+// data is in memory, so the charts are empty after the whole cluster restarts.
 package history
 
 import (
@@ -21,52 +21,53 @@ import (
 )
 
 const (
-	// interval is the time between two readings, and between two updates of the copies. It is about
-	// what a crash loses. It divides a minute, so that each reading belongs to one minute.
+	// interval is the time between two readings, and between two updates of the copies. A crash loses about
+	// this much history. It divides a minute evenly, so that each reading belongs to a single minute.
 	interval = 10 * time.Second
-	// maxTables is how many of the busiest tables a sample lists. It bounds the history of one node
-	// to about 2.5 MB.
+	// maxTables is the number of busiest tables that a sample lists. It limits the history of one node to about
+	// 2.5 MB.
 	maxTables = 32
 )
 
-// Reading is the state of a server's counters at one moment.
+// Reading is a snapshot of a server's counters.
 type Reading struct {
-	Tables                 map[string]load.Sums // by name
-	Failed                 uint64               // requests that ended in an error
+	Tables                 map[string]load.Sums // keyed by table name
+	Failed                 uint64               // number of failed requests
 	CPU                    time.Duration
 	DiskUsed, DiskCapacity int64
 }
 
-// Options of a Recorder.
+// Options configures a Recorder.
 type Options struct {
 	Self string // this server's address
 	Read func() Reading
-	// Peers returns the addresses of the other replica servers that are alive, and Ask runs a remote
-	// command on one of them.
+	// Peers returns the addresses of the other live replica servers. Ask runs a remote command on one of them.
 	Peers func() []string
 	Ask   func(ctx context.Context, addr, command string, args ...string) (string, error)
-	// Task, unless it is nil, is told how the work fares.
+	// Task, if not nil, receives a report after each round.
 	Task *tasks.Task
 }
 
-// Recorder keeps the history of one server and its copies of others. It is safe for concurrent use.
+// Recorder holds the history of one server, and copies of other servers' histories. It is safe for concurrent
+// use.
 type Recorder struct {
 	o    Options
 	stop context.CancelFunc
 	done sync.WaitGroup
 
-	// restored has the neighbours from which this server has fetched its own history. Only run uses it.
+	// restored is the set of neighbours from which this server has fetched its own history. It is accessed only
+	// by run.
 	restored map[string]bool
 
 	mu      sync.Mutex
 	history ops.History
 	last    Reading
 	lastAt  time.Time
-	current ops.Sample          // the minute that is filling
-	counts  map[string]*latency // its requests, by table
+	current ops.Sample          // the sample for the current minute
+	counts  map[string]*latency // requests in the current minute, by table
 }
 
-// Start begins to record. Close the Recorder.
+// Start starts recording. The caller must close the returned Recorder.
 func Start(o Options) *Recorder {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Recorder{o: o, stop: stop, restored: map[string]bool{}, history: ops.History{}, last: o.Read(), lastAt: time.Now()}
@@ -95,7 +96,8 @@ func (r *Recorder) run(ctx context.Context) {
 	}
 }
 
-// record adds what has happened since the last reading to the minute in which that was taken.
+// record takes a new reading, and adds the difference from the previous reading to the minute in which the
+// previous reading was taken.
 func (r *Recorder) record() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,7 +108,7 @@ func (r *Recorder) record() {
 	for name, sums := range reading.Tables {
 		was := r.last.Tables[name]
 		if sums.Reads.Count < was.Reads.Count || sums.Writes.Count < was.Writes.Count {
-			was = load.Sums{} // the table has left this server and come back
+			was = load.Sums{} // the counters were reset: the table left this server and returned
 		}
 		if sums.Reads.Count == was.Reads.Count && sums.Writes.Count == was.Writes.Count {
 			continue
@@ -129,14 +131,14 @@ func (r *Recorder) record() {
 	r.expireLocked(now.Unix() / 60)
 }
 
-// latency holds the requests of a table by the time that they took.
+// latency holds the latency histograms of one table.
 type latency struct{ reads, writes load.Histogram }
 
 func (l *latency) activity() ops.Activity {
 	return ops.Activity{Reads: float64(l.reads.Count), Writes: float64(l.writes.Count), ReadP99: p99(l.reads), WriteP99: p99(l.writes)}
 }
 
-// summarise returns the activity of all tables together, and that of the busiest ones.
+// summarise returns the total activity of all tables, and the activity of each of the busiest tables.
 func summarise(counts map[string]*latency) (ops.Activity, []ops.TableActivity) {
 	var all latency
 	var tables []ops.TableActivity
@@ -151,7 +153,7 @@ func summarise(counts map[string]*latency) (ops.Activity, []ops.TableActivity) {
 	return all.activity(), slices.Clone(tables[:min(len(tables), maxTables)])
 }
 
-// addIncrease adds to sum the requests that now has and was has not.
+// addIncrease adds the difference between the histograms now and was to sum.
 func addIncrease(sum *load.Histogram, was, now load.Histogram) {
 	if sum.Buckets == nil {
 		sum.Buckets = map[float64]uint64{}
@@ -162,8 +164,8 @@ func addIncrease(sum *load.Histogram, was, now load.Histogram) {
 	}
 }
 
-// p99 returns the upper bound of the bucket that holds the 99th percentile, in milliseconds. Beyond the
-// last bucket it returns twice its bound.
+// p99 returns the upper bound, in milliseconds, of the bucket that contains the 99th percentile. If the
+// percentile is beyond the last bucket, it returns twice that bucket's bound.
 func p99(h load.Histogram) float64 {
 	if h.Count == 0 {
 		return 0
