@@ -7,22 +7,23 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// A reservation is a rule of version 0, and so concerns no record. It keeps the expired records of a locked hash key
-// stored, since the transaction may still give them a later expiry: it holds compactions back, and as the first rule
-// of its hash key it stops the passes of the others. It is always due, so a reservation that has lost its lock in a
-// split or a restore is soon dropped.
+// A reservation is a rule with version 0, so it applies to no record. Its purpose is to keep the expired
+// records of a locked hash key in storage, because the transaction may still extend their expiry. It holds
+// back compactions and, as the first rule of its hash key, blocks the passes of the other rules. It is always
+// due, so a reservation whose lock was lost in a split or a restore is dropped soon.
 
 // Reserves reports whether the rule is a reservation.
 func (r *Rule) Reserves() bool { return r.Version == 0 }
 
-// Reserve returns the rules with a reservation for the records of a span that expire at a time, or with 0 never.
+// Reserve returns the rules plus a reservation for the records in span s, which expire at expiryMS, or never
+// if that is 0.
 func (rs *Rules) Reserve(s kv.Span, expiryMS uint64) *Rules {
 	return rs.Release(s).Edit(s.Lower, func(list []Rule) []Rule {
 		return slices.Insert(list, 0, Rule{Span: s, Mixed: true, HoldMS: expiryMS})
 	})
 }
 
-// Release returns the rules without the reservation of a span.
+// Release returns the rules without the reservation for span s.
 func (rs *Rules) Release(s kv.Span) *Rules {
 	near := rs.Near(s.Lower)
 	for i := 0; i < len(near) && near[i].Reserves(); i++ {

@@ -1,9 +1,9 @@
-// Package deferred lets one log entry delete many records of a hash key, or give them an expiry, without
+// Package deferred lets a single log entry delete many records of a hash key, or set their expiry, without
 // visiting them.
 //
-// The entry only adds a [Rule] to the shard's state. From then on every reader sees the older records as
-// the rule leaves them: apply through [Rules.Resolve], and all others through a [View] of the engine. The
-// leader later has the records rewritten in short steps, after which the rule is dropped.
+// The entry only adds a [Rule] to the shard's state. From then on, every reader sees the older records with
+// the rule applied: apply uses [Rules.Resolve], and all other readers use a [View] of the engine. The leader
+// later rewrites the records in short steps, and then drops the rule.
 //
 // See docs/design/0047-large-keys.md.
 package deferred
@@ -18,38 +18,42 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Rule changes the records of a span that are older than it, and were alive when it was made. The span
-// lies within one hash key. The bytes of its keys never change.
+// Rule is a deferred change to the records in a span. It applies to the records that are older than the rule
+// and were live when it was created. The span is within one hash key. The bytes of its keys are never
+// modified.
 type Rule struct {
 	kv.Span
-	// Version is that of the first writes which the rule does not concern. After a restore, rules of other hash
-	// keys may have it too; see Is.
+	// Version is the lowest record version to which the rule does not apply. After a restore, rules of other
+	// hash keys may have the same version; see Is.
 	Version uint64
-	// SinceMS is when it was made, in Unix milliseconds.
+	// SinceMS is the rule's creation time, in Unix milliseconds.
 	SinceMS uint64
-	// StampMS, unless it is 0, makes the rule a write of its records: they have its version, and this write time.
+	// StampMS, if not 0, makes the rule count as a write to its records: they take the rule's version, and
+	// StampMS as their write time.
 	StampMS uint64
-	// Removes says that the records are deleted. Otherwise their hash key has the expiry KeyMS; see
-	// object.Expiry.
+	// Removes means that the rule deletes the records. Otherwise it sets the expiry of their hash key to KeyMS;
+	// see object.Expiry.
 	Removes bool
 	KeyMS   uint64
-	// Owed says that the change feed or another cluster is to be told of each record.
+	// Owed means that the change to each record still has to be reported to the change feed or to another
+	// cluster.
 	Owed bool
-	// Mixed says that the span may have live records that do not share the fate of the others.
+	// Mixed means that the span may also contain live records to which the rule does not apply.
 	Mixed bool
-	// HoldMS, unless it is 0, is a time from which on the records may seem expired although the rule keeps
-	// them alive. Compactions must not go beyond it.
+	// HoldMS, if not 0, is the time from which the stored records may appear expired although the rule keeps
+	// them alive. Compactions must not drop records based on a later time.
 	HoldMS uint64
 
-	// Cursor is the key at which a pass over the records goes on, or empty if none is under way.
+	// Cursor is the key at which the pass over the records resumes, or empty if no pass is in progress.
 	Cursor []byte
-	// Final says that this pass writes the rule into the records and ends it. Any other only takes the old
-	// expiry out of them, after which HoldMS becomes NextHoldMS.
+	// Final means that the current pass writes the rule's effect into the records and then drops the rule. A
+	// pass that is not final only removes the old expiry from the records, after which HoldMS is set to
+	// NextHoldMS.
 	Final      bool
 	NextHoldMS uint64
 }
 
-// Prefix is what the stored keys of the rule's hash key begin with.
+// Prefix returns the common prefix of all stored keys of the rule's hash key.
 func (r *Rule) Prefix() []byte {
 	_, _, sortKey, _ := key.DecodeStored(r.Lower)
 	return r.Lower[:len(r.Lower)-len(sortKey)]
@@ -61,15 +65,15 @@ func (r *Rule) HashKey() []byte {
 	return hashKey
 }
 
-// Is reports whether two values are states of one rule.
+// Is reports whether r and other are the same rule, possibly in different states.
 func (r *Rule) Is(other *Rule) bool {
 	return r.Version == other.Version && bytes.Equal(r.Lower, other.Lower)
 }
 
-// Stamped reports whether the rule has a StampMS, as those from release.StampedRules on do.
+// Stamped reports whether the rule has a StampMS, which is the case from release.StampedRules onwards.
 func (r *Rule) Stamped() bool { return r.StampMS != 0 }
 
-// Covers reports whether the rule concerns a record.
+// Covers reports whether the rule applies to a record.
 func (r *Rule) Covers(stored []byte, h *record.Header) bool {
 	switch {
 	case h.Index >= r.Version || !r.Has(stored):
@@ -80,7 +84,7 @@ func (r *Rule) Covers(stored []byte, h *record.Header) bool {
 	return !h.Expiry().Over(r.SinceMS)
 }
 
-// EmptyAt reports whether it is certain that no record of the span is alive at a time.
+// EmptyAt reports whether the span is guaranteed to contain no live record at time ms.
 func (r *Rule) EmptyAt(ms uint64) bool {
 	if r.Removes {
 		return !r.Mixed && ms > 0 && ms >= record.StartMS(record.SecondsAt(r.SinceMS))
@@ -88,22 +92,22 @@ func (r *Rule) EmptyAt(ms uint64) bool {
 	return !r.Mixed && r.KeyMS != 0 && r.KeyMS < ms
 }
 
-// Extend returns the rule that does what r and a later one do together, if there is such a rule. Both set
-// an expiry. lastWipe is the version of the shard's newest wipe.
+// Extend merges r and a later rule into one rule with the same effect, and returns false if that is not
+// possible. Both rules set an expiry. lastWipe is the version of the shard's newest wipe.
 func (r Rule) Extend(later *Rule, lastWipe uint64) (Rule, bool) {
-	if r.Stamped() && (!later.Stamped() || lastWipe > r.Version) { // that wipe goes by the earlier stamp
+	if r.Stamped() && (!later.Stamped() || lastWipe > r.Version) { // the wipe must still see the earlier stamp
 		return r, false
 	}
 	if r.Removes || r.Owed || later.Owed || r.Mixed || r.EmptyAt(later.SinceMS) || later.SinceMS < r.SinceMS {
 		return r, false
 	}
-	// The records that were written in between have a copy of the former expiry.
+	// Records written between the two rules contain a copy of the previous expiry.
 	r.HoldMS, r.NextHoldMS = Earlier(r.HoldMS, r.KeyMS), Earlier(r.NextHoldMS, r.KeyMS)
 	r.Version, r.StampMS, r.KeyMS, r.Final = later.Version, later.StampMS, later.KeyMS, false
 	return r, true
 }
 
-// Earlier returns the earlier of two times, of which 0 stands for never.
+// Earlier returns the earlier of two times, where 0 means never.
 func Earlier(a, b uint64) uint64 {
 	if a == 0 || b == 0 {
 		return a | b
@@ -111,14 +115,14 @@ func Earlier(a, b uint64) uint64 {
 	return min(a, b)
 }
 
-// holdMS is for how long a rule may keep compactions from dropping expired records. A hash key whose
-// expiry is renewed all the time is passed over at most that often.
+// holdMS is how long a rule may prevent compactions from dropping expired records. A hash key whose expiry is
+// renewed continually is rewritten at most once in this period.
 const holdMS = 60_000
 
-// atOnce is the dueMS of a rule that must not wait.
+// atOnce is the dueMS value of a rule that is due immediately.
 const atOnce = 1
 
-// dueMS returns when a pass should begin for the sake of this rule alone.
+// dueMS returns when a pass should start for this rule, without regard to other rules.
 func (r *Rule) dueMS() uint64 {
 	if r.Owed || r.Removes || r.Reserves() || len(r.Cursor) > 0 || r.KeyMS == 0 && r.HoldMS == 0 {
 		return atOnce
@@ -128,15 +132,16 @@ func (r *Rule) dueMS() uint64 {
 		held = r.HoldMS + holdMS
 	}
 	if r.KeyMS != 0 {
-		expired = r.KeyMS + 1000 // also for readers who count in seconds
+		expired = r.KeyMS + 1000 // expired also for readers that use whole seconds
 	}
 	return Earlier(held, expired)
 }
 
-// flags lists them from the lowest bit on. Like numbers and keys, it has the stored order.
+// flags returns the rule's boolean fields, from the lowest bit upwards. As with numbers and keys, the order
+// defines the stored format.
 func (r *Rule) flags() [4]*bool { return [...]*bool{&r.Removes, &r.Owed, &r.Mixed, &r.Final} }
 
-// stampedFlag follows those flags, and says that a stamp is stored.
+// stampedFlag is the bit after those of flags. It indicates that StampMS is stored.
 const stampedFlag = 1 << 4
 
 func (r *Rule) numbers(flags byte) []*uint64 {
@@ -149,7 +154,7 @@ func (r *Rule) numbers(flags byte) []*uint64 {
 
 func (r *Rule) keys() [3]*[]byte { return [...]*[]byte{&r.Lower, &r.Upper, &r.Cursor} }
 
-// AppendTo appends the encoded rule. Numbers are uvarints, and each key has its length in front.
+// AppendTo appends the encoded rule to dst. Numbers are uvarints, and each key has a length prefix.
 //
 //	flags u8 │ version │ since │ key expiry │ hold │ next hold │ stamp, if any │ lower │ upper │ cursor
 func (r *Rule) AppendTo(dst []byte) []byte {
@@ -172,10 +177,10 @@ func (r *Rule) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// ErrMalformed marks bytes that are no rule.
+// ErrMalformed means that the input is not a valid encoded rule.
 var ErrMalformed = errors.New("malformed rule")
 
-// CutRule takes a rule off b, and copies its keys.
+// CutRule decodes the rule at the start of b, and returns the remaining bytes. The rule's keys are copied.
 func CutRule(b []byte) (r Rule, rest []byte, err error) {
 	if len(b) == 0 || b[0] >= stampedFlag<<1 {
 		return r, nil, ErrMalformed

@@ -13,41 +13,41 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The rules of a shard are divided into buckets by their slots. A bucket is searched linearly, and is stored as
-// one row. There is room for this many.
+// buckets is the maximum number of buckets. A shard's rules are distributed over the buckets by slot. Each
+// bucket is searched linearly, and is stored as one row.
 const buckets = 64
 
-// BucketLimits size the buckets.
+// BucketLimits defines the number and capacity of the rule buckets.
 type BucketLimits struct {
-	// Used is the number of buckets, a power of two.
+	// Used is the number of buckets in use, a power of two.
 	Used int
-	// Crowded is the number of rules in a bucket above which passes end them without waiting.
+	// Crowded is the number of rules in a bucket above which the oldest rules become due immediately.
 	Crowded int
-	// Full is the number from which a bucket takes no further write's rules.
+	// Full is the number of rules at which a bucket stops accepting rules from new writes.
 	Full int
 }
 
-// Buckets decide what apply does, and must never change. Only tests assign to them, before any replica opens, so that
-// the rules of a few hash keys meet.
+// Buckets affects the results of apply, so it must never change. Only tests modify it, before any replica
+// opens, to make the rules of a few hash keys share a bucket.
 var Buckets = BucketLimits{Used: buckets, Crowded: 16, Full: 64}
 
-// Rules are the rules of a shard. They never change, and can be shared between goroutines. nil is none, and is
-// a valid receiver.
+// Rules is the set of rules of one shard. It is immutable, and can be shared between goroutines. A nil *Rules
+// is the empty set, and is a valid receiver.
 type Rules struct {
 	buckets [buckets]*bucket
 	summary
 }
 
-// bucket has one or more rules, the oldest first.
+// bucket holds one or more rules, oldest first.
 type bucket struct {
 	rules []Rule
 	summary
 }
 
-// summary has the earliest of these times among some rules, or 0.
+// summary holds the minimum of each of these times over a set of rules, or 0 if no rule has that time.
 type summary struct {
 	holdMS, dueMS uint64
-	owedMS        uint64 // SinceMS, of those that are Owed
+	owedMS        uint64 // minimum SinceMS of the rules with Owed set
 }
 
 func (s *summary) add(o summary) {
@@ -56,7 +56,8 @@ func (s *summary) add(o summary) {
 
 func bucketOf(stored []byte) int { return int(stored[1]) & (Buckets.Used - 1) }
 
-// Near returns the rules among which those of a stored key are, the oldest first. Do not modify them.
+// Near returns the rules in the bucket of a stored key, oldest first. They include all rules for that key.
+// The caller must not modify them.
 func (rs *Rules) Near(stored []byte) []Rule {
 	if rs == nil || len(stored) < key.SlotLen || rs.buckets[bucketOf(stored)] == nil {
 		return nil
@@ -64,7 +65,8 @@ func (rs *Rules) Near(stored []byte) []Rule {
 	return rs.buckets[bucketOf(stored)].rules
 }
 
-// Edit returns rules in which change has replaced those near a stored key. It is given a copy of the list.
+// Edit returns a new set in which the rules in the bucket of a stored key are replaced by the result of
+// change. change receives a copy of the list.
 func (rs *Rules) Edit(stored []byte, change func([]Rule) []Rule) *Rules {
 	next := new(Rules)
 	if rs != nil {
@@ -74,7 +76,7 @@ func (rs *Rules) Edit(stored []byte, change func([]Rule) []Rule) *Rules {
 	return next.summarised()
 }
 
-// EditAll is Edit for all rules.
+// EditAll is like Edit, but calls change for every non-empty bucket.
 func (rs *Rules) EditAll(change func([]Rule) []Rule) *Rules {
 	if rs == nil {
 		return nil
@@ -88,7 +90,8 @@ func (rs *Rules) EditAll(change func([]Rule) []Rule) *Rules {
 	return next.summarised()
 }
 
-// Mixed returns the same rules for a shard that has got records anywhere, without their being looked at.
+// Mixed returns the rules with Mixed set on each. Use it when records were added to the shard without being
+// checked against the rules.
 func (rs *Rules) Mixed() *Rules {
 	return rs.EditAll(func(list []Rule) []Rule {
 		for i := range list {
@@ -98,14 +101,14 @@ func (rs *Rules) Mixed() *Rules {
 	})
 }
 
-// Within returns the rules of some slots.
+// Within returns the rules that belong to the given slots.
 func (rs *Rules) Within(slots key.Slots) *Rules {
 	return rs.EditAll(func(list []Rule) []Rule {
 		return slices.DeleteFunc(list, func(r Rule) bool { return !slots.Owns(r.Lower) })
 	})
 }
 
-// With returns the rules with r as the newest.
+// With returns the rules with r added as the newest rule.
 func (rs *Rules) With(r Rule) *Rules {
 	return rs.Edit(r.Lower, func(list []Rule) []Rule { return append(list, r) })
 }
@@ -117,7 +120,7 @@ func (rs *Rules) Without(r *Rule) *Rules {
 	})
 }
 
-// SharesVersion reports whether another rule in the bucket of r has its version.
+// SharesVersion reports whether another rule in r's bucket has the same version as r.
 func (rs *Rules) SharesVersion(r *Rule) bool {
 	return !r.Reserves() && slices.ContainsFunc(rs.Near(r.Lower), func(other Rule) bool { return other.Version == r.Version && !other.Is(r) })
 }
@@ -148,8 +151,8 @@ func newBucket(rules []Rule) *bucket {
 	return b
 }
 
-// pressed reports whether a rule should end soon for the sake of others: to make room, or because a later
-// rule of its hash key has to wait for it.
+// pressed reports whether rule i should be completed soon, either to make room in the bucket or because a
+// later rule of the same hash key is waiting for it.
 func (b *bucket) pressed(i int) bool {
 	prefix := b.rules[i].Prefix()
 	return i < len(b.rules)-Buckets.Crowded || slices.ContainsFunc(b.rules[i+1:], func(r Rule) bool { return bytes.HasPrefix(r.Lower, prefix) })
@@ -174,10 +177,12 @@ func (rs *Rules) summarised() *Rules {
 	return rs
 }
 
-// Full reports whether a write to the hash key of a stored key must do without a rule.
+// Full reports whether the bucket of a stored key is full, in which case a write to its hash key cannot be
+// deferred.
 func (rs *Rules) Full(stored []byte) bool { return len(rs.Near(stored)) >= Buckets.Full }
 
-// Oldest returns the first rule of the hash key with this prefix, or nil. pressed says that it should end soon.
+// Oldest returns the oldest rule of the hash key with the given prefix, or nil. pressed is true if the rule
+// should be completed soon.
 func (rs *Rules) Oldest(prefix []byte) (r *Rule, pressed bool) {
 	near := rs.Near(prefix)
 	for i := range near {
@@ -188,7 +193,7 @@ func (rs *Rules) Oldest(prefix []byte) (r *Rule, pressed bool) {
 	return nil, false
 }
 
-// Due returns the rules that want a pass at a time. Do not modify them.
+// Due returns the rules for which a pass is due at nowMS. The caller must not modify them.
 func (rs *Rules) Due(nowMS uint64) (due []*Rule) {
 	if rs == nil || rs.dueMS > nowMS {
 		return nil
@@ -211,7 +216,7 @@ func (rs *Rules) HoldMS() uint64 {
 	return rs.holdMS
 }
 
-// OwedSinceMS returns when the oldest rule within some slots was made that is Owed, or 0.
+// OwedSinceMS returns the creation time of the oldest rule in slots that has Owed set, or 0 if there is none.
 func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
 	if !rs.OwesAny() {
 		return 0
@@ -226,18 +231,18 @@ func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
 	return ms
 }
 
-// OwesAny reports whether some rule is Owed.
+// OwesAny reports whether any rule has Owed set.
 func (rs *Rules) OwesAny() bool { return rs != nil && rs.owedMS != 0 }
 
-// Effect is what the rules make of a record.
+// Effect is the combined result of applying the rules to a record.
 type Effect struct {
-	Covered bool // some rule concerns it
+	Covered bool // at least one rule applies to the record
 	Removed bool
-	// Owed is the last of those rules that is Owed, or nil.
+	// Owed is the last applicable rule that has Owed set, or nil.
 	Owed *Rule
 }
 
-// Resolve gives the header of a stored record the expiry, version and write time that the rules leave it with.
+// Resolve applies the rules to the header of a stored record, updating its expiry, version and write time.
 func (rs *Rules) Resolve(stored []byte, h *record.Header, wipes Wipes) (e Effect) {
 	near := rs.Near(stored)
 	for i := 0; i < len(near) && !e.Removed; i++ {
@@ -258,9 +263,9 @@ func (rs *Rules) Resolve(stored []byte, h *record.Header, wipes Wipes) (e Effect
 	return e
 }
 
-// Prepare fits the options of a walk over stored records to the rules. The walk leaves out the spans that they
-// have emptied, and none of the records that only seem to have expired. It reports whether the walk may meet
-// a record that a rule concerns.
+// Prepare adjusts iterator options for the rules. The iterator will skip spans that the rules have emptied,
+// and will not skip records that only appear to be expired. Prepare reports whether the iteration may
+// encounter a record to which a rule applies.
 func (rs *Rules) Prepare(o *engine.IterOptions) (concerned bool) {
 	if rs == nil {
 		return false
@@ -288,7 +293,8 @@ func (rs *Rules) Prepare(o *engine.IterOptions) (concerned bool) {
 	return concerned
 }
 
-// usedKey names the row that has a bit for each bucket with rules. The row of a bucket has its number behind that.
+// usedKey is the key of the row that holds a bitmap of the non-empty buckets. The key of a bucket's row is
+// usedKey followed by the bucket number.
 var usedKey = slices.Concat(engine.InternalPrefix, []byte("pending"))
 
 func bucketKey(i int) []byte { return append(slices.Clip(usedKey), byte(i)) }
@@ -309,7 +315,8 @@ func (rs *Rules) used() (bits uint64) {
 	return bits
 }
 
-// Replace adds the rows to a batch in which rs differs from the rules that are stored, in the order of keys.
+// Replace adds to b the writes that replace the stored rules with rs. It writes only the rows that differ, in
+// key order.
 func (rs *Rules) Replace(stored *Rules, b *engine.Batch) {
 	if rs == stored {
 		return
@@ -334,8 +341,8 @@ func (rs *Rules) Replace(stored *Rules, b *engine.Batch) {
 	}
 }
 
-// Load reads the stored rules with get, which is engine.Engine.Get. If they are written meanwhile, the
-// result may be a mixture of two states.
+// Load reads the stored rules using get, which is normally engine.Engine.Get. If the rules are written
+// concurrently, the result may mix two states.
 func Load(get func(key, dst []byte) ([]byte, bool, error)) (*Rules, error) {
 	read := func(k []byte) ([]byte, error) {
 		stored, found, err := get(k, nil)

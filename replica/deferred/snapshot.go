@@ -2,7 +2,7 @@ package deferred
 
 import "github.com/arionkv/arion/replica/engine"
 
-// snapshot shows records as the rules of its moment leave them.
+// snapshot wraps an engine snapshot, and applies the rules that were in effect when it was taken.
 type snapshot struct {
 	engine.Snapshot
 	rules *epoch

@@ -13,24 +13,25 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// View is an engine that shows records as the rules leave them. Each read uses the rules that belong to the
-// state which it sees, so a batch and its rules appear together.
+// View is an engine that applies the rules to the records that it returns. Each read uses the rules that
+// match the data that it sees, so a batch and its rules become visible atomically.
 type View struct {
 	engine.Layer
-	// current is nil during a Switch, and is a new value after it. A read takes no lock if it finds the
-	// same one before and after. Otherwise it is repeated under the lock.
+	// current is nil during a Switch, and points to a new value afterwards. A read needs no lock if it sees the
+	// same pointer before and after; otherwise it is retried under the lock.
 	current atomic.Pointer[epoch]
-	// lock is held while a batch is stored, which may take time. Unlike a mutex, it lets virtual time pass.
+	// lock is held while a batch is written, which may be slow. Unlike a sync.Mutex, waiting for it lets
+	// virtual time advance in tests.
 	lock *semaphore.Weighted
 }
 
-// The weights with which the lock is taken.
+// Semaphore weights for shared and exclusive locking.
 const (
 	shared    = 1
 	exclusive = math.MaxInt32
 )
 
-// epoch is all by which records are shown.
+// epoch holds the rules and wipes that determine how stored records appear to readers.
 type epoch struct {
 	*Rules
 	wipes Wipes
@@ -43,14 +44,15 @@ func epochOf(rules *Rules, wipes Wipes) epoch {
 	return epoch{rules, wipes}
 }
 
-// Over returns a view of e, which has these rules and wipes stored, and takes e over.
+// Over returns a View of e and takes ownership of e. rules and wipes must match the state stored in e.
 func Over(e engine.Engine, rules *Rules, wipes Wipes) *View {
 	v := &View{Layer: engine.Layer{Engine: e}, lock: semaphore.NewWeighted(exclusive)}
 	v.current.Store(new(epochOf(rules, wipes)))
 	return v
 }
 
-// Switch calls write, which stores a batch. If it succeeds, the rules and wipes are those from then on. Calls must not overlap.
+// Switch calls write, which stores a batch. If write succeeds, the given rules and wipes take effect
+// atomically with the batch. Switch must not be called concurrently.
 func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 	next := *v.current.Load()
 	if next == epochOf(rules, wipes) {
@@ -67,7 +69,8 @@ func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 	return err
 }
 
-// steadily calls read once or twice. The rules of the last call were in force throughout that call.
+// steadily calls read with the current rules, and calls it again under the lock if they changed in the
+// meantime. The rules passed to the last call were in effect throughout that call.
 func (v *View) steadily(read func(*epoch)) {
 	if e := v.current.Load(); e != nil {
 		if read(e); v.current.Load() == e {
@@ -80,7 +83,7 @@ func (v *View) steadily(read func(*epoch)) {
 }
 
 func (v *View) acquire(weight int64) {
-	_ = v.lock.Acquire(context.Background(), weight) // only the end of its context makes it fail
+	_ = v.lock.Acquire(context.Background(), weight) // fails only if the context is done
 }
 
 // Get implements engine.Engine.
@@ -91,7 +94,8 @@ func (v *View) GetFromMemory(key, dst []byte) ([]byte, bool, error) {
 	return v.get(engine.GetFromMemory, key, dst)
 }
 
-// GetCached implements engine.RowCache. It never waits, and has no record that a rule may concern.
+// GetCached implements engine.RowCache. It never blocks, and reports a miss for any record to which a rule
+// may apply.
 func (v *View) GetCached(key, dst []byte) ([]byte, bool) {
 	e := v.current.Load()
 	if e == nil || mayCover(e, key) {
@@ -115,7 +119,7 @@ func (v *View) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, er
 	return value, found, err
 }
 
-// showValue applies the rules to the stored record that lies in buf from an offset on.
+// showValue applies the rules to the stored record in buf[offset:].
 func (rs *epoch) showValue(key, buf []byte, offset int) (value []byte, found bool) {
 	if !mayCover(rs, key) {
 		return buf, true
@@ -134,8 +138,8 @@ func mayCover(rs *epoch, key []byte) bool {
 	return false
 }
 
-// show returns a stored record as the rules leave it: the same bytes, or new ones appended to scratch. A damaged
-// record is left to its reader.
+// show applies the rules to a stored record. It returns the same bytes if they are unaffected, or a new
+// encoding appended to scratch. A corrupt record is returned unchanged, for the reader to detect.
 func show(rs *epoch, key, stored, scratch []byte) (shown []byte, found bool) {
 	h, value, err := record.Decode(stored)
 	if err != nil {
@@ -200,7 +204,7 @@ func (v *View) NewIter(o engine.IterOptions) (it engine.Iter, err error) {
 	return it, err
 }
 
-// newIter returns an iterator over r, to whose state the rules must belong.
+// newIter returns an iterator over r. The rules must match r's state.
 func (rs *epoch) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, error) {
 	if rs.Rules != nil && bytes.HasPrefix(o.Lower, engine.FieldIndexPrefix) {
 		o.GoneAtMS = 0 // a rule may keep the record of an expired entry alive
@@ -210,9 +214,9 @@ func (rs *epoch) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, er
 	}
 	valuePrefix := o.ValuePrefix
 	if valuePrefix > 0 {
-		o.ValuePrefix += record.MaxHeaderLen // a header must be whole, and may shrink
+		o.ValuePrefix += record.MaxHeaderLen // read the whole header, which may shrink when rewritten
 	}
-	o.Counts = false // the rules decide which records are alive
+	o.Counts = false // only the rules can determine which records are live
 	it, err := r.NewIter(o)
 	if err != nil {
 		return nil, err
@@ -220,7 +224,7 @@ func (rs *epoch) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, er
 	return &iter{Iter: it, rules: rs, valuePrefix: valuePrefix}, nil
 }
 
-// iter is a walk that may meet records which rules concern.
+// iter is an iterator that applies the rules to the records that it returns.
 type iter struct {
 	engine.Iter
 	rules       *epoch

@@ -9,10 +9,12 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// HoldUp reports whether a write has to wait for the rules within some slots, in an entry of a release level.
+// HoldUp reports whether write w, in an entry of the given release level, must wait for rules in slots to
+// complete.
 //
-// A change of a hash key follows all changes that the feed is owed of it. A wipe by age waits for the reservations,
-// since their transactions may have been acknowledged, and have then written the fields.
+// A change to a hash key must come after all earlier changes to that key that are still to be reported to the
+// change feed. A wipe by age waits for reservations, because their transactions may already have been
+// acknowledged, in which case their writes must precede the wipe.
 func (rs *Rules) HoldUp(w kv.Write, slots key.Slots, level int32) bool {
 	if wipe, ok := w.(*kv.Wipe); ok {
 		return wipe.BeforeMS > 0 && release.StampedRules.In(level) && rs.reservesWithin(slots)
@@ -30,7 +32,7 @@ func (rs *Rules) HoldUp(w kv.Write, slots key.Slots, level int32) bool {
 	return kv.AnyHashKey(w, owed)
 }
 
-// OwedOf returns the first rule of a hash key that is Owed, or nil.
+// OwedOf returns the first rule of a hash key that has Owed set, or nil.
 func (rs *Rules) OwedOf(hashKey []byte) *Rule {
 	if !rs.OwesAny() || len(hashKey) == 0 {
 		return nil

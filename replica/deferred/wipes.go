@@ -5,17 +5,18 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Wipes are the wipes of a shard. They hide records by version and write time, which a rule with a stamp replaces. Such
-// a rule therefore has to leave out what was wiped before it. The zero value has none.
+// Wipes holds the wipes of a shard. A wipe hides records based on their version and write time, both of which
+// a stamped rule overwrites. A stamped rule must therefore skip records that were wiped before it. The zero
+// value contains no wipes.
 type Wipes struct {
 	Drops *kv.Drops
-	// Loads, unless it is nil, gives the write times of bulk-loaded records, which are stored with an earlier time.
+	// Loads, if not nil, provides the write times of bulk-loaded records, whose stored time is earlier.
 	Loads interface {
 		TimeOf(version uint64) (ms uint64, loaded bool)
 	}
 }
 
-// precede reports whether a record was wiped before a rule was made.
+// precede reports whether a record was wiped before rule r was created.
 func (w Wipes) precede(r *Rule, stored []byte, h *record.Header) bool {
 	if w.Drops == nil {
 		return false
@@ -29,7 +30,8 @@ func (w Wipes) precede(r *Rule, stored []byte, h *record.Header) bool {
 	return w.Drops.WipedBy(r.Version, stored, h.Index, writtenMS)
 }
 
-// NewestStamped returns the highest version of a rule with a stamp, or 0. The rules depend on the wipes up to it.
+// NewestStamped returns the highest version of any stamped rule, or 0. The rules depend on the wipes up to
+// that version.
 func (rs *Rules) NewestStamped() (version uint64) {
 	for r := range rs.all {
 		if r.Stamped() {
