@@ -41,7 +41,7 @@ func (h *Host) keepCopy(resp *arion.SyncResponse) {
 	err := durable.ReplaceFile(filepath.Join(h.o.Dir, copyFile), raw)
 	h.o.Tasks.Task(tasks.CatalogCopy, "").Report(err)
 	if err != nil {
-		h.log.WithError(err).Warn("copy of the catalog is not kept")
+		h.log.WithError(err).Warn("cannot save the local copy of the catalog")
 		return
 	}
 	h.mu.Lock()
@@ -65,7 +65,7 @@ func readCopy(dir string) (catalog []byte, index int64, err error) {
 	case err != nil:
 		return nil, 0, err
 	case len(raw) < copyHeader || raw[0] != copyFormat || crc32.Checksum(raw[5:], castagnoli) != binary.BigEndian.Uint32(raw[1:]):
-		return nil, 0, fmt.Errorf("%s is damaged: it is written anew once the metas run", path)
+		return nil, 0, fmt.Errorf("%s is damaged; it will be rewritten once the meta servers are running", path)
 	}
 	return raw[copyHeader:], int64(binary.BigEndian.Uint64(raw[5:])), nil
 }

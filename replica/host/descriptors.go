@@ -41,7 +41,7 @@ func (s *shortage) observe(err error, now time.Time) error {
 		s.last = now
 	}
 	if lasted := s.last.Sub(s.first); lasted >= lastingShortage {
-		return fmt.Errorf("the process has lacked file descriptors for %v; raise its limit on open files",
+		return fmt.Errorf("the process has been out of file descriptors for %v; raise its limit on open files",
 			lasted.Round(time.Second))
 	}
 	return nil

@@ -15,7 +15,7 @@ const slowLog = 3 * time.Second
 func SlowLog(delay func() time.Duration) func() error {
 	return func() error {
 		if d := delay(); d >= slowLog {
-			return fmt.Errorf("raft has waited %v for its log", d.Round(time.Millisecond))
+			return fmt.Errorf("raft waited %v for a log write", d.Round(time.Millisecond))
 		}
 		return nil
 	}
@@ -42,7 +42,7 @@ func (h *Host) judge() {
 		if unfit {
 			h.log.WithError(reason).Error("this node is unfit to lead; other nodes take over as leaders where they can")
 		} else {
-			h.log.Info("this node may lead again")
+			h.log.Info("this node is fit to lead again")
 		}
 	}
 	for _, r := range h.serving.Load().replicas {

@@ -48,7 +48,7 @@ func (h *Host) learnMetas(resp *arion.SyncResponse) {
 	}
 	news := !slices.Equal(resp.Metas, h.link.metas.Members())
 	if err := h.link.metas.Learn(resp.Metas); err != nil && news {
-		h.log.WithError(err).Warn("addresses of the meta servers are not kept on disk")
+		h.log.WithError(err).Warn("cannot save the addresses of the meta servers to disk")
 	}
 }
 
@@ -135,7 +135,7 @@ func (h *Host) hear(r *arion.MetasResponse) {
 			continue
 		}
 		h.log.WithField("table", t.Name).WithField("name", n.Name).WithField("dropped", n.Dropped).
-			Info("another replica server tells of a change of a table that this one has missed")
+			Info("learned of a missed table change from another replica server")
 		t = t.Named(n)
 		h.tables[t.ID] = t
 		for _, s := range h.slots {

@@ -26,7 +26,7 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 		Obeyed: &obeyed.Position, Tables: obeyed.Tables, Replicas: obeyed.Replicas, Nodes: obeyed.Nodes,
 	}
 	if r.Catalog, _, err = readCopy(h.o.Dir); err != nil {
-		h.log.WithError(err).Warn("copy of the catalog cannot be used")
+		h.log.WithError(err).Warn("the local copy of the catalog is unusable")
 	}
 	r.Held, err = h.held()
 	return r, err
@@ -47,7 +47,7 @@ func (h *Host) held() (out []*arion.HeldReplica, err error) {
 			}
 			i, err := shard.Inspect(filepath.Join(dir, e.Name()))
 			if err != nil {
-				h.log.WithError(err).WithField("dir", e.Name()).Warn("replica cannot be described")
+				h.log.WithError(err).WithField("dir", e.Name()).Warn("cannot inspect replica")
 				continue
 			}
 			out = append(out, h.describeHeld(i))
@@ -62,7 +62,7 @@ func (h *Host) describeHeld(i shard.Inspection) *arion.HeldReplica {
 	r := &arion.HeldReplica{TableID: i.TableID, TableNumber: i.TableNumber, Shard: i.Shard, Group: i.Group, ReplicaID: int64(i.ReplicaID)}
 	m, err := h.o.Members(uint64(i.Group), i.ReplicaID)
 	if err != nil {
-		h.log.WithError(err).WithField("group", i.Group).Warn("members of a replica's group are not known")
+		h.log.WithError(err).WithField("group", i.Group).Warn("cannot determine the members of a replica's group")
 		return r
 	}
 	r.Sound, r.ConfigIndex = i.Engine != "", int64(m.Index)

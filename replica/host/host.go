@@ -257,7 +257,7 @@ func Open(o Options) (*Host, error) {
 	}
 	_, copied, err := readCopy(o.Dir)
 	if err != nil {
-		o.Log.WithError(err).Warn("copy of the catalog is lost")
+		o.Log.WithError(err).Warn("cannot read the local copy of the catalog")
 	}
 	if o.Layout == nil {
 		o.Layout = disks.Single(o.Dir)
@@ -358,7 +358,8 @@ func (h *Host) Failed() []string {
 	defer h.mu.Unlock()
 	failed := h.DiskNotes()
 	if h.silent {
-		failed = append(failed, "the meta servers do not answer: do not restart this server, it opens nothing without them")
+		failed = append(failed,
+			"the meta servers are not responding: do not restart this server, because it cannot open its replicas without them")
 	}
 	if h.o.Disk != nil && h.o.Disk.Full() {
 		failed = append(failed, fmt.Sprintf("writes are refused: %v; replica.disk_low_water is %v", h.o.Disk.Trouble(), config.Size(h.o.Disk.LowWater())))
@@ -470,7 +471,8 @@ func (h *Host) complain(err error) {
 		h.log.Warn(unanswered(err))
 	}
 	if first {
-		h.log.WithError(err).Warn("meta servers do not answer, serving goes on with the last known assignments and rights; do not restart this server until one does")
+		h.log.WithError(err).Warn("meta servers are not responding; serving continues with the last known assignments " +
+			"and rights; do not restart this server until one responds")
 	}
 }
 
@@ -506,7 +508,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	defer h.mu.Unlock()
 	h.synced, h.refused, h.expelled, h.silent, h.lastSync = true, "", false, false, time.Now()
 	if resp.Hint != "" && resp.Hint != h.notice {
-		h.log.WithField("dir", h.o.Dir).Warn("this node is given nothing yet: " + resp.Hint)
+		h.log.WithField("dir", h.o.Dir).Warn("this node has no assignments yet: " + resp.Hint)
 	}
 	h.notice, h.demanded, h.lagging = resp.Hint, resp.Demanded, resp.CatchingUp
 	for _, r := range resp.Gone {
@@ -539,7 +541,7 @@ func (h *Host) acceptRules(text string) {
 	}
 	rules, err := acl.ParseRules(text)
 	if err != nil {
-		h.log.WithError(err).Error("the new users and grants cannot be read; the previous ones stay in force")
+		h.log.WithError(err).Error("cannot read the new users and grants; the previous ones remain in effect")
 		return
 	}
 	h.rules.Store(rules)
@@ -569,7 +571,7 @@ func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 		}
 		t, err := table.New(c)
 		if err != nil {
-			h.log.WithError(err).Warn("table has envs this server does not understand")
+			h.log.WithError(err).Warn("table has settings (envs) that this server does not support")
 		}
 		tables[c.TableID] = t
 		h.o.Throttles.Table(c.TableID).Update(t.Settings.Throttling)

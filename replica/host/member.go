@@ -15,7 +15,7 @@ import (
 // keeps its number but not its group.
 func (h *Host) ChangeMember(ctx context.Context, req *arion.ChangeMemberRequest) error {
 	if why := h.refusal(); why != "" {
-		return code.Errorf(code.InconsistentState, "the meta servers are not obeyed: %s", why)
+		return code.Errorf(code.InconsistentState, "this node does not accept commands from the meta servers: %s", why)
 	}
 	r, ok := h.Lookup(req.TableID, req.Shard)
 	if !ok || req.Group != 0 && req.Group != r.Group() {

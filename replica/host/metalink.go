@@ -66,7 +66,7 @@ func (l *metaLink) sync(ctx context.Context, req *arion.SyncRequest) (*arion.Syn
 		}
 	}
 	l.leader = ""
-	return nil, fmt.Errorf("no meta server took the report: %w", errors.Join(failures...))
+	return nil, fmt.Errorf("no meta server accepted the report: %w", errors.Join(failures...))
 }
 
 func (l *metaLink) order() []string {
@@ -167,7 +167,7 @@ func (l *metaLink) send(ctx context.Context, addr string, req *arion.SyncRequest
 	l.failing.Store(nil)
 	l.clock.Learn(sent, resp.Clock)
 	if resp.Err == nil {
-		return nil, fmt.Errorf("meta server %s: reply without a code", addr)
+		return nil, fmt.Errorf("meta server %s: the reply has no status code", addr)
 	}
 	return resp, nil
 }

@@ -56,7 +56,8 @@ func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error)
 		return false, fmt.Errorf("disk %s is being removed", to)
 	}
 	if bytes := storage.DirBytes(m.dir()); !target.Fits(bytes) {
-		return false, fmt.Errorf("disk %s has no room for %d MB: a move leaves twice replica.disk_low_water free", to, bytes>>20)
+		return false,
+			fmt.Errorf("disk %s has no room for %d MB: a move must leave twice replica.disk_low_water free", to, bytes>>20)
 	}
 	if !m.slot.moveTo.CompareAndSwap(nil, target) {
 		return false, fmt.Errorf("the replica of %v is being moved to another disk", id)
@@ -132,7 +133,7 @@ func (h *Host) moveNext() bool {
 	}
 	h.TidyDisks()
 	if err != nil {
-		log.WithError(err).Error("replica stays on its disk")
+		log.WithError(err).Error("cannot move replica; it stays on its current disk")
 	} else {
 		log.WithField("duration", time.Since(began).String()).Info("replica moved to another disk")
 	}
@@ -171,7 +172,7 @@ func (h *Host) noteKept() {
 			continue
 		}
 		if d := h.DiskOf(s.assignment); d != nil && d.Removed() {
-			d.SetStuck(fmt.Errorf("replica %d of %v stays: %w", s.assignment.ReplicaID, s.id, errKept))
+			d.SetStuck(fmt.Errorf("replica %d of %v cannot be moved: %w", s.assignment.ReplicaID, s.id, errKept))
 		}
 	}
 }

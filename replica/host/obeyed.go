@@ -49,9 +49,12 @@ func ReadObeyed(dir string) (Obeyed, error) {
 	var o Obeyed
 	switch err := json.Unmarshal(raw, &o); {
 	case err != nil:
-		return Obeyed{}, fmt.Errorf("%s is damaged (%w): restore it; or remove it, if meta.servers are the metas that this node has always had", path, err)
+		return Obeyed{}, fmt.Errorf("%s is damaged (%w): restore it, or remove it if meta.servers lists the same meta "+
+			"servers that this node has always used", path, err)
 	case o.Format != obeyedFormat:
-		return Obeyed{}, fmt.Errorf("%s has format %d, this build knows %d: start it with the release that wrote it", path, o.Format, obeyedFormat)
+		return Obeyed{}, fmt.Errorf(
+			"%s has format %d, but this build supports only format %d: start the node with the release that wrote it", path,
+			o.Format, obeyedFormat)
 	}
 	return o, nil
 }
@@ -84,7 +87,7 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.why }
 
-var errKept = errors.New("kept closed: the metas neither assign it to this node nor have given it up")
+var errKept = errors.New("kept closed: the meta servers have neither assigned it to this node nor removed it")
 
 // obey acts on an answer of the metas. The answer must confirm that they compared their catalog
 // with the newest position that this node has seen; a lost or outdated catalog could otherwise
@@ -98,11 +101,11 @@ func (h *Host) obey(resp *arion.SyncResponse) error {
 	h.mu.Unlock()
 	switch {
 	case resp.Position == nil || resp.Judged == nil || *resp.Judged != known:
-		return &refusal{why: "the meta servers did not compare their catalog with what this node has seen"}
+		return &refusal{why: "the meta servers did not check their catalog against the last catalog that this node has seen"}
 	case !resp.Unchanged && !sameCatalog && !nothing: // a later era alone is no news: a copy from before it knows as much
 		o := Obeyed{ClusterName: resp.ClusterName, Position: *resp.Position, Tables: resp.Tables, Replicas: resp.Replicas, Nodes: resp.Nodes}
 		if err := o.write(h.o.Dir); err != nil {
-			return fmt.Errorf("the answer of the metas is not carried out, it cannot be noted: %w", err)
+			return fmt.Errorf("ignoring the meta servers' response, because it cannot be saved to disk: %w", err)
 		}
 		h.mu.Lock()
 		h.obeyed = *resp.Position
@@ -124,7 +127,7 @@ func (h *Host) refuse(r *refusal) {
 	err := h.refusalLocked()
 	h.mu.Unlock()
 	if news {
-		h.log.WithError(err).Error("this node is refused by the meta servers and keeps everything it has")
+		h.log.WithError(err).Error("the meta servers reject this node; it keeps all of its data")
 	}
 }
 
@@ -140,9 +143,11 @@ func (h *Host) refusalLocked() error {
 		return errors.New(h.refused)
 	}
 	if ops.ConcernsCertificate(h.refused) {
-		return fmt.Errorf("refused by the metas, everything is kept: %s. The setting tls.certs names the certificate", h.refused)
+		return fmt.Errorf("rejected by the meta servers, all data is kept: %s. The certificate is configured in tls.certs",
+			h.refused)
 	}
-	return fmt.Errorf("refused by the metas, everything is kept: %s. One of four things helps: correct meta.servers or node.cluster, if they are those of another cluster; "+
-		"bring the right meta servers back, with their directories; if those are lost for good, `arion meta rebuild --config FILE`; "+
-		"or give up what this node holds: stop it, move %s away, and start it as a new node", h.refused, h.o.Dir)
+	return fmt.Errorf("rejected by the meta servers, all data is kept: %s. Do one of the following: correct "+
+		"meta.servers or node.cluster, if they refer to another cluster; bring the original meta servers back, with "+
+		"their directories; if they are permanently lost, run `arion meta rebuild --config FILE`; or abandon this "+
+		"node's data: stop the node, move %s away, and start it as a new node", h.refused, h.o.Dir)
 }

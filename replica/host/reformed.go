@@ -41,17 +41,20 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 	log := h.log.WithField("shard", shardID{a.TableID, a.Shard}.String()).WithField("replica", a.FormedFrom)
 	end, err := h.o.LogEnd(a.FormedFromGroup, a.FormedFrom)
 	if err = errors.Join(err, h.o.CommitAll(a.FormedFromGroup, a.FormedFrom)); err != nil {
-		log.WithError(err).Error("shard recovery cannot read all of the survivor's raft log; its last writes may be lost")
+		log.WithError(err).Error(
+			"shard recovery cannot read the surviving replica's whole raft log; its latest writes may be lost")
 	}
 	p, err := h.o.Open(old, dir, nil, func() {})
 	if err != nil {
-		log.WithError(err).Error("the survivor of a shard recovery does not open; the shard continues from its flushed records, without its raft log")
+		log.WithError(err).Error("shard recovery cannot open the surviving replica; the shard continues from the " +
+			"flushed records, without the raft log")
 		return
 	}
 	h.awaitReplay(p, end.CommandIndex)
-	log.WithField("applied", p.AppliedIndex()).WithField("logged", end.CommandIndex).Warn("replica is closed for shard recovery, which continues from its data")
+	log.WithField("applied", p.AppliedIndex()).WithField("logged",
+		end.CommandIndex).Warn("closing replica for shard recovery, which continues from its data")
 	if err := p.Close(); err != nil {
-		log.WithError(err).Error("the survivor of a shard recovery closed with an error")
+		log.WithError(err).Error("shard recovery failed to close the surviving replica")
 	}
 }
 

@@ -35,7 +35,7 @@ func (h *Host) restore(s *slot) error {
 	t := h.tables[a.TableID]
 	h.mu.Unlock()
 	if t == nil || t.Settings.Source == (setting.Source{}) {
-		return errors.New("it is not known yet which backup the table begins with")
+		return errors.New("the backup from which the table is restored is not known yet")
 	}
 	if exists(shard.RestoreDir(dir)) { // only now, since without its source the replica would open with nothing replayed
 		return nil
@@ -86,7 +86,7 @@ func (h *Host) awaitSpace(ctx context.Context, s *slot) error {
 	if disk == nil || !disk.NearlyFull() {
 		return nil
 	}
-	note := "waits for disk space: a restore leaves replica.disk_low_water free"
+	note := "waiting for disk space: a restore must leave replica.disk_low_water free"
 	defer s.progress.CompareAndSwap(&note, nil)
 	for disk.NearlyFull() {
 		s.progress.Store(&note)

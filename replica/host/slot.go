@@ -270,7 +270,7 @@ func (h *Host) open(s *slot) {
 	if s.err = err; err != nil {
 		s.retryAt = time.Now().Add(reopenDelay)
 		if h.ctx.Err() == nil {
-			h.log.WithError(err).WithField("shard", s.id.String()).Error("replica does not open")
+			h.log.WithError(err).WithField("shard", s.id.String()).Error("cannot open replica")
 		}
 		return
 	}

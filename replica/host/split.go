@@ -52,7 +52,7 @@ func (h *Host) proposeSplitLocked(s *slot) {
 		// On a goroutine of the shard, which must not wait for the host.
 		go h.endSplitStep(s)
 		if err != nil {
-			log.WithError(err).Warn("split entry not confirmed, it is proposed again if need be")
+			log.WithError(err).Warn("split entry was not confirmed; it will be proposed again if necessary")
 		}
 	})
 }

@@ -77,6 +77,6 @@ func (h *Host) substitute(ctx context.Context, target move, kept shard.Inspectio
 	target.slot.damage = nil
 	h.mu.Unlock()
 	h.log.WithField("shard", target.slot.id.String()).WithField("copy", kept.Dir).WithField("index", applied).
-		Warn("a damaged replica continues from a copy, by order of an operator")
+		Warn("a damaged replica was rebuilt from a copy at an operator's request")
 	return h.DatabaseToTrash(target.replica, former)
 }

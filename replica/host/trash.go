@@ -23,10 +23,10 @@ func (h *Host) discard(s *slot) {
 	switch {
 	case err != nil:
 		s.err, s.retryAt = err, time.Now().Add(reopenDelay)
-		log.WithError(err).Error("replica is not wanted here and cannot be moved aside")
+		log.WithError(err).Error("replica is no longer assigned to this node, but cannot be moved to the trash")
 	case !needed:
 		delete(h.slots, refOf(s.assignment))
-		log.Info("replica moved to trash: its table was purged, or it was taken out of its shard")
+		log.Info("replica moved to trash: its table was purged, or it was removed from its shard")
 	}
 	h.Poke()
 }

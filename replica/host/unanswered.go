@@ -15,7 +15,7 @@ import (
 // unanswered explains why a node that has just started is not ready. failure is that of its last SYNC, or
 // nil if the first is still under way.
 func unanswered(failure error) error {
-	const state = "no meta server has answered yet, replicas stay closed until one does"
+	const state = "no meta server has answered yet, and replicas stay closed until one does"
 	if failure == nil {
 		return errors.New(state)
 	}
@@ -23,9 +23,10 @@ func unanswered(failure error) error {
 	switch {
 	case advice != "":
 	case errors.Is(failure, rpc.ErrUnreachable):
-		advice = "check meta.servers, the firewall, and that they run; only if all are lost with their disks, see `arion meta rebuild`"
+		advice = "check meta.servers and the firewall, and that the meta servers are running; only if all of them are " +
+			"lost with their disks, see `arion meta rebuild`"
 	default:
-		advice = "a majority of them must run and elect a leader"
+		advice = "a majority of the meta servers must be running and elect a leader"
 	}
 	return fmt.Errorf("%s: %s (%w)", state, advice, failure)
 }
@@ -48,15 +49,17 @@ func mistake(failure error) string {
 	case hasCode(failure, code.ACLDeny), hasCode(failure, code.Unauthenticated):
 		return "the meta servers require a server's certificate: set tls.certs to a directory made by `arion cert node`, with a tls.mode other than accept"
 	case errors.As(failure, new(tls.RecordHeaderError)):
-		return "the meta servers do not use TLS: give them certificates too, or clear tls.certs here"
+		return "the meta servers do not use TLS: give them certificates too, or clear tls.certs on this server"
 	case errors.As(failure, new(x509.UnknownAuthorityError)):
-		return "the meta servers have certificates of another authority: make the one in tls.certs with theirs"
+		return "the meta servers' certificates are signed by another authority: use that authority to create the " +
+			"certificate in tls.certs"
 	case errors.As(failure, new(x509.CertificateInvalidError)), errors.As(failure, &remote) && remote.Op == "remote error":
 		return "a certificate was rejected: check the dates with `arion cert show`, and the clocks"
 	case hasCode(failure, code.HandlerNotFound):
-		return "meta.servers names a server that is no meta server"
+		return "meta.servers lists a server that is not a meta server"
 	case errors.Is(failure, rpc.ErrConnectionLost):
-		return "the connection is closed without an answer: meta.servers must name RPC ports, and tls.certs must be set if the cluster uses TLS"
+		return "the connection was closed without a reply: meta.servers must list RPC ports, and tls.certs must be set " +
+			"if the cluster uses TLS"
 	}
 	return ""
 }
