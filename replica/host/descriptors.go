@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// lastingShortage is how long file descriptors must be short before the node should lead no more.
+	// lastingShortage is how long a shortage of file descriptors must last before the node gives up leadership.
 	lastingShortage = 3 * time.Second
-	// shortageOver is how long they must be available to end a shortage. Connections that come and go free one now and
-	// then, which does not help the next client.
+	// shortageOver is how long file descriptors must be available before a shortage is considered over. Closing
+	// connections occasionally free a descriptor, but that does not help the next client.
 	shortageOver = 10 * time.Second
 )
 
-// OutOfDescriptors returns a check for Options.Troubles that fails while the process keeps lacking file descriptors.
-// Raft's connections still work then, so nothing else would move the leaders to servers that clients can connect to.
+// OutOfDescriptors returns a check for Options.Troubles that fails while the process is persistently out of
+// file descriptors. Existing raft connections keep working in that state, so nothing else would move
+// leadership to servers that clients can connect to.
 func OutOfDescriptors() func() error {
 	var s shortage
 	return func() error {
@@ -29,10 +30,11 @@ func OutOfDescriptors() func() error {
 	}
 }
 
-// shortage is a series of failures to get a file descriptor.
+// shortage tracks a series of failures to allocate a file descriptor.
 type shortage struct{ first, last time.Time }
 
-// observe takes the result of an attempt to open a file, and returns an error during a lasting shortage.
+// observe records the result of an attempt to open a file, and returns an error if the shortage is
+// persistent.
 func (s *shortage) observe(err error, now time.Time) error {
 	if now.Sub(s.last) >= shortageOver {
 		s.first = now

@@ -10,20 +10,21 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// maxDiskEvents bounds the events that wait for the meta servers to answer. The oldest give way.
+// maxDiskEvents limits the number of events that are queued for the meta servers. The oldest events are
+// dropped first.
 const maxDiskEvents = 16
 
-// diskEvents turns changes of the node's disks into events for the cluster's timeline. Only the sync
-// loop uses it.
+// diskEvents converts changes in the state of the node's disks to events for the cluster's timeline. It is
+// accessed only by the sync loop.
 type diskEvents struct {
-	states  map[string]string // by the name of the disk; nil before the first look
+	states  map[string]string // keyed by disk name; nil before the first check
 	pending []*arion.NodeEvent
 }
 
-// watchDisks compares the disks with how they were in the last round.
+// watchDisks records events for the disks whose state has changed since the last round.
 func (h *Host) watchDisks() {
 	now := map[string]ops.Disk{}
-	if log := h.o.Disk; log != nil { // replaced below if it also holds replicas
+	if log := h.o.Disk; log != nil { // overwritten below if the log disk also holds replicas
 		now[log.Dir()] = ops.Disk{Tag: ops.LogDisk, State: log.State()}
 	}
 	for _, d := range h.DisksInUse() {
@@ -36,8 +37,8 @@ func (h *Host) watchDisks() {
 	h.diskEvents.compare(now, h.o.Clock.Now())
 }
 
-// compare notes what has changed in disks, which are given by directory. At the first call, only those
-// that are not in order are news.
+// compare records an event for each disk whose state has changed. disks is keyed by directory. The first call
+// records events only for disks whose state is not OK.
 func (e *diskEvents) compare(disks map[string]ops.Disk, at time.Time) {
 	states := map[string]string{}
 	for _, dir := range slices.Sorted(maps.Keys(disks)) {

@@ -13,37 +13,39 @@ import (
 	"github.com/arionkv/arion/internal/whereabouts"
 )
 
-// A node that reaches no meta server asks other replica servers for two things. One is where the
-// meta servers are, since all that it knows may have been replaced while it was away. The other is
-// the names of its tables: it can still lead shards and forward requests, and must not judge and
-// route them by a name that has passed to another table.
+// A node that cannot reach any meta server asks other replica servers for two things. The first is the
+// addresses of the meta servers, because all the ones it knows may have been replaced while it was offline.
+// The second is the current names of its tables: it can still lead shards and forward requests, and must not
+// authorise or route them by a name that now belongs to another table.
 
 const (
-	// outOfTouch is how long after the last answer of the metas a node begins to ask others.
+	// outOfTouch is how long after the last reply from the meta servers a node starts to ask its peers.
 	outOfTouch = 2 * syncInterval
-	// peersAsked is how many it asks each syncInterval, which bounds the calls while all metas are down.
+	// peersAsked is the number of peers that a node asks per syncInterval. It limits the traffic while all meta
+	// servers are down.
 	peersAsked = 4
-	// deserted is for how long no known meta server must have answered anything before the node
-	// follows one that calls it. A meta server that was started on a copy of a directory calls too, and
-	// must not win the node during an election.
+	// deserted is how long all known meta servers must have been unresponsive before the node accepts an
+	// invitation from another one. A meta server that was started from a copied directory also sends
+	// invitations, and must not take over the node during an election.
 	deserted = 5 * time.Second
 )
 
-// hearsay is the state for that. Host.mu guards it.
+// hearsay is the state used to exchange information with other replica servers while the meta servers are
+// unreachable. It is guarded by Host.mu.
 type hearsay struct {
-	peers []string        // rpc addresses of all replica servers
-	named map[int32]int64 // by table, the version of a name that came from one of them
+	peers []string        // RPC addresses of all replica servers
+	named map[int32]int64 // version of each table name learned from a peer, by table id
 }
 
-// Metas returns the addresses at which meta servers may be, the likeliest first.
+// Metas returns the possible addresses of meta servers, most likely first.
 func (h *Host) Metas() []string { return h.link.metas.Addresses() }
 
-// learnMetas notes the meta servers of an answer that is obeyed.
+// learnMetas records the meta server addresses and peers from an accepted sync response.
 func (h *Host) learnMetas(resp *arion.SyncResponse) {
 	if !resp.Unchanged {
 		h.learnPeers(resp.Nodes)
 	}
-	if len(resp.Metas) == 0 { // of an earlier release
+	if len(resp.Metas) == 0 { // the response comes from an earlier release
 		return
 	}
 	news := !slices.Equal(resp.Metas, h.link.metas.Members())
@@ -61,8 +63,8 @@ func (h *Host) learnPeers(nodes []*arion.NodeEndpoint) {
 	}
 }
 
-// Invited takes note of meta servers that ask the node to report, if they are of its cluster and it
-// has lost its own.
+// Invited handles a request from meta servers that the node report to them. It records their addresses if
+// they belong to the node's cluster and the known meta servers have stopped responding.
 func (h *Host) Invited(clusterID int64, metas []string) {
 	h.mu.Lock()
 	ours := h.obeyed.ClusterID == clusterID
@@ -72,8 +74,8 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 	}
 }
 
-// Whereabouts tells where the meta servers are, and the names of those of the tables that the node
-// has.
+// Whereabouts returns the addresses of the meta servers, and the current names of those requested tables that
+// the node knows.
 func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -87,15 +89,17 @@ func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
 	return r
 }
 
-// keepInTouch runs beside the sync loop, whose rounds take long while meta servers do not answer.
+// keepInTouch calls askPeers periodically. It is separate from the sync loop, whose rounds are slow while the
+// meta servers do not respond.
 func (h *Host) keepInTouch() {
 	for wait.Sleep(h.ctx, syncInterval); h.ctx.Err() == nil; wait.Sleep(h.ctx, syncInterval) {
 		h.askPeers()
 	}
 }
 
-// askPeers asks a few other replica servers, if the node is out of touch. One that was never told the
-// meta servers under its present setting asks nobody; see whereabouts.Open.
+// askPeers queries a few other replica servers if the node has lost contact with the meta servers. It does
+// nothing if the node has never received a member list under its current meta.servers setting; see
+// whereabouts.Open.
 func (h *Host) askPeers() {
 	h.mu.Lock()
 	peers, q := h.link.hearsay.peers, &arion.MetasRequest{Tables: slices.Collect(maps.Keys(h.tables))}
@@ -117,8 +121,8 @@ func (h *Host) askPeers() {
 	calls.Wait()
 }
 
-// hear takes over what another server of the cluster knows better. Nothing of it is stored, and the
-// next answer of the metas replaces it.
+// hear adopts newer meta server addresses and table names from another server of the cluster. They are not
+// persisted, and the next response from the meta servers replaces them.
 func (h *Host) hear(r *arion.MetasResponse) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

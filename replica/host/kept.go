@@ -10,15 +10,16 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// removeLocked acts on the metas' word that a replica is gone. One that was in use is only closed, and then reported as
-// KEPT. Its data goes when the metas repeat their word for that report, which they do once it has been replaced.
+// removeLocked handles the meta servers' notice that a replica has been removed. A replica that was in use is
+// at first only closed, and reported as KEPT. Its data is discarded when the meta servers repeat the notice
+// in response to that report, which they do once the replica has been replaced.
 func (h *Host) removeLocked(s *slot) {
 	reported := h.link.reported[refOf(s.assignment)]
 	s.gone = reported == nil || reported.State == arion.ReplicaState_KEPT
-	s.removed, s.retryAt = true, time.Time{} // the pause after a failure may be an hour
+	s.removed, s.retryAt = true, time.Time{} // skip the retry delay, which can be an hour
 }
 
-// retire closes a removed replica, which makes way for a new replica of its shard on this node.
+// retire closes a removed replica, so that this node can host a new replica of the same shard.
 func (h *Host) retire(s *slot) {
 	h.mu.Lock()
 	if s.replica != nil && errors.Is(s.replica.Damage(), engine.ErrCorruption) {
@@ -29,10 +30,11 @@ func (h *Host) retire(s *slot) {
 	h.Poke()
 }
 
-// KeptCopies returns the directories of the closed replicas that are neither assigned to the node nor given up.
+// KeptCopies returns the directories of closed replicas that are no longer assigned to the node, but that the
+// meta servers have not yet released for deletion.
 func (h *Host) KeptCopies() []string { return h.keptCopies(func(*slot) bool { return true }) }
 
-// CorruptKeptCopies returns those of KeptCopies in which this process has found corrupt data.
+// CorruptKeptCopies returns the subset of KeptCopies in which this process has detected corruption.
 func (h *Host) CorruptKeptCopies() []string {
 	return h.keptCopies(func(s *slot) bool { return s.damage != nil || errors.Is(s.err, engine.ErrCorruption) })
 }

@@ -8,16 +8,17 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// levelPatience bounds the wait for the first answer of the meta servers, which usually takes a tenth of a second.
+// levelPatience is the maximum wait for the meta servers' first response, which usually arrives within 100
+// ms.
 const levelPatience = 2 * time.Second
 
-// releaseLevel is what the node has heard of the cluster's release level since its start.
+// releaseLevel holds the cluster's release level, as reported to the node since it started.
 type releaseLevel struct {
 	value atomic.Int32
 	known atomic.Bool
-	// finalizedMS is when the cluster reached that level, or 0. It is stored before value.
+	// finalizedMS is the time at which the cluster reached the level, or 0. It is stored before value.
 	finalizedMS atomic.Int64
-	// asked is closed once the first round has asked the meta servers, or a request has waited in vain.
+	// asked is closed once the first sync round has completed, or a request has timed out waiting for it.
 	asked chan struct{}
 	once  sync.Once
 }
@@ -29,14 +30,14 @@ func (l *releaseLevel) set(level int32) {
 
 func (l *releaseLevel) endWait() { l.once.Do(func() { close(l.asked) }) }
 
-// ReleaseLevel returns the level at which the cluster was last finalized, which all of its servers support. It is 0
-// until a meta server has answered. The node has no open replica until then, but it may forward requests; see
-// LevelForRequests.
+// ReleaseLevel returns the level at which the cluster was last finalized, which all of its servers support.
+// It is 0 until a meta server has responded. The node has no open replicas until then, but may already
+// forward requests; see LevelForRequests.
 func (h *Host) ReleaseLevel() int32 { return h.level.value.Load() }
 
-// LevelForRequests is ReleaseLevel for those who decide what a client's request means. Just after the start it waits
-// for the meta servers. If they do not answer it returns the level of this build, so that the leader of a shard may
-// refuse the request, which otherwise would get an older meaning in silence.
+// LevelForRequests is like ReleaseLevel, for code that interprets client requests. Just after startup, it
+// waits for the meta servers. If they do not respond, it returns this build's level. The shard's leader can
+// then reject the request, instead of the request silently getting the semantics of an older level.
 func (h *Host) LevelForRequests() int32 {
 	l := &h.level
 	if !l.known.Load() {
@@ -52,7 +53,8 @@ func (h *Host) LevelForRequests() int32 {
 	return l.value.Load()
 }
 
-// MayHaveHadLevel reports whether the cluster may have been at a release level within some time.
+// MayHaveHadLevel reports whether the cluster may have been at the given release level at any time during the
+// last period within.
 func (h *Host) MayHaveHadLevel(level int32, within time.Duration) bool {
 	if !h.level.known.Load() || h.ReleaseLevel() == level {
 		return true

@@ -6,9 +6,9 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// reportLoad adds the work of a replica to its report. Whole milliseconds keep the report of a shard with
-// few requests from changing every second. A throttled shard names no slot, so its load does not split it.
-// Neither does a shard whose queries would ask both halves.
+// reportLoad adds a replica's load to its report. Times are rounded to milliseconds, so that the report of a
+// lightly loaded shard does not change every second. BusySlot is left unset, which prevents a load-based
+// split, if the shard is throttled or if its queries would go to both halves.
 func reportLoad(report *arion.ReplicaReport, r *Replica) {
 	rates := r.Load.Rates(time.Now())
 	reads, writes := rates.Work()
@@ -22,7 +22,8 @@ func reportLoad(report *arion.ReplicaReport, r *Replica) {
 	}
 }
 
-// usage describes the node's processors, and whether it hands its leaders over. Only the sync loop calls it.
+// usage returns the node's CPU usage, and whether the node is unfit to lead. It is called only by the sync
+// loop.
 func (h *Host) usage() *arion.NodeUsage {
 	var usage arion.NodeUsage
 	if h.o.Usage != nil {

@@ -16,22 +16,22 @@ import (
 	"github.com/arionkv/arion/replica/storage"
 )
 
-// One goroutine moves replicas between the disks of the node, one at a time: those that an operator
-// has asked for, those on removed disks, and others to even out the free space.
+// A single goroutine moves replicas between the node's disks, one at a time. It performs moves requested by
+// an operator, moves off removed disks, and moves that balance the free space.
 
 const (
-	// moveInterval is how often the disks are compared, and the pause after a move that failed.
+	// moveInterval is the interval between checks for disk imbalance, and the delay after a failed move.
 	moveInterval = 10 * time.Second
-	// claimPatience is how long a move waits for a replica that is opening or being split.
+	// claimPatience is how long a move waits for a replica that is being opened or split.
 	claimPatience = time.Minute
 )
 
 // ErrNoReplica means that the node has no replica of a shard.
 var ErrNoReplica = errors.New("the node has no replica of shard")
 
-// Move has the node's replica of a shard moved to a disk, and reports whether it is there. It may be
-// called again to follow the move, and then returns the error of one that has failed. If from is not
-// empty, the replica must be on that disk.
+// Move requests that the node's replica of a shard be moved to disk to, and reports whether the replica is
+// already there. Call it again to poll for progress; it then returns the error if the move has failed. If
+// from is not empty, the replica must be on that disk.
 func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error) {
 	target, err := h.DiskByTag(to)
 	if err != nil {
@@ -66,7 +66,7 @@ func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error)
 	return false, nil
 }
 
-// move is a replica, and the disks that it may move between.
+// move describes a possible move of a replica from one disk to another.
 type move struct {
 	slot     *slot
 	replica  *arion.ReplicaAssignment
@@ -75,7 +75,7 @@ type move struct {
 
 func (m move) dir() string { return m.from.DirOf(m.replica) }
 
-// movable returns the chosen ones of the replicas that are assigned to the node and have a disk.
+// movable returns the replicas that are assigned to the node, have a disk, and satisfy chosen.
 func (h *Host) movable(chosen func(*slot) bool) (all []move) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *Host) runMoves() {
 	}
 }
 
-// moveNext reports whether it has moved a replica.
+// moveNext performs the most urgent move, and reports whether a replica was moved.
 func (h *Host) moveNext() bool {
 	h.TidyDisks()
 	m, found := h.nextMove()
@@ -140,8 +140,8 @@ func (h *Host) moveNext() bool {
 	return err == nil
 }
 
-// nextMove chooses the most urgent move. Among equals the order is random, so that one that keeps
-// failing does not block the others.
+// nextMove chooses the most urgent move. Ties are broken randomly, so that a move that keeps failing does not
+// block the others.
 func (h *Host) nextMove() (_ move, found bool) {
 	all := slices.DeleteFunc(h.movable(func(*slot) bool { return true }), func(m move) bool { return m.from.Failure() != nil })
 	for _, m := range all {
@@ -163,7 +163,8 @@ func (h *Host) nextMove() (_ move, found bool) {
 	return h.evenOut(all)
 }
 
-// noteKept tells whoever removes a disk of the replicas on it that will neither move nor be discarded.
+// noteKept marks a removed disk as stuck if it holds a replica that will be neither moved nor discarded, so
+// that the operator sees why the removal does not finish.
 func (h *Host) noteKept() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -177,8 +178,8 @@ func (h *Host) noteKept() {
 	}
 }
 
-// evenOut chooses the largest replica whose move helps a disk. The children of a split stay on the
-// disk of their parent, so without this a growing table would fill one disk only.
+// evenOut chooses the largest replica whose move would improve the balance between disks. The children of a
+// split stay on their parent's disk, so without this a growing table would fill only one disk.
 func (h *Host) evenOut(all []move) (best move, found bool) {
 	var bytes, most int64
 	for _, m := range all {
@@ -204,8 +205,8 @@ func (h *Host) move(ctx context.Context, m move) error {
 	})
 }
 
-// detachForMove closes the replica of a claimed slot and remembers its corruption, which moves with the files. A failed
-// read is forgotten, because it is a fault of the former disk.
+// detachForMove closes the replica of a claimed slot. It preserves any corruption error, because corruption
+// moves with the files. It discards a read error, which is a fault of the old disk.
 func (h *Host) detachForMove(s *slot) error {
 	h.mu.Lock()
 	r := s.replica
@@ -219,7 +220,7 @@ func (h *Host) detachForMove(s *slot) error {
 	return err
 }
 
-// claim makes a slot busy with a move, once nothing else works on it or needs its files.
+// claim reserves a slot for a move, after waiting until no other operation uses the slot or needs its files.
 func (h *Host) claim(s *slot) error {
 	ctx, cancel := context.WithTimeout(h.ctx, claimPatience)
 	defer cancel()
@@ -248,7 +249,8 @@ func (h *Host) release(s *slot) {
 	h.Poke()
 }
 
-// sourceMovesLocked reports whether the replica from which s takes its first data is changing disks.
+// sourceMovesLocked reports whether the replica that provides the initial data of s is being moved to another
+// disk.
 func (h *Host) sourceMovesLocked(s *slot) bool {
 	source := storage.SourceOfData(s.assignment)
 	return source != nil && h.slots[refOf(source)] != nil && h.slots[refOf(source)].moving

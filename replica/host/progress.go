@@ -8,12 +8,13 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// reportProgress adds to the report of a leader what only it can see: that its entries do not commit, and
-// which followers are of no help with that. A healthy shard adds nothing, so its report does not change.
+// reportProgress adds to a leader's report the problems that only the leader can observe: a stall in
+// committing or applying entries, and lagging or unresponsive followers. It adds nothing for a healthy shard,
+// so that shard's report does not change.
 func reportProgress(report *arion.ReplicaReport, p raft.Progress) {
 	report.StalledSec = int32(max(p.CommitStall, p.ApplyStall) / time.Second)
 	for _, f := range p.Followers {
-		// Only a follower without a lag has certainly replied in this term.
+		// Only a follower without lag is certain to have replied in this term.
 		silent := f.Lag == 0 && f.Match > 0 && f.Silence >= ops.MaxLag
 		if f.Snapshot == nil && f.Behind < ops.MaxLag && !silent {
 			continue

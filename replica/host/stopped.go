@@ -13,18 +13,18 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// stopReportTimeout is the most that silent meta servers can delay a stop.
+// stopReportTimeout is the maximum time by which unresponsive meta servers can delay a shutdown.
 const stopReportTimeout = time.Second
 
-// ReportStop tells the meta servers where the raft log has ended, so that they recognise every copy of the directory
-// that lacks something which the node has acknowledged. Call it once the host and the raft log are closed.
-// A failure is only logged, since it is usual when a whole cluster stops.
+// ReportStop sends the final position of the raft log to the meta servers, so that they can detect any copy
+// of the directory that lacks data that the node has acknowledged. Call it after the host and the raft log
+// are closed. A failure is only logged, because it is normal when the whole cluster shuts down.
 func (h *Host) ReportStop() {
 	h.mu.Lock()
 	synced := h.synced
 	h.mu.Unlock()
 	if !synced {
-		return // no replica was open in this life
+		return // no replica has been opened since the process started
 	}
 	err := h.link.reportStop(&arion.SyncRequest{Node: h.o.Endpoint, Log: h.LogPosition(), Disk: &arion.DiskStat{}})
 	if err != nil {
@@ -32,8 +32,8 @@ func (h *Host) ReportStop() {
 	}
 }
 
-// reportStop calls all meta servers at once, so that a stalled one cannot use up the time. It returns as soon as one
-// has confirmed the report or all have failed.
+// reportStop calls all meta servers concurrently, so that a stalled server cannot use up the timeout. It
+// returns as soon as one has confirmed the report or all have failed.
 func (l *metaLink) reportStop(req *arion.SyncRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopReportTimeout)
 	defer cancel()

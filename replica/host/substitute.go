@@ -10,9 +10,10 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// UseCopy replaces the database of a damaged replica by a copy of the database in dir, which is the directory of a
-// closed replica of the same shard. The raft log then supplies the later writes. Nothing changes unless the copy is
-// readable and the log reaches back to it. The damaged database goes to the trash.
+// UseCopy replaces the database of a damaged replica with a copy of the database in dir, which is the
+// directory of a closed replica of the same shard. Later writes are then replayed from the raft log. Nothing
+// is changed unless the copy is readable and the log contains all entries after it. The damaged database is
+// moved to the trash.
 func (h *Host) UseCopy(dir string) error {
 	kept, err := shard.Inspect(dir)
 	if err != nil {
@@ -41,7 +42,7 @@ func (s *slot) damagedLocked() bool {
 	return s.err != nil || (s.replica != nil && s.replica.Damage() != nil)
 }
 
-// substitute does the work of UseCopy on a claimed slot. The replica serves until the copy is ready.
+// substitute implements UseCopy for a claimed slot. The replica keeps serving until the copy is ready.
 func (h *Host) substitute(ctx context.Context, target move, kept shard.Inspection) (err error) {
 	damaged, err := shard.Inspect(target.dir())
 	if err != nil {
@@ -66,7 +67,7 @@ func (h *Host) substitute(ctx context.Context, target move, kept shard.Inspectio
 		return err
 	}
 	h.close(target.slot)
-	if err := checkLog(); err != nil { // it may have been truncated meanwhile
+	if err := checkLog(); err != nil { // the log may have been truncated in the meantime
 		return err
 	}
 	former, err := damaged.UseSubstitute()

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 )
 
-// unanswered explains why a node that has just started is not ready. failure is that of its last SYNC, or
-// nil if the first is still under way.
+// unanswered returns an error that explains why a newly started node is not ready. failure is the error of
+// the last SYNC call, or nil if the first call is still in progress.
 func unanswered(failure error) error {
 	const state = "no meta server has answered yet, and replicas stay closed until one does"
 	if failure == nil {
@@ -31,8 +31,9 @@ func unanswered(failure error) error {
 	return fmt.Errorf("%s: %s (%w)", state, advice, failure)
 }
 
-// noteFailureLocked keeps the failure of a SYNC for Ready, and reports whether it is the first to show
-// a certain mistake. A call that the pool has held back says less than the one before it.
+// noteFailureLocked saves the error of a SYNC call for Ready, and reports whether it is the first error to
+// reveal a particular misconfiguration. An error from the pool's circuit breaker does not overwrite a more
+// informative earlier error.
 func (h *Host) noteFailureLocked(err error) (news bool) {
 	found, known := mistake(err), mistake(h.failure)
 	if found != "" || known == "" || !errors.Is(err, mux.ErrOpen) {
@@ -41,8 +42,8 @@ func (h *Host) noteFailureLocked(err error) (news bool) {
 	return !h.synced && found != "" && found != known
 }
 
-// mistake names the error in the settings that makes a SYNC fail in this way, or returns "". One meta
-// server that turns the node away is enough, even if the others are down.
+// mistake returns advice on the misconfiguration that causes a SYNC call to fail with this error, or "" if
+// there is none. A rejection by one meta server is enough, even if the others are down.
 func mistake(failure error) string {
 	var remote *net.OpError
 	switch {
@@ -64,7 +65,7 @@ func mistake(failure error) string {
 	return ""
 }
 
-// hasCode reports whether any of the failures that err joins is a server's answer with this code.
+// hasCode reports whether err, or any error joined in it, is a server reply with code c.
 func hasCode(err error, c code.Code) bool {
 	var several interface{ Unwrap() []error }
 	if code.Of(err) == c {
