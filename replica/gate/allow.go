@@ -9,13 +9,17 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-var errModel = fmt.Errorf("%w: the table is for clients of another protocol: `table list` in the shell shows its model ("+setting.ModelName+")", kv.ErrInvalid)
+var errModel = fmt.Errorf(
+	"%w: the table's model is for a different client protocol; `table list` in the shell shows the model ("+
+		setting.ModelName+")", kv.ErrInvalid)
 
 // ErrStandby denies a request because the table is a standby for another cluster. Fronts answer it
 // with an error even if they leave other denied requests unanswered.
 var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
 
-var errNoWipe = fmt.Errorf("%w: the table is duplicated to Apache Pegasus, which has no wipes; delete the records one by one", kv.ErrInvalid)
+var errNoWipe = fmt.Errorf(
+	"%w: the table is duplicated to Apache Pegasus, which does not support wipes; delete the records individually",
+	kv.ErrInvalid)
 
 var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
 
@@ -60,7 +64,8 @@ func (p *Pass) forbidden() error {
 
 // errSplitting refuses a wipe or truncation in the middle of a split. Its rule knows no slots, so a child
 // that is made by a later attempt would inherit it and lose records, with no change in its feed.
-var errSplitting = fmt.Errorf("%w: the shard is being split, and takes no wipe or truncation until that is over", kv.ErrBusy)
+var errSplitting = fmt.Errorf(
+	"%w: the shard is being split, and cannot be wiped or truncated until the split finishes", kv.ErrBusy)
 
 // unfit makes the checks that need the decoded write: the size of its values, free disk space, and
 // whether a split forbids it. A full disk still takes deletes, which are the way to free it.

@@ -94,7 +94,8 @@ func New(o Options) *Gate {
 		feedPatience: cmp.Or(o.FeedPatience, defaultFeedPatience),
 	}
 	o.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
+		Name: "arion_replica_failed_requests_total",
+		Help: "Requests of all protocols that failed with an error other than a redirect.",
 	}, func() float64 { return float64(g.Failures()) }))
 	return g
 }

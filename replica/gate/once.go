@@ -11,7 +11,7 @@ import (
 )
 
 // errNoIDs is busy, since senders use ids only once the cluster is finalized, of which this server will hear in a moment.
-var errNoIDs = fmt.Errorf("%w: this server has not heard yet that the cluster is finalized", kv.ErrBusy)
+var errNoIDs = fmt.Errorf("%w: this server has not yet learnt that the cluster is finalized", kv.ErrBusy)
 
 // NowMS returns the cluster's time, in Unix milliseconds, for a result of time.Now.
 func (g *Gate) NowMS(now time.Time) uint64 { return g.host.Clock().UnixMS(now) }

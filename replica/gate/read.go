@@ -197,7 +197,7 @@ func (p *Pass) unreadable(err error) bool {
 		return true
 	}
 	p.replica.NoteDamage(err)
-	p.log().WithError(err).Error("storage failed in a read")
+	p.log().WithError(err).Error("read failed with a storage error")
 	if !p.replica.Yields() {
 		return false
 	}

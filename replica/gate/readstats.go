@@ -129,16 +129,17 @@ func (g *Gate) indexUses() []ops.IndexUse {
 
 // HotQueries returns the remote command that lists the costs of the kinds of query as JSON.
 func (g *Gate) HotQueries() remotecmd.Command {
-	return jsonCommand("replica.hot-queries", "what each kind of query has cost since the start", func() any {
+	return jsonCommand("replica.hot-queries", "total cost of each kind of query since the server started", func() any {
 		return g.queries.Report(time.Now())
 	})
 }
 
 // IndexUse returns the remote command that lists the use of indexes as JSON.
 func (g *Gate) IndexUse() remotecmd.Command {
-	return jsonCommand("replica.index-use", "how often each index of records has been read", func() any {
-		return g.indexUses()
-	})
+	return jsonCommand("replica.index-use", "number of reads of each secondary index in tables of model records",
+		func() any {
+			return g.indexUses()
+		})
 }
 
 func jsonCommand(name, help string, reply func() any) remotecmd.Command {

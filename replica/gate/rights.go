@@ -15,7 +15,9 @@ import (
 // ErrQuota rejects a request whose caller has used up its quota.
 var ErrQuota = fmt.Errorf("%w: %w", kv.ErrBusy, auth.ErrQuota)
 
-var errNoRights = fmt.Errorf("%w: the caller has no right on any table; `grant` gives one, and a certificate shows who you are", kv.ErrForbidden)
+var errNoRights = fmt.Errorf(
+	"%w: the caller has no rights on any table; use `grant` to add rights, and a certificate to identify the caller",
+	kv.ErrForbidden)
 
 // Guard is what the gate asks. It may be nil, see auth.Guard.
 func (g *Gate) Guard() *auth.Guard { return g.guard }

@@ -35,6 +35,6 @@ func (l *slowLog) newestFirst() []ops.SlowRequest {
 
 // SlowLog returns the remote command that lists the slow requests as JSON.
 func (g *Gate) SlowLog() remotecmd.Command {
-	help := fmt.Sprintf("the last %d requests over their tables' slow query thresholds", slowKept)
+	help := fmt.Sprintf("the last %d requests that exceeded their table's slow query threshold", slowKept)
 	return jsonCommand("replica.slow-log", help, func() any { return g.slowLog.newestFirst() })
 }

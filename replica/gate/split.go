@@ -53,7 +53,7 @@ type splitState struct {
 // returned are older, however late they are parked.
 const afterReturned = 1 << 62
 
-var errParkedFull = fmt.Errorf("%w: too many requests wait for a split", kv.ErrBusy)
+var errParkedFull = fmt.Errorf("%w: too many requests are waiting for a shard split to finish", kv.ErrBusy)
 
 // mustFollow reports whether a write has to be parked, because its replica has given the slot away or earlier
 // writes are on their way to it.
