@@ -14,20 +14,20 @@ import (
 
 // This file applies the rules of package overload to requests. See docs/design/0045-admission.md.
 
-// EndsTransaction reports whether a step decides a transaction or carries the decision out. To drop it
-// would leave records locked, and so add to the load.
+// EndsTransaction reports whether a step commits or aborts a transaction, or applies that decision. Rejecting
+// such a step would leave records locked, and so increase the load.
 func EndsTransaction(s *kv.TxnStep) bool { return s.Do.Ends() || s.Do == kv.TxnCommit }
 
-// ticket returns the terms on which the request waits in queues.
+// ticket returns the request's deadline and priority for queueing.
 func (p *Pass) ticket() overload.Ticket {
 	if p.Heartbeat || ends(p.write) {
 		return overload.Ticket{Vital: true}
 	}
-	step, ok := p.write.(*kv.KeyStep) // to drop a commit would waste the locks of other shards
+	step, ok := p.write.(*kv.KeyStep) // rejecting a commit would waste the locks already taken in other shards
 	return overload.Ticket{Deadline: p.Deadline, Vital: ok && step.Do == kv.KeyCommit && !step.Alone}
 }
 
-// rejectIfLate ends a request whose client no longer waits, and reports whether it has done so.
+// rejectIfLate rejects the request if its client's deadline has passed, and reports whether it did.
 func (p *Pass) rejectIfLate(now time.Time) bool {
 	late := p.ticket().Late(p.begin, now)
 	if late {
@@ -36,7 +36,8 @@ func (p *Pass) rejectIfLate(now time.Time) bool {
 	return late
 }
 
-// hold leaves a request to the throttle, unless its client would be gone before its turn.
+// hold delays the request as the throttle requires. It rejects the request instead if the delay would exceed
+// the client's deadline.
 func (p *Pass) hold() {
 	if p.ticket().Late(p.begin, p.begin.Add(p.held.Delay())) {
 		p.throttled()
@@ -51,7 +52,7 @@ func (p *Pass) throttled() {
 	p.busy()
 }
 
-// queuedAt is when the request was ready for a worker or for the log.
+// queuedAt returns the time at which the request became ready for a worker or for the raft log.
 func (p *Pass) queuedAt() time.Time {
 	switch {
 	case !p.barrier.IsZero():
@@ -62,7 +63,7 @@ func (p *Pass) queuedAt() time.Time {
 	return p.begin
 }
 
-// countWait records how long an answered request was in a queue, if it was in one.
+// countWait records how long a completed request waited in a queue, if it was queued.
 func (p *Pass) countWait() {
 	left := p.started
 	if p.Op.Write() {
@@ -89,22 +90,23 @@ func (p *Pass) countBusy(err error) {
 }
 
 const (
-	// surveyEvery is how often a server that takes writes looks at which of its tables are in use.
+	// surveyEvery is the interval at which a server that is handling writes checks which of its tables are
+	// active.
 	surveyEvery = 100 * time.Millisecond
-	// activeFor is how long a table counts as in use after its last request.
+	// activeFor is how long a table counts as active after its last request.
 	activeFor = 2 * time.Second
 )
 
-// windows gives each table its overload.Window while several tables are in use on this server. A table that is
-// alone needs none, since it delays nobody else.
+// windows assigns an overload.Window to each table while more than one table is active on this server. A
+// single active table needs no window, because it cannot delay any other.
 type windows struct {
 	current atomic.Pointer[windowSurvey]
 
-	mu     sync.Mutex // held for a survey
+	mu     sync.Mutex // held while the active tables are being determined
 	tables map[int32]tableUse
 }
 
-// windowSurvey is immutable.
+// A windowSurvey is an immutable snapshot of the active tables' windows.
 type windowSurvey struct {
 	expires time.Time
 	byTable map[int32]*overload.Window
@@ -116,7 +118,7 @@ type tableUse struct {
 	window *overload.Window
 }
 
-// of returns the window of a table, or nil.
+// of returns the window of a table, or nil if it has none.
 func (w *windows) of(h *host.Host, table int32, now time.Time) *overload.Window {
 	s := w.current.Load()
 	if (s == nil || now.After(s.expires)) && w.mu.TryLock() {

@@ -9,21 +9,23 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// This file charges the effect of a request to its user's quota and its table's throttles.
+// This file charges each request against its user's quota and its table's throttles.
 
-// charges are what a request has been charged, for refunds and for the costs that only its answer shows.
+// charges records what a request has been charged. It is used for refunds, and to add the costs that are
+// known only from the response.
 type charges struct {
 	meter *quota.Meter
-	// quotaRead and quotaWrite are the demands that the meter has admitted.
+	// quotaRead and quotaWrite are the demands that the quota meter has admitted.
 	quotaRead, quotaWrite quota.Demand
-	quotaWait             time.Duration // until its turn
-	// held says whether the request has to wait. It has the throttles' charge for a read, or for the changes of a write.
+	quotaWait             time.Duration // how long the quota delays the request
+	// held determines whether the request must wait. It holds the throttle charge for a read, or for the
+	// changes that a write makes.
 	held throttle.Pass
-	// fetched has the throttles' charge for the reads within a write.
+	// fetched holds the throttle charge for the reads that are part of a write.
 	fetched throttle.Pass
 }
 
-// readDemand returns what the reads of the request ask of a limit.
+// readDemand returns the demand that the request's reads place on a quota or throttle.
 func (p *Pass) readDemand() quota.Demand {
 	if p.Stage == Locking && p.gate.reading.lacks(p.write) {
 		return Fresh.Demand(false, p.effect.reads, 0)
@@ -31,24 +33,24 @@ func (p *Pass) readDemand() quota.Demand {
 	return p.Stage.Demand(false, p.effect.reads, 0)
 }
 
-// askQuota charges the request to its user's quota, and notes how long it has to wait.
+// askQuota charges the request to its user's quota, and records how long the request must wait.
 func (p *Pass) askQuota() error {
 	p.meter = p.gate.meter(&p.Request)
 	if p.meter == nil {
 		return nil
 	}
 	e := p.effect
-	if e.changes && e.gets && !p.Stage.Begun() { // the first step of a transaction decides for its later writes
+	if e.changes && e.gets && !p.Stage.Begun() { // a transaction's first step is admitted on behalf of its later writes
 		e.writes = max(e.writes, 1)
 	}
 	read, write := p.Stage.Demand(false, e.reads+e.guards, p.Bytes), p.Stage.Demand(true, e.writes, p.Bytes)
 	switch {
-	case p.StageClaimed && p.Stage == Further: // a quota also restrains users who would lie
+	case p.StageClaimed && p.Stage == Further: // clients can lie about the stage, and a quota must still limit them
 		read = Resumed.Demand(false, e.reads, p.Bytes)
 		read.Further = true
 	case p.Stage == Locking && e.reads > 0:
 		read.Credit = p.readDemand().Credit
-		read.BytesPass = !p.gate.present.lacks(p.write) // the debt may come from the transaction's own writes
+		read.BytesPass = !p.gate.present.lacks(p.write) // the quota debt may come from the transaction's own writes
 	}
 	if e.writes > 0 {
 		read.Bytes = 0
@@ -70,7 +72,8 @@ func (p *Pass) admitToQuota(d quota.Demand, admitted *quota.Demand) bool {
 	return ok
 }
 
-// askThrottle leaves the verdict of the limits in p.held. What a follower will refuse or forward is left to the leader.
+// askThrottle charges the table's throttles, and stores their decision in p.held. A follower does not charge
+// requests that it will reject or forward; the leader charges those.
 func (p *Pass) askThrottle() {
 	t, e := p.replica.Throttle, p.effect
 	unlimited := !t.Active() && p.quotaWait == 0
@@ -85,13 +88,13 @@ func (p *Pass) askThrottle() {
 	case e.reads > 0:
 		p.fetched = p.admitToThrottle(p.readDemand(), wait)
 		wait = p.fetched.Delay()
-	case e.mayReturn: // readers must not hold it up, but it is no way around their limit either
+	case e.mayReturn: // the read limit must not delay this write, but the write must not bypass that limit either
 		p.fetched = p.admitToThrottle(Resumed.Demand(false, 0, 0), 0)
 	}
 	switch {
 	case p.fetched.Refused():
 		p.held = p.fetched
-	case e.changes || e.guards > 0: // the first step of a transaction decides for its later writes
+	case e.changes || e.guards > 0: // a transaction's first step is admitted on behalf of its later writes
 		p.held = p.admitToThrottle(p.Stage.Demand(true, max(e.writes+e.guards, 1), p.Bytes), wait)
 	case p.Stage != Locking:
 		p.held = p.fetched.WaitOnly()
@@ -101,7 +104,7 @@ func (p *Pass) askThrottle() {
 func (p *Pass) admitToThrottle(d quota.Demand, shortest time.Duration) throttle.Pass {
 	longest := throttle.MaxHold
 	switch {
-	case p.Stage == Locking: // without a bound, transactions that begin on other servers would run up a debt of hours
+	case p.Stage == Locking: // without a bound, transactions that start on other servers could build up hours of debt
 		d.Credit, longest = min(d.Credit, maxResumedDebt), 0
 	case p.Stage.Begun() && !p.Deadline.IsZero():
 		longest = min(longest, p.Deadline.Sub(p.begin)/2)
@@ -109,7 +112,8 @@ func (p *Pass) admitToThrottle(d quota.Demand, shortest time.Duration) throttle.
 	return p.replica.Throttle.Admit(d, p.Stale, shortest, longest)
 }
 
-// refund takes back the charges for a request that was refused. The throttles keep theirs unless it is tried again.
+// refund reverses the quota charges for a rejected request. The throttle charges are reversed only if
+// throttles is set, which is for requests that will be retried.
 func (c *charges) refund(throttles bool) {
 	c.meter.Cancel(c.quotaRead)
 	c.meter.Cancel(c.quotaWrite)
@@ -119,8 +123,9 @@ func (c *charges) refund(throttles bool) {
 	}
 }
 
-// chargeRead charges the limits on bytes for a read that returns so many. If the table charges work, a select pays for
-// all that it has read, since its filter or its aggregates may return next to nothing.
+// chargeRead charges the byte limits for a read that returns the given number of bytes. If the table has
+// ChargeWork set, a select is charged for all the bytes it read, because its filter or aggregates may return
+// almost nothing.
 func (p *Pass) chargeRead(bytes int, now time.Time) {
 	if _, ok := p.query.(*kv.Select); ok && p.table.Settings.ChargeWork {
 		bytes = max(bytes, p.lastRead.work.Bytes)
@@ -129,8 +134,9 @@ func (p *Pass) chargeRead(bytes int, now time.Time) {
 	p.meter.Answered(bytes, now)
 }
 
-// chargeOutcome charges the limits on bytes for the values that a write returns, and for what an update of fields has
-// stored beyond its own size. If the table charges work, other writes pay for such a surplus too.
+// chargeOutcome charges the byte limits for the values that a write returns, and for the bytes that a field
+// update stored beyond the size of its request. If the table has ChargeWork set, all other writes are charged
+// for such extra bytes too.
 func (p *Pass) chargeOutcome(out *kv.Outcome, now time.Time) {
 	p.gate.present.note(p.write)
 	if p.effect.returns() {
@@ -145,9 +151,10 @@ func (p *Pass) chargeOutcome(out *kv.Outcome, now time.Time) {
 	}
 }
 
-// recentAttempts remembers attempts at transactions by their random ids. Each server keeps its own accounts, so a step
-// that was admitted elsewhere, or as a write, says nothing about this server's limits on reads. The first read of an
-// attempt here is therefore new work. If an id is overwritten early, a further read counts as new work too.
+// recentAttempts is a fixed-size set of recent transaction attempts, hashed by their random IDs. Each server
+// enforces its limits independently, so a step that was admitted on another server, or as a write, has not
+// passed this server's read limits. An attempt's first read on this server is therefore treated as new work.
+// If its ID is evicted early, a later read is treated as new work too.
 type recentAttempts [4096]atomic.Uint64
 
 func (r *recentAttempts) note(w kv.Write) {
@@ -156,7 +163,7 @@ func (r *recentAttempts) note(w kv.Write) {
 	}
 }
 
-// lacks reports whether w is a step of an attempt that has not been noted.
+// lacks reports whether w is a step of an attempt that is not in the set.
 func (r *recentAttempts) lacks(w kv.Write) bool {
 	s, ok := w.(*kv.KeyStep)
 	return ok && r[s.ID%uint64(len(r))].Load() != s.ID

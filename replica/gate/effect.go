@@ -9,19 +9,22 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// effect is what a request does for its client. Denials, throttles and quotas go by it, and not by the request's route:
-// a get within a transaction travels through the log as a write does, and is a read all the same.
+// An effect describes what a request does from the client's point of view. Deny settings, throttles and
+// quotas are based on the effect rather than on the request's path. For example, a get inside a transaction
+// goes through the raft log like a write, but still counts as a read.
 type effect struct {
-	// reads and writes are the numbers of requests that it counts as. Each hash key of a transaction is one.
+	// reads and writes are the numbers of read and write requests that this request counts as. Each hash key of
+	// a transaction counts as one request.
 	reads, writes int
-	// guards are the hash keys that a writing transaction only tests or locks. They count as writes for a throttle,
-	// since they take the same log entries, and as reads for a quota.
+	// guards is the number of hash keys that a writing transaction only tests or locks. They count as writes
+	// for a throttle, because they need the same log entries, and as reads for a quota.
 	guards int
-	// changes says that the request, or its transaction, may change records.
+	// changes is set if the request, or its transaction, may change records.
 	changes bool
-	// gets says that it asks for stored values, other than the one that its condition tests.
+	// gets is set if the request asks for stored values, other than the value that its condition tests.
 	gets bool
-	// mayReturn marks a write that is no read, although its answer can have a stored value.
+	// mayReturn is set for a write that does not count as a read, although its response may contain a stored
+	// value.
 	mayReturn bool
 }
 
@@ -30,7 +33,7 @@ var (
 	plainWrite = effect{writes: 1, changes: true}
 )
 
-// effectOf returns the effect of a request with its write, which may be nil.
+// effectOf returns the effect of the request. w is its decoded write, and may be nil.
 func (p *Pass) effectOf(w kv.Write) effect {
 	if !p.Op.Write() {
 		return plainRead
@@ -38,7 +41,7 @@ func (p *Pass) effectOf(w kv.Write) effect {
 	if s, ok := w.(*kv.KeyStep); ok {
 		return effectOfStep(s)
 	}
-	if p.needs()&acl.Read == 0 { // its answer reveals nothing
+	if p.needs()&acl.Read == 0 { // the response reveals no stored data
 		return plainWrite
 	}
 	e := plainWrite
@@ -51,7 +54,8 @@ func (p *Pass) effectOf(w kv.Write) effect {
 		}
 	case *kv.Edit:
 		traits, _ := object.Check(w.Ops)
-		e = effectOn(traits.Writes || p.Stage == Free, traits.Values) // a free edit asks for the outcome of a write
+		// an edit at stage Free only asks for the outcome of an earlier write
+		e = effectOn(traits.Writes || p.Stage == Free, traits.Values)
 	case *kv.Operate:
 		e = effectOfOperate(w)
 	case *kv.TxnStep:
@@ -60,7 +64,7 @@ func (p *Pass) effectOf(w kv.Write) effect {
 	return e
 }
 
-// effectOn returns the effect of a request on one hash key or record.
+// effectOn returns the effect of a request on a single hash key or record.
 func effectOn(changes, gets bool) effect {
 	e := plainRead
 	if changes {
@@ -75,7 +79,8 @@ func effectOn(changes, gets bool) effect {
 func hasGet(list []kv.Mutation) bool { return kv.CountKind(list, kv.KindGet) > 0 }
 
 func effectOfTxn(t *kv.Txn) effect {
-	// The Go client's conditional update gets its own record after a failure, to tell which condition has failed.
+	// When a conditional update fails, the Go client reads the record back to report which condition failed.
+	// That get does not count as a read.
 	explains := len(t.Then) == 1 && t.Then[0].Kind == kv.KindPatch &&
 		len(t.Else) == 1 && bytes.Equal(t.Else[0].SortKey, t.Then[0].SortKey)
 	e := effectOn(t.Changes(), hasGet(t.Then) || (hasGet(t.Else) && !explains))
@@ -85,7 +90,7 @@ func effectOfTxn(t *kv.Txn) effect {
 
 func effectOfOperate(w *kv.Operate) effect {
 	e := plainWrite
-	if w.Job != nil { // nobody gets its results
+	if w.Job != nil { // the results of a background job are discarded
 		return e
 	}
 	for op, rest, ok := kv.CutOp(w.Ops); ok; op, rest, ok = kv.CutOp(rest) {
@@ -108,7 +113,7 @@ func effectOfStep(s *kv.KeyStep) effect {
 		part := &s.Parts[i]
 		traits, _ := object.Check(part.Ops)
 		own := effectOn(part.Writes(), traits.Values || hasGet(part.Do))
-		bare := len(part.If)+len(part.Do)+len(part.Ops) == 0 // a script locks its keys before it knows its writes
+		bare := len(part.If)+len(part.Do)+len(part.Ops) == 0 // a script locks its keys before it has determined its writes
 		if own == plainRead && (e.changes || bare) {
 			own = effect{guards: 1}
 		}
@@ -120,10 +125,10 @@ func effectOfStep(s *kv.KeyStep) effect {
 	return e
 }
 
-// returns reports whether the answer can have stored values.
+// returns reports whether the response may contain stored values.
 func (e effect) returns() bool { return e.reads > 0 || e.mayReturn }
 
-// returnedBytes returns the size of the values in an outcome.
+// returnedBytes returns the total size of the values in out.
 func returnedBytes(out *kv.Outcome) int {
 	n := len(out.Shown.Value) + len(out.Results)
 	for i := range out.Got {

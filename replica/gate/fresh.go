@@ -9,14 +9,16 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// IndexSource returns an index of a replica's log that covers all writes which were acknowledged before the call.
+// An IndexSource returns a raft log index for the replica that covers all writes acknowledged before the
+// call.
 type IndexSource func(context.Context, *host.Replica) (index uint64, ok bool)
 
-// SetIndexSource lets followers answer reads with a greatest age.
+// SetIndexSource sets the IndexSource, which enables followers to serve reads with bounded staleness.
 func (g *Gate) SetIndexSource(s IndexSource) { g.indexes.Store(&s) }
 
-// Fresh reports whether a replica has all writes that were acknowledged before maxAge ago. Such calls keep it fresh in
-// the background, so a shard that nobody reads can sleep.
+// Fresh reports whether r has applied all writes that were acknowledged more than maxAge ago. Calling it also
+// keeps the replica fresh in the background. Refreshing only on demand lets a shard without reads go to
+// sleep.
 func (g *Gate) Fresh(r *host.Replica, maxAge time.Duration) bool {
 	fresh, renew := r.Fresh(maxAge)
 	if source := g.indexes.Load(); renew && source != nil {
@@ -25,8 +27,8 @@ func (g *Gate) Fresh(r *host.Replica, maxAge time.Duration) bool {
 	return fresh
 }
 
-// CatchUp waits until this node's followers of some tables have all writes that were acknowledged before the call, or
-// until ctx ends.
+// CatchUp waits until this node's followers of the given tables have applied all writes acknowledged before
+// the call, or until ctx is done.
 func (g *Gate) CatchUp(ctx context.Context, tables []int32) {
 	source := g.indexes.Load()
 	if source == nil {
@@ -41,5 +43,5 @@ func (g *Gate) CatchUp(ctx context.Context, tables []int32) {
 	all.Wait()
 }
 
-// anyReplica reports whether the read needs no leader.
+// anyReplica reports whether the read may be served by a follower.
 func (p *Pass) anyReplica() bool { return p.Stale || p.freshAt == p.replica }

@@ -6,19 +6,21 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// A step of a transaction on hash keys is judged part by part: each needs its own rights, and counts as a request.
+// A step of a transaction across hash keys is checked part by part: each part needs its own permissions, and
+// counts as one request.
 
-// keyStep returns the request's write if that is such a step, also before it has been decoded. Only a router sends any.
+// keyStep returns the request's write if it is a kv.KeyStep, and nil otherwise. It also works before the
+// request has been decoded. Only routers send such steps.
 func (p *Pass) keyStep() *kv.KeyStep {
 	if p.Op != load.Txn || !p.Routed {
 		return nil
 	}
-	w, _ := p.caller.Write() // its error is reported when it is decoded
+	w, _ := p.caller.Write() // a decoding error is reported later, when the request is decoded
 	s, _ := w.(*kv.KeyStep)
 	return s
 }
 
-// RightsForPart returns the rights that a part of a transaction requires on its hash key.
+// RightsForPart returns the permissions that a part of a transaction requires on its hash key.
 func RightsForPart(part *kv.Part) (rights acl.Rights) {
 	if part.Reads() {
 		rights |= acl.Read
@@ -29,7 +31,8 @@ func RightsForPart(part *kv.Part) (rights acl.Rights) {
 	return rights
 }
 
-// chargeParts is charge for a step.
+// chargeParts checks the permissions for each part of a transaction step, and charges the quota. It replaces
+// charge for such steps.
 func (p *Pass) chargeParts(s *kv.KeyStep) error {
 	if s.Do.Ends() {
 		return nil
@@ -46,7 +49,7 @@ func (p *Pass) chargeParts(s *kv.KeyStep) error {
 	return p.askQuota()
 }
 
-// requests returns the number of requests that the decoded one counts as.
+// requests returns how many requests the decoded request counts as.
 func (o *operands) requests() int {
 	if s, ok := o.write.(*kv.KeyStep); ok && !s.Do.Ends() {
 		return max(len(s.Parts), 1)
@@ -54,8 +57,8 @@ func (o *operands) requests() int {
 	return 1
 }
 
-// endsKeys reports whether the decoded request only finds out or carries out the decision of a transaction on
-// hash keys. Such a step is not audited.
+// endsKeys reports whether the decoded request only queries or applies the outcome of a transaction across
+// hash keys. Such steps are not audited.
 func (o *operands) endsKeys() bool {
 	s, ok := o.write.(*kv.KeyStep)
 	return ok && s.Do.Ends()

@@ -11,44 +11,50 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// This file has the rule for the throttles of tables and the quotas of users: a limit may refuse new work, and only
-// slows work that has begun. See docs/design/0045-admission.md.
+// This file implements the policy for table throttles and user quotas: a limit may reject new work, but only
+// slows down work that has already started. See docs/design/0045-admission.md.
 
-// Stage says how far the work has come to which a request belongs. The numbers are sent between servers, in four bits.
+// A Stage indicates whether a request starts new work or continues existing work. The values are sent between
+// servers in four bits.
 type Stage uint8
 
-// The stages, from the one that limits treat most strictly.
+// The stages, starting with the one that limits treat most strictly.
 const (
-	// Fresh work is refused beyond a limit.
+	// Fresh is new work. It is rejected if it exceeds a limit.
 	Fresh Stage = iota
-	// Patient is fresh work of a client that never tries again. It waits for its turn, unless that is too far off.
+	// Patient is new work from a client that never retries. It is delayed instead of rejected, unless the delay
+	// would be too long.
 	Patient
-	// Resumed is a call by which a client goes on with its work, as for the next page of a scan. It is slowed.
+	// Resumed is a call with which a client continues earlier work, such as fetching the next page of a scan.
+	// It is delayed instead of rejected.
 	Resumed
-	// Further is a later step of a call that has been counted. Only its bytes count, and it is slowed.
+	// Further is a later step of a call that has already been counted. Only its bytes are charged, and it is
+	// delayed instead of rejected.
 	Further
-	// Locking is a step of a transaction that holds locks. It counts, but passes at once, since others wait for it.
-	// Only its first read on a server can be refused; see recentAttempts.
+	// Locking is a step of a transaction that holds locks. It is charged, but never delayed, because other
+	// requests are waiting for the locks. Only the transaction's first read on each server can be rejected; see
+	// recentAttempts.
 	Locking
-	// Free requests pass at once and do not count. They end a transaction or a session, or wait for changes.
+	// Free requests are never delayed or charged. They end a transaction or a session, or wait for changes.
 	Free
 )
 
-// maxResumedDebt is how far Resumed calls may run ahead of a limit. Any client can claim to resume, and none waits
-// for long, so without a bound enough calls at once would escape the limit.
+// maxResumedDebt is how far Resumed calls may run ahead of a limit. Any client can claim to be resuming, and
+// such calls are delayed only briefly, so without this bound enough concurrent calls could bypass the limit.
 const maxResumedDebt = 30 * time.Second
 
-// Begun reports whether a refusal would leave work half done.
+// Begun reports whether rejecting a request at this stage would leave work half done.
 func (s Stage) Begun() bool { return s >= Resumed }
 
-// Demand returns what a request asks of a limit at this stage, if as fresh work it counts as so many requests and bytes.
+// Demand returns the demand that a request at this stage places on a limit. requests and bytes are what it
+// would count as if it were new work.
 func (s Stage) Demand(write bool, requests, bytes int) quota.Demand {
 	d := quota.Demand{Write: write, Requests: requests, Bytes: bytes, Credit: math.MaxInt64 / 2}
 	switch s {
 	case Fresh:
 		d.Credit = 0
 	case Patient:
-		d.Credit = throttle.MaxHold - time.Second // a limit adds its burst
+		d.Credit = throttle.MaxHold - time.Second // the limit adds its burst allowance to this
 	case Resumed:
 		d.Credit = maxResumedDebt
 	case Further:
@@ -59,13 +65,15 @@ func (s Stage) Demand(write bool, requests, bytes int) quota.Demand {
 	return d
 }
 
-// StageOf returns the stage of a request with its write, which may be nil. Whatever the operation itself shows is
-// found here, so that it holds for every front, and for servers that forward no stage.
+// StageOf returns the stage of a request. w is its decoded write, and may be nil. StageOf infers as much as
+// it can from the operation itself, so that the result is the same for every front, and for servers that
+// forward requests without a stage.
 func StageOf(r *Request, w kv.Write) Stage {
 	shown := Fresh
 	switch w := w.(type) {
 	case nil:
-		if r.Op == load.Scan && r.Model == setting.ModelBins { // a scan goes to all servers, and none knows that it is first
+		// a scan goes to all servers, and none of them can tell whether it is the first
+		if r.Op == load.Scan && r.Model == setting.ModelBins {
 			shown = Resumed
 		}
 	case *kv.Drop:
@@ -75,7 +83,7 @@ func StageOf(r *Request, w kv.Write) Stage {
 			shown = Resumed
 		}
 	case *kv.Update:
-		if consistsOf(w, kv.ActRemoveRange) { // which goes to all partitions
+		if consistsOf(w, kv.ActRemoveRange) { // a range delete goes to all partitions
 			shown = Resumed
 		}
 	case *kv.KeyStep:
@@ -89,7 +97,7 @@ func StageOf(r *Request, w kv.Write) Stage {
 	return max(r.Stage, shown)
 }
 
-// ends reports whether a write only ends a transaction, a job or sessions.
+// ends reports whether w does nothing but end a transaction, a job or sessions.
 func ends(w kv.Write) bool {
 	switch w := w.(type) {
 	case *kv.TxnStep:
@@ -104,7 +112,7 @@ func ends(w kv.Write) bool {
 	return false
 }
 
-// consistsOf reports whether an update has steps of one act, and otherwise only boundaries.
+// consistsOf reports whether u has at least one step of kind act, and all its other steps are boundaries.
 func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 	for i := range u.Steps {
 		if u.Steps[i].Act == act {
@@ -117,19 +125,19 @@ func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 }
 
 const (
-	// pagesPerSecond is into how many pages a second's bytes of a limit are divided.
+	// pagesPerSecond is the number of scan pages into which one second's worth of a byte limit is divided.
 	pagesPerSecond = 10
 	minPageBytes   = 4 << 10
 )
 
-// PageBytes lowers the size of a page of a scan to suit the limits on bytes. After a larger page the scan would have
-// to wait for longer than its client does, and all fresh reads would be refused meanwhile.
+// PageBytes reduces the wanted page size of a scan to fit the byte limits. After a larger page, the scan
+// would be delayed beyond its client's timeout, and all new reads would be rejected in the meantime.
 func PageBytes(wanted int, held *throttle.Pass, m *quota.Meter) int {
 	perSecond := min(held.BytesPerSecond(), m.BytesPerSecond())
 	return int(min(float64(wanted), max(perSecond/pagesPerSecond, minPageBytes)))
 }
 
-// shortenPage applies PageBytes to a query whose caller goes on where it stops.
+// shortenPage applies PageBytes to a scan, whose caller can continue from wherever the page ends.
 func (p *Pass) shortenPage() {
 	if want := kv.WantOf(p.query); want != nil && (p.Op == load.Scan || p.Op == load.GetScanner) {
 		want.MaxBytes = PageBytes(want.MaxBytes, &p.held, p.meter)

@@ -11,39 +11,43 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// A transaction may have committed although its changes are still in a lock. A read that finds such a lock goes on
-// once the lock has ended, or once its monitor has said that it is not committed. It need not look again: a lock that
-// is taken later belongs to a transaction that commits after the read began.
+// A transaction may already be committed while its changes are still stored in a lock. A read that finds such
+// a lock waits until the lock is released, or until the transaction's monitor reports that it has not
+// committed. The read does not need to check for locks again afterwards: any later lock belongs to a
+// transaction that commits after the read started.
 
-// What a Resolver is told of the transactions in a shard.
+// The types that describe a shard's transactions to a Resolver.
 type (
-	// Attempt names an attempt at a transaction.
+	// An Attempt identifies one attempt to run a transaction.
 	Attempt = apply.Attempt
 	// Lock is a lock on a hash key.
 	Lock = shard.Lock
-	// Abandoned is what coordinators have left unfinished.
+	// Abandoned lists the transaction work that coordinators have left unfinished.
 	Abandoned = shard.Abandoned
 )
 
-// Resolver finds out about the transactions of other shards.
+// A Resolver determines the status of transactions whose monitors are in other shards.
 type Resolver interface {
-	// Uncommitted reports whether the lock's transaction was not committed at some time during the call. If it was
-	// committed, the lock is rolled forward.
+	// Uncommitted reports whether the lock's transaction was uncommitted at some point during the call. If the
+	// transaction has committed, Uncommitted rolls the lock forward.
 	Uncommitted(ctx context.Context, table int32, l *Lock) bool
 }
 
-// SetResolver must be called before the first transaction.
+// SetResolver sets the gate's Resolver. It must be called before the first transaction.
 func (g *Gate) SetResolver(r Resolver) { g.resolver.Store(&r) }
 
 const (
-	// lockPatience is for how long a read waits before it asks the monitor. Most locks end far sooner.
+	// lockPatience is how long a read waits for a lock before it queries the transaction's monitor. Most locks
+	// are released much sooner.
 	lockPatience = 50 * time.Millisecond
-	// askTimeout bounds one question, and maxLockWait the wait of a read that has no deadline.
+	// askTimeout is the timeout for one query of a transaction's monitor. maxLockWait is the longest that a
+	// read without a deadline waits for locks.
 	askTimeout  = time.Second
 	maxLockWait = 5 * time.Second
 )
 
-// heldUp reports whether locks have kept a read from running now, in which case the Pass must not be used any more.
+// heldUp reports whether transaction locks prevent the read from running now. If so, the read has been
+// deferred or rejected, and the caller must not use the Pass any more.
 func (p *Pass) heldUp() bool {
 	if !p.replica.HasLocks() || p.Stale || p.resolved == p.replica {
 		return false
@@ -54,7 +58,7 @@ func (p *Pass) heldUp() bool {
 	} else if !p.takeQuery() {
 		return true
 	} else if q, ok := p.query.(*kv.Select); ok && (q.Mode == kv.SelectProgress || q.Mode == kv.SelectPlan) {
-		return false // it reads no record
+		return false // these modes read no records
 	} else if want := kv.WantOf(p.query); want != nil {
 		hashKey = want.HashKey
 	}
@@ -71,8 +75,9 @@ func (p *Pass) heldUp() bool {
 	return len(locks) > 0
 }
 
-// resolve submits the read again when the locks allow it. That takes it through the read barrier once more: a monitor
-// that is gone says "not committed" too, and a former leader may have missed the roll.
+// resolve waits until the locks no longer block the read, and then resubmits it. The read goes through the
+// read barrier again, because a deleted monitor also appears uncommitted, and a deposed leader may have
+// missed the roll forward.
 func (p *Pass) resolve(locks []Lock) {
 	defer panics.Contain("read", p.abort)
 	deadline := p.Deadline
@@ -113,7 +118,7 @@ func (p *Pass) resolve(locks []Lock) {
 	p.resume()
 }
 
-// resume submits a read again that has waited in no queue.
+// resume resubmits a read that has been waiting outside the queues.
 func (p *Pass) resume() {
 	p.admitted, p.barrier = time.Now(), time.Time{}
 	p.submit(false)

@@ -10,13 +10,15 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// errNoIDs is busy, since senders use ids only once the cluster is finalized, of which this server will hear in a moment.
+// errNoIDs wraps kv.ErrBusy so that the sender retries. Senders use write IDs only after the cluster is
+// finalized, so this server will learn of the new release level shortly.
 var errNoIDs = fmt.Errorf("%w: this server has not yet learnt that the cluster is finalized", kv.ErrBusy)
 
-// NowMS returns the cluster's time, in Unix milliseconds, for a result of time.Now.
+// NowMS converts now, a result of time.Now, to cluster time in Unix milliseconds.
 func (g *Gate) NowMS(now time.Time) uint64 { return g.host.Clock().UnixMS(now) }
 
-// ownID makes the id of a write the caller's own, so that nobody gets the outcome of another user.
+// ownID ties the write's ID to the caller, so that no user can retrieve the stored outcome of another user's
+// write.
 func (p *Pass) ownID() error {
 	switch {
 	case p.ID.IsZero() && len(p.Riders) == 0:
@@ -24,7 +26,7 @@ func (p *Pass) ownID() error {
 		return errNoIDs
 	case !p.gate.guard.On() && !p.ID.Named():
 		p.ID.Owner = 0
-	case p.Model == setting.ModelOrdered: // the sessions in an outcome have another meaning in another partition
+	case p.Model == setting.ModelOrdered: // session IDs in an outcome are only meaningful within their partition
 		p.ID = p.ID.OwnedBy(strconv.Itoa(int(p.Partition)) + " " + p.gate.guard.Name(p.Who))
 	default:
 		p.ID = p.ID.OwnedBy(p.gate.guard.Name(p.Who))
@@ -32,16 +34,17 @@ func (p *Pass) ownID() error {
 	return nil
 }
 
-// repeated gives a wipe the slots of its first attempt. The shard may have been split since, and its sender must not go
-// on to wipe the new shard a second time.
+// repeated restores the slot range of a retried wipe's first attempt. The shard may have split since then,
+// and the sender must not go on to wipe the new shard a second time.
 func (p *Pass) repeated(out *kv.Outcome) {
 	if end := kv.EndSlotOf(p.write); end != nil {
 		*end = max(*end, uint32(out.Sum))
 	}
 }
 
-// MayHaveReceiptsOf reports whether receipts that were named by the rules of a release level may still be kept.
-// It allows as much time again for a server that has been late to hear of the next level.
+// MayHaveReceiptsOf reports whether transaction receipts that were named under the rules of the given release
+// level may still be stored. It allows twice the receipts' lifetime, in case a server learnt of the next
+// level late.
 func (g *Gate) MayHaveReceiptsOf(level int32) bool {
 	return g.host.MayHaveHadLevel(level, 2*kv.MaxIDLife)
 }

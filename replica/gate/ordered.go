@@ -11,20 +11,25 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// This file holds what every request to an ordered table needs at its leader, whichever front or server it comes from.
+// This file contains the leader-side processing that every request to an ordered table needs, regardless of
+// the front or server it comes from.
 
-// Sessions keeps the deadlines of the sessions in the partitions that this node leads. Its methods must not block.
+// Sessions tracks the deadlines of the sessions in the partitions that this node leads. Its methods must not
+// block.
 type Sessions interface {
-	// Updated is called after an update has been applied. It has an outcome for each step that was reached.
+	// Updated is called after an update has been applied. outcomes has one element for each step that was
+	// executed.
 	Updated(table, partition int32, steps []kv.Step, outcomes []kv.StepOutcome)
-	// Renew is called when a heartbeat has found the row of its session. It returns false if the session has expired.
+	// Renew is called when a heartbeat has found its session's row. It returns false if the session has
+	// expired.
 	Renew(table, partition int32, stored []byte, session *kv.Record) bool
 }
 
-// SetSessions must be called before requests to ordered tables arrive.
+// SetSessions sets the gate's session tracker. It must be called before any request to an ordered table
+// arrives.
 func (g *Gate) SetSessions(s Sessions) { g.sessions.Store(&s) }
 
-// OpOfUpdate classifies an update for statistics and rights.
+// OpOfUpdate classifies an update for statistics and permission checks.
 func OpOfUpdate(steps []kv.Step) load.Op {
 	removes := !slices.ContainsFunc(steps, func(s kv.Step) bool { return s.Act != kv.ActRemove && s.Act != kv.ActRemoveRange })
 	switch {
@@ -38,8 +43,8 @@ func OpOfUpdate(steps []kv.Step) load.Op {
 	return load.MultiPut
 }
 
-// flatten converts the keys of the request if its table has the natural order. Fronts encode them for the
-// hierarchical one, since only a replica is sure to know the table's.
+// flatten re-encodes the request's keys if its table uses the natural key order. Fronts always encode keys
+// for the hierarchical order, because only a replica reliably has the table's setting.
 func (p *Pass) flatten() {
 	if p.Model != setting.ModelOrdered || p.table == nil || p.table.Settings.KeyOrder != setting.Natural {
 		return
@@ -66,7 +71,7 @@ func (p *Pass) flatten() {
 	}
 }
 
-// updated checks the outcome of a write to an ordered table, and reports it to the Sessions.
+// updated validates the outcome of a write to an ordered table, and reports it to the Sessions.
 func (p *Pass) updated(out *kv.Outcome) error {
 	err := CheckUpdate(p.write, out)
 	u, ok := p.write.(*kv.Update)
@@ -76,15 +81,15 @@ func (p *Pass) updated(out *kv.Outcome) error {
 	return err
 }
 
-// renews takes note of a heartbeat, and reports whether its session is still alive.
+// renews records a heartbeat, and reports whether its session is still alive.
 func (p *Pass) renews(session *kv.Record) bool {
 	s := p.gate.sessions.Load()
 	return s == nil || len(p.key) < key.RowPrefixLen || (*s).Renew(p.table.ID, p.Partition, p.key, session)
 }
 
-// CheckUpdate returns the error of a kv.Update that has no usable outcome, and nil for any other write.
-// kv.Late means that its id was outside the window in which the shard remembers outcomes, so it is unknown
-// whether an earlier attempt was applied.
+// CheckUpdate returns an error if w is a kv.Update without a usable outcome. It returns nil for all other
+// writes. The status kv.Late means that the write's ID was outside the window in which the shard keeps
+// outcomes, so it is unknown whether an earlier attempt was applied.
 func CheckUpdate(w kv.Write, out *kv.Outcome) error {
 	switch u, ok := w.(*kv.Update); {
 	case !ok, out.Status == kv.OK && outcomesFit(u.Steps, out.Steps):
@@ -95,8 +100,8 @@ func CheckUpdate(w kv.Write, out *kv.Outcome) error {
 	return kv.ErrInvalid
 }
 
-// outcomesFit reports whether outcomes can be those of steps. They need not be: a client that
-// reuses the id of a write (kv.Once) is given the stored outcomes of the other one.
+// outcomesFit reports whether outcomes could be the result of steps. They may not be, because a client that
+// reuses a write ID (kv.Once) receives the stored outcomes of the earlier write.
 func outcomesFit(steps []kv.Step, outcomes []kv.StepOutcome) bool {
 	last := len(outcomes) - 1
 	if last < 0 || last >= len(steps) {
@@ -112,10 +117,10 @@ func outcomesFit(steps []kv.Step, outcomes []kv.StepOutcome) bool {
 	return stopped || invalid && steps[last].Act == kv.ActBoundary || last == len(steps)-1
 }
 
-// pollTime is how long a query with Request.Wait is held back while it finds nothing.
+// pollTime is the longest that a query with Request.Wait is delayed when it finds nothing.
 const pollTime = 500 * time.Millisecond
 
-// poll runs a query once more when the replica has applied a write, or after pollTime.
+// poll reruns a query as soon as the replica has applied a write, or after pollTime.
 func (p *Pass) poll(applied <-chan struct{}) {
 	defer panics.Contain("read", p.abort)
 	select {
@@ -123,6 +128,7 @@ func (p *Pass) poll(applied <-chan struct{}) {
 	case <-time.After(pollTime):
 	case <-p.gate.closing:
 	}
-	p.Wait, p.begin, p.admitted, p.barrier = false, time.Now(), time.Time{}, time.Time{} // the wait is no latency
+	// do not count the wait as latency
+	p.Wait, p.begin, p.admitted, p.barrier = false, time.Now(), time.Time{}, time.Time{}
 	p.submit(false)
 }

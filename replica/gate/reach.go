@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// reach returns, for the audit log, which records a request is about beyond those that eachKey names:
-// the bounds of a scan or a range, or the rule of a wipe. It is nil for a request that names all its
+// reach returns audit log fields for the records that a request affects without naming them individually: the
+// bounds of a scan or range, or the rule of a wipe. It returns nil if eachKey lists all of the request's
 // keys.
 func (o *operands) reach(m setting.Model) logrus.Fields {
 	d := reachDescriber{model: m}
@@ -21,7 +21,7 @@ func (o *operands) reach(m setting.Model) logrus.Fields {
 	return d.reads
 }
 
-// reachDescriber is the kv.Visitor of reach.
+// reachDescriber is the kv.Visitor that reach uses to collect its fields.
 type reachDescriber struct {
 	model   setting.Model
 	reads   logrus.Fields
@@ -53,8 +53,8 @@ func orderedText(ordered []byte) string {
 	return loggedKey(setting.ModelOrdered, key.AppendUnordered(nil, ordered), auditKeyLen)
 }
 
-// spanFields shows the slots of a scan, and each bound that is a key. In an ordered table the slots
-// are those of the partition, which the keys say more about.
+// spanFields returns log fields for the slots of a scan, and for each bound that is a key. It omits the slots
+// for an ordered table, where they only identify the partition and the keys are more informative.
 func spanFields(m setting.Model, s kv.Span) logrus.Fields {
 	fields := logrus.Fields{}
 	if slots := s.Slots(); slots.Valid() && m != setting.ModelOrdered {

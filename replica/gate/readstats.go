@@ -15,24 +15,25 @@ import (
 	"github.com/arionkv/arion/replica/querystats"
 )
 
-// readSummary is what the logs and the balancer learn of a read of several records.
+// A readSummary describes a multi-record read for the logs and the balancer.
 type readSummary struct {
 	filter, index      string
 	examined, returned int64
 	work               kv.Work
-	// fansOut says that the read is a part of one that asks every shard.
+	// fansOut is set if the read is part of a query that goes to every shard.
 	fansOut bool
 }
 
-// rankedModes name the selects that read records for a user.
+// rankedModes maps the select modes that read records for a user to their names in the query statistics.
 var rankedModes = map[kv.SelectMode]string{
 	kv.SelectRecords: "query", kv.SelectCount: "count", kv.SelectFold: "aggregate",
 }
 
-// rankedAs returns the ops.QueryKind.Request of a select, or "" if it is not ranked.
+// rankedAs returns the ops.QueryKind.Request under which a select appears in the query statistics, or "" if
+// it is not tracked.
 func rankedAs(q *kv.Select) string {
 	name := rankedModes[q.Mode]
-	// Without hints, a scan cannot be told from the later pages of a query that no index fits.
+	// Without hints, a scan is indistinguishable from the later pages of a query that has no suitable index.
 	seemsScan := q.Turn == kv.TurnUnknown && q.Mode == kv.SelectRecords && q.Settled && q.Chosen == 0
 	if name != "" && (q.Scan || seemsScan) {
 		return ops.RequestScan
@@ -40,7 +41,8 @@ func rankedAs(q *kv.Select) string {
 	return name
 }
 
-// noteRead is where such a read ends, before it is accounted for and answered.
+// noteRead records statistics for a finished multi-record read. It runs before the read is charged and
+// answered.
 func (p *Pass) noteRead(rows *kv.Rows) {
 	p.lastRead = readSummary{examined: int64(rows.Work.Rows), returned: int64(rows.Count), work: rows.Work}
 	q, isSelect := p.query.(*kv.Select)
@@ -48,7 +50,7 @@ func (p *Pass) noteRead(rows *kv.Rows) {
 	case isSelect && rows.Selected != nil:
 		p.noteSelect(q, rows)
 	case p.Op == load.GetScanner || p.Op == load.Scan:
-		cost := p.costOfRead(ops.RequestScan, rows, true) // its pages cannot be told from new scans
+		cost := p.costOfRead(ops.RequestScan, rows, true) // later pages are indistinguishable from new scans
 		p.gate.queries.Add(&cost, p.begin)
 	}
 }
@@ -68,16 +70,17 @@ func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 		cost.OneHashKey = !read.fansOut
 		p.gate.queries.Add(&cost, p.begin)
 	}
-	if p.buildsIndex() { // the query could not have used it, and is no sign that it is unused
+	// the query could not have used the unfinished index, so it is no evidence that the index is unused
+	if p.buildsIndex() {
 		cost.Calls = 0
 	}
 	isNew := p.gate.indexUse.Add(&cost, p.table.Settings.RecordIndexes, p.begin)
 	if isNew {
-		p.gate.indexUses() // which forgets the tables that have gone
+		p.gate.indexUses() // called for its side effect of removing dropped tables
 	}
 }
 
-// buildsIndex reports whether one of the table's indexes is not ready in the shard.
+// buildsIndex reports whether any of the table's indexes is not yet ready in this shard.
 func (p *Pass) buildsIndex() bool {
 	return slices.ContainsFunc(p.table.Settings.RecordIndexes, func(declared setting.Index) bool {
 		state := p.replica.Indexes().Find(declared.ID())
@@ -85,8 +88,8 @@ func (p *Pass) buildsIndex() bool {
 	})
 }
 
-// beginsQuery reports whether a request is the first of its query. A scanner tells no turn, and begins in the first
-// shard without a position.
+// beginsQuery reports whether q is the first request of its query. A scanner does not set Turn; its first
+// request goes to the first shard and has no position.
 func beginsQuery(q *kv.Select) bool {
 	if q.Turn != kv.TurnUnknown || !q.Settled || q.Chosen != 0 {
 		return StageOfSelect(q) == Fresh
@@ -108,7 +111,7 @@ func (p *Pass) costOfRead(request string, rows *kv.Rows, isCall bool) ops.QueryC
 	return cost
 }
 
-// observeSlot tells the balancer where in the shard a request has worked.
+// observeSlot records which slot of the shard the request accessed, for use by the balancer.
 func (p *Pass) observeSlot(bytes int) {
 	if p.lastRead.fansOut {
 		p.replica.Load.CountFanOut(p.Op, bytes)
@@ -127,14 +130,14 @@ func (g *Gate) indexUses() []ops.IndexUse {
 	return g.indexUse.Report(declared, time.Now())
 }
 
-// HotQueries returns the remote command that lists the costs of the kinds of query as JSON.
+// HotQueries returns the remote command that lists the cost of each kind of query as JSON.
 func (g *Gate) HotQueries() remotecmd.Command {
 	return jsonCommand("replica.hot-queries", "total cost of each kind of query since the server started", func() any {
 		return g.queries.Report(time.Now())
 	})
 }
 
-// IndexUse returns the remote command that lists the use of indexes as JSON.
+// IndexUse returns the remote command that lists index usage as JSON.
 func (g *Gate) IndexUse() remotecmd.Command {
 	return jsonCommand("replica.index-use", "number of reads of each secondary index in tables of model records",
 		func() any {

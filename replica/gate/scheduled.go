@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/replica/read"
 )
 
-// scheduled is a Pass as the diskread.Owner of its read.
+// scheduled adapts a Pass to the diskread.Owner interface.
 type scheduled Pass
 
 func (s *scheduled) Shard() *read.Reader      { return s.replica.Reads }
@@ -48,7 +48,7 @@ func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
 	p := (*Pass)(s)
 	defer panics.Contain("read", p.abort)
 	_, large := p.replica.Reads.Large()
-	if large && !fetched { // which was not known when it was queued
+	if large && !fetched { // the records' size was not known when the read was queued
 		p.caller.Queue(p.onTask)
 		return false, nil
 	}
@@ -59,7 +59,7 @@ func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
 	v := p.view()
 	eng, err := p.replica.Acquire()
 	if err != nil {
-		p.refuse(kv.ErrUnknown) // the replica was closed a moment ago
+		p.refuse(kv.ErrUnknown) // the replica has just been closed
 		return false, nil
 	}
 	defer eng.Release()

@@ -13,8 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// StageOfSelect returns the stage of one request of a query, so that the whole query counts once. Scanners and clients
-// of earlier releases tell no turn, and are judged by where they read.
+// StageOfSelect returns the stage of one request of a query, chosen so that the whole query is counted once.
+// Scanners and clients of earlier releases do not set Turn, so their stage is inferred from the position they
+// read.
 func StageOfSelect(q *kv.Select) Stage {
 	switch {
 	case q.Turn == kv.TurnFurther:
@@ -26,7 +27,7 @@ func StageOfSelect(q *kv.Select) Stage {
 	}
 	firstShard := len(q.HashKey) > 0 || q.Slots.From == 0
 	continues := query.SizeOfSpan(q.Positions) > 0
-	// A scanner is settled on no index from the start. A reverse query comes to the first shard last.
+	// A scanner starts with Settled set and no index chosen. A reverse query reaches the first shard last.
 	opensScanner := q.Chosen == 0 && !continues && (len(q.HashKey) > 0 || !q.Reverse)
 	switch {
 	case firstShard && (!q.Settled || opensScanner) && q.OlderThan == 0 && q.Mode != kv.SelectProgress:
@@ -37,8 +38,9 @@ func StageOfSelect(q *kv.Select) Stage {
 	return Further
 }
 
-// tellThrottle invites the caller to have its next scans counted by other servers. It does not under a limit on bytes,
-// which only the server that reads the bytes can enforce. answer is nil if the read has failed.
+// tellThrottle marks the response to invite the caller to have its next scans counted by other servers. It
+// does not do so under a byte limit, which only the server that reads the bytes can enforce. answer is nil if
+// the read failed.
 func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
 	if answer == nil || q.Turn != kv.TurnFirst {
 		return
@@ -48,10 +50,10 @@ func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
 	}
 }
 
-// neighbours are the other shards of this server that one kv.Select reads; see kv.Hints.
+// neighbours holds the additional shards on this server that one kv.Select reads; see kv.Hints.
 type neighbours struct {
 	pass   *Pass
-	source read.Source // of the request's own shard
+	source read.Source // the source for the request's own shard
 	opened []neighbour
 }
 
@@ -60,8 +62,9 @@ type neighbour struct {
 	engine  *shard.Handle
 }
 
-// open is read.View.Neighbour. It passes over a shard that would have to wait for a read barrier or for locks, so that
-// one slow shard delays no others. Rights and denial are the table's, and have been checked.
+// open implements read.View.Neighbour. It skips a shard that would have to wait for a read barrier or for
+// locks, so that one slow shard does not delay the others. Permissions and deny settings apply to the whole
+// table, and have already been checked.
 func (n *neighbours) open(slot uint16) (*read.Reader, read.View) {
 	p := n.pass
 	route := p.gate.host.Route(p.Table)
@@ -78,7 +81,7 @@ func (n *neighbours) open(slot uint16) (*read.Reader, read.View) {
 		return nil, read.View{}
 	}
 	eng, err := r.Acquire()
-	if err != nil { // it was closed a moment ago
+	if err != nil { // the replica has just been closed
 		return nil, read.View{}
 	}
 	n.opened = append(n.opened, neighbour{r, eng})
@@ -92,7 +95,8 @@ func (n *neighbours) release() {
 	}
 }
 
-// mayReadAtOnce makes the checks of submit and heldUp for another replica, in their order.
+// mayReadAtOnce reports whether another replica can be read without waiting. It makes the same checks as
+// submit and heldUp, in the same order.
 func (p *Pass) mayReadAtOnce(r *host.Replica) bool {
 	t := r.Table()
 	if t == nil || t.Number != p.table.Number {
@@ -102,7 +106,8 @@ func (p *Pass) mayReadAtOnce(r *host.Replica) bool {
 	return current && (!r.HasLocks() || len(r.WriteLocks(nil)) == 0)
 }
 
-// selectPage runs a kv.Select within the limits on bytes, together with the further shards that it names.
+// selectPage runs a kv.Select within the byte limits, on its own shard and on any additional shards that it
+// lists.
 func (p *Pass) selectPage(v read.View, q *kv.Select) (kv.Rows, error) {
 	if p.table.Settings.ChargeWork {
 		v.MaxRead = PageBytes(math.MaxInt32, &p.held, p.meter)
@@ -118,6 +123,6 @@ func (p *Pass) selectPage(v read.View, q *kv.Select) (kv.Rows, error) {
 		return rows, err
 	}
 	rows.Release()
-	v.Neighbour = nil // so that damage is laid to the replica that has it
+	v.Neighbour = nil // retry alone, so that a storage error is attributed to the replica that caused it
 	return p.replica.Reads.Query(v, q)
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// This file admits requests that concern a shard as a whole and use no Pass.
+// This file admits requests that address a whole shard and do not use a Pass.
 
-// Visible is what a caller may see of a table. The zero value is all of it.
+// Visible describes the parts of a table that a caller may see. The zero value means the whole table.
 type Visible struct {
 	acl.Parts
-	Shows func(*feed.Change) bool // selects the changes within the parts; nil for the whole table
+	Shows func(*feed.Change) bool // reports whether a change is in those parts; nil for the whole table
 }
 
-// AdmitToShard returns the local replica that leads the shard of a slot, if who has the wanted rights on some part
-// of the table. Leadership is not confirmed by a lease or a quorum.
+// AdmitToShard returns the local replica that leads the shard containing slot, provided that who has the
+// wanted permissions on at least part of the table. Leadership is not confirmed by a lease or a quorum.
 func (g *Gate) AdmitToShard(
 	who *auth.Caller, want acl.Rights, table int32, slot uint16,
 ) (*host.Replica, Visible, error) {
@@ -28,7 +28,7 @@ func (g *Gate) AdmitToShard(
 	return r, Visible{parts, g.fence(who, parts, r.Table().Settings.Model).showsChange}, nil
 }
 
-// AdmitToWholeShard is AdmitToShard for a request that needs its rights on the whole table.
+// AdmitToWholeShard is like AdmitToShard, but requires the permissions on the whole table.
 func (g *Gate) AdmitToWholeShard(who *auth.Caller, want acl.Rights, table int32, slot uint16) (*host.Replica, error) {
 	r, parts, err := g.leader(who, want, table, slot)
 	if err == nil && !parts.Whole() {
@@ -37,8 +37,8 @@ func (g *Gate) AdmitToWholeShard(who *auth.Caller, want acl.Rights, table int32,
 	return r, err
 }
 
-// leader returns the local replica that leads the shard of a slot, and the parts of the table on
-// which who has the wanted rights. It does not confirm leadership by a lease or a quorum.
+// leader returns the local replica that leads the shard containing slot, and the parts of the table on which
+// who has the wanted permissions. It does not confirm leadership by a lease or a quorum.
 func (g *Gate) leader(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, parts acl.Parts, err error) {
 	if route := g.host.Route(table); route != nil {
 		r = route.At(slot)

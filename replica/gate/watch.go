@@ -9,17 +9,19 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Below release.StampedRules, the fields of a large hash get new versions while a feed is told of its new expiry.
-// A fingerprint from that time
-// would fail its guard although nobody has written since. So a read of the fingerprint alone, as for Redis's WATCH, waits
-// for the feed as a write would. If that takes long, it goes on.
+// Below release.StampedRules, the fields of a large hash get new versions while a change of its expiry is
+// being added to the change feed. A fingerprint taken during that time would later fail its check even though
+// nobody had written. A read of just the fingerprint, as for Redis's WATCH, therefore waits for the feed to
+// catch up, like a write. If that takes too long, the read proceeds anyway.
 
-// defaultFeedPatience bounds that wait. A read also keeps half of its time for itself.
+// defaultFeedPatience is the longest that a fingerprint read waits for the change feed. A read with a
+// deadline waits for at most half of its time.
 const defaultFeedPatience = 3 * time.Second
 
 var fingerprintOps = object.AppendOp(nil, object.Fingerprint, 0, 0)
 
-// awaitsFeed reports whether a read does not run now, in which case the Pass must not be used any more.
+// awaitsFeed reports whether the read cannot run now, usually because it must wait for the change feed. If
+// so, the caller must not use the Pass any more.
 func (p *Pass) awaitsFeed() bool {
 	if !p.replica.OwesChanges() || p.Stale || p.Op.Point() {
 		return false
