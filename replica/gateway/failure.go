@@ -86,7 +86,7 @@ func FromGate(err error) error {
 	case errors.Is(err, kv.ErrTooLarge) && err.Error() != kv.ErrTooLarge.Error(): // it names its own cause
 		return TooLarge.Because("%v", err)
 	case errors.Is(err, kv.ErrTooLarge):
-		return TooLarge.Because("the write is too large; the table's %s limits its values, to 1 MiB by default",
+		return TooLarge.Because("the write is too large; the table's %s setting limits the size of values (1 MiB by default)",
 			setting.MaxValueSize)
 	}
 	return cmp.Or(codeOfClass[kv.Class(err)], Internal).Because("%v", err)
