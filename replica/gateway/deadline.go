@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// WithRequestTimeout returns the context of a request that begins now. The parent must have no deadline.
+// WithRequestTimeout returns a context that expires RequestTimeout from now. The parent must not have a
+// deadline.
 func WithRequestTimeout(parent context.Context) (context.Context, context.CancelFunc) {
 	d := &lazyDeadline{parent: parent, end: time.Now().Add(RequestTimeout)}
 	return d, d.cancel
 }
 
-// lazyDeadline is context.WithDeadline for a parent that has no deadline. It makes that context, with its timer and
-// channels, only when somebody waits for it or it has ended. Most requests never need it.
+// lazyDeadline is a cheaper context.WithDeadline for a parent without a deadline. It creates the real
+// context, with its timer and channels, only when Done is called or the context has ended. Most requests
+// never need it.
 type lazyDeadline struct {
 	parent context.Context
 	end    time.Time
@@ -41,7 +43,8 @@ func (d *lazyDeadline) Err() error {
 	return d.startLocked().Err()
 }
 
-// Value lets package context find the started context, so that a derived one needs no goroutine.
+// Value delegates to the real context once it exists. This lets package context find it, so that a derived
+// context needs no goroutine.
 func (d *lazyDeadline) Value(key any) any {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -6,13 +6,16 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// A read across hash keys leaves out the records that its user may not read. It must fail if the user loses a part of
-// the table on the way, so its cursors carry the acl.Extent with which it began.
+// A read across hash keys omits the records that its user may not read. If the user loses access to part of
+// the table between pages, the read must fail rather than silently skip records. Its cursors therefore carry
+// the acl.Extent that the user had at the start.
 
-// maxCursorExtent keeps a cursor short enough for a URL. The loss of a part beyond it goes unnoticed.
+// maxCursorExtent is the maximum size of the extent in a cursor, which keeps cursors short enough for a URL.
+// Losing access to a part that was cut off by this limit is not detected.
 const maxCursorExtent = 1 << 10
 
-// beginExtent notes what the user could read at the first page. A cursor without an extent begins with the present one.
+// beginExtent records what the user could read at the first page. If the cursor has no extent, it uses the
+// user's current permissions.
 func (r *ShardReader) beginExtent() {
 	s := r.selected
 	if s.extent != nil || !r.gate.Guard().On() || len(s.HashKey) > 0 {
@@ -25,7 +28,7 @@ func (r *ShardReader) beginExtent() {
 }
 
 func (r *ShardReader) presentExtent() acl.Extent {
-	parts, _ := r.gate.Guard().Parts(r.Who, acl.Read, r.Table) // the shards refuse a user without any part
+	parts, _ := r.gate.Guard().Parts(r.Who, acl.Read, r.Table) // the shards reject a user who has access to no part
 	return parts.Extent()
 }
 
@@ -36,7 +39,7 @@ func (r *ShardReader) checkExtent() error {
 	return nil
 }
 
-// cursorNote returns the query.Table.Note.
+// cursorNote returns the extent to store in cursors, as query.Table.Note.
 func (r *ShardReader) cursorNote() *string {
 	if r.selected.extent == nil || !release.Extents.In(r.level) {
 		return nil

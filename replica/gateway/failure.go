@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Code is a kind of failure, spelt as in HTTP's answers. errors.Is matches a Failure with its Code.
+// A Code is a kind of failure, spelt as in HTTP responses. errors.Is matches a Failure against its Code.
 type Code string
 
-// Nothing was written after any of these, except OutcomeUnknown, ResultsLost and Internal.
+// The failure codes. All except OutcomeUnknown, ResultsLost and Internal guarantee that nothing was written.
 const (
 	Invalid         Code = "invalid"
 	Unauthenticated Code = "unauthenticated"
@@ -39,12 +39,12 @@ const (
 
 func (c Code) Error() string { return string(c) }
 
-// Because returns a Failure with the code.
+// Because returns a Failure with code c and a formatted message.
 func (c Code) Because(format string, args ...any) error {
 	return Failure{Code: c, Message: fmt.Sprintf(format, args...)}
 }
 
-// Failure is an error as a client gets it. Programs go by Code, and people by Message.
+// A Failure is an error in the form that clients receive. Code is for programs, and Message is for people.
 type Failure struct {
 	Code    Code
 	Message string
@@ -54,7 +54,7 @@ func (f Failure) Error() string { return f.Message }
 
 func (f Failure) Unwrap() error { return f.Code }
 
-// Failures that have several sources.
+// Failures that are returned from several places.
 var (
 	ErrNoMemory  = Unavailable.Because("the server's memory for requests is in use; try again")
 	ErrOutOfTime = Unavailable.Because("the request ran out of time before this step, which was not carried out")
@@ -68,7 +68,7 @@ var codeOfClass = map[error]Code{
 	kv.ErrInvalid: Invalid, kv.ErrUnknown: Unavailable,
 }
 
-// FromGate translates what kept a call from being carried out.
+// FromGate converts an error that prevented a call from completing into a Failure.
 func FromGate(err error) error {
 	switch {
 	case errors.Is(err, kv.ErrTimeout):
@@ -83,7 +83,8 @@ func FromGate(err error) error {
 		return NoTable.Because("%v", err)
 	case errors.Is(err, auth.ErrQuota):
 		return Throttled.Because("%v", err)
-	case errors.Is(err, kv.ErrTooLarge) && err.Error() != kv.ErrTooLarge.Error(): // it names its own cause
+	// the error already describes its cause
+	case errors.Is(err, kv.ErrTooLarge) && err.Error() != kv.ErrTooLarge.Error():
 		return TooLarge.Because("%v", err)
 	case errors.Is(err, kv.ErrTooLarge):
 		return TooLarge.Because("the write is too large; the table's %s setting limits the size of values (1 MiB by default)",
@@ -92,7 +93,8 @@ func FromGate(err error) error {
 	return cmp.Or(codeOfClass[kv.Class(err)], Internal).Because("%v", err)
 }
 
-// FromStatus returns an error for the statuses that mean the same for every operation.
+// FromStatus converts a status into a Failure if it is an error for every kind of operation. It returns nil
+// for all other statuses.
 func FromStatus(s kv.Status) error {
 	switch s {
 	case kv.OK, kv.NotFound, kv.Unmet, kv.Invalid, kv.Incomplete:
@@ -109,7 +111,7 @@ var codeOfRefusal = map[error]Code{
 	query.ErrHidden: TooLarge, query.ErrTooLarge: TooLarge,
 }
 
-// FromQuery translates the refusal of a query, and returns any other error as it is.
+// FromQuery converts a query's refusal into a Failure. It returns other errors unchanged.
 func FromQuery(err error) error {
 	if errors.Is(err, query.ErrTableChanged) {
 		return ErrReplaced
