@@ -43,9 +43,10 @@ type Node struct {
 func Open(dir string) (*Node, error) {
 	if _, err := os.Stat(filepath.Join(dir, identity.FileName)); err != nil {
 		if matches := durable.Glob(dir, "*/"+identity.FileName); len(matches) > 0 {
-			return nil, fmt.Errorf("%s holds several nodes; name one, such as %s", dir, filepath.Dir(matches[len(matches)-1]))
+			return nil,
+				fmt.Errorf("%s contains several nodes; specify one, such as %s", dir, filepath.Dir(matches[len(matches)-1]))
 		}
-		return nil, fmt.Errorf("%s is no data directory of a node: %w", dir, err)
+		return nil, fmt.Errorf("%s is not a node's data directory: %w", dir, err)
 	}
 	layout, err := disks.Read(dir)
 	if err != nil {
@@ -126,7 +127,7 @@ func (n *Node) replicas(only string) ([]shard.Inspection, error) {
 		}
 	}
 	if only != "" && len(found) == 0 {
-		return nil, fmt.Errorf("%s holds no replica of shard %s", n.Dir, only)
+		return nil, fmt.Errorf("%s contains no replica of shard %s", n.Dir, only)
 	}
 	return found, nil
 }

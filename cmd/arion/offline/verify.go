@@ -58,7 +58,7 @@ func (r *Report) engine(i shard.Inspection, m setting.Model) {
 		if hashKey, sortKey, err := m.SplitKey(k); err != nil {
 			r.problem("%s: key %x: %v", name, k, err)
 		} else if m == setting.ModelRecords && binary.BigEndian.Uint16(k) != key.SlotOf(key.Hash(hashKey, sortKey)) {
-			r.problem("%s: key %x does not lie where its hash belongs", name, k)
+			r.problem("%s: key %x is stored in a slot that does not match its hash", name, k)
 		}
 		if _, _, err := record.Decode(v); err != nil {
 			r.problem("%s: record %x: %v", name, k, err)
