@@ -33,7 +33,7 @@ func (b *box) welcomeClients(ctx context.Context) error {
 	defer func() { _ = c.Close() }()
 	a := admin.New(c)
 	if err := b.offerRedis(ctx, a); err != nil {
-		return fmt.Errorf("database 0 for Redis's clients: %w", err)
+		return fmt.Errorf("set up database 0 for Redis clients: %w", err)
 	}
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	b.guide = b.options.guide(tables)
@@ -54,7 +54,7 @@ func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 		err := a.SetEnvs(ctx, redisTable, map[string]string{setting.RedisDatabase: "0"})
 		if errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrInvalidArgument) {
 			// There is no such table, or the upgrade of an older directory is not finalized yet.
-			b.log.WithError(err).Info("table " + redisTable + " is not served to Redis's clients")
+			b.log.WithError(err).Info("table " + redisTable + " is not available to Redis clients")
 			return nil
 		}
 		if err != nil {

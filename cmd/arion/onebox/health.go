@@ -67,5 +67,5 @@ func probe(ctx context.Context, address string) error {
 	case response.StatusCode == http.StatusServiceUnavailable:
 		return errors.New(text)
 	}
-	return fmt.Errorf("the server there is no onebox, or one of an earlier release: it answers %s", response.Status)
+	return fmt.Errorf("the server is not a onebox, or runs an earlier release: it returned %s", response.Status)
 }

@@ -45,7 +45,8 @@ func (o *Options) Recall(given Flags) error {
 		return fmt.Errorf("%s is damaged: %w", path, err)
 	}
 	if l.Format != layoutFormat {
-		return fmt.Errorf("%s has format %d, this build knows %d: start it with the release that wrote it", path, l.Format, layoutFormat)
+		return fmt.Errorf("%s has format %d, but this build supports %d: start it with the release that wrote it", path,
+			l.Format, layoutFormat)
 	}
 	return errors.Join(
 		o.settle("--metas", given.Metas, &o.Metas, l.Metas, false),
@@ -64,7 +65,8 @@ func (o *Options) settle(flag string, given bool, value *int, recorded int, mayG
 	if *value == recorded || (mayGrow && *value > recorded) {
 		return nil
 	}
-	return fmt.Errorf("%s was made with %s %d, not %d; leave the flag out or use another --dir", o.Dir, flag, recorded, *value)
+	return fmt.Errorf("%s was created with %s %d, not %d; omit the flag or use another --dir", o.Dir, flag, recorded,
+		*value)
 }
 
 // record writes the layout, atomically, so that a crash leaves the old or the

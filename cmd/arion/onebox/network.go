@@ -57,10 +57,10 @@ func (n node) on(host string) string {
 // checkHosts looks only at the form of the options.
 func (o *Options) checkHosts() error {
 	if !o.listenIP().Is4() && !o.listenIP().IsUnspecified() {
-		return fmt.Errorf("--listen %q must be an IPv4 address without a port; 0.0.0.0 listens everywhere", o.Listen)
+		return fmt.Errorf("--listen %q must be an IPv4 address without a port; 0.0.0.0 listens on all interfaces", o.Listen)
 	}
 	if o.Advertise == "0.0.0.0" || !hostNameForm.MatchString(o.advertisedHost()) {
-		return fmt.Errorf("--advertise %q must be a host name or IPv4 address that clients can dial, without a port",
+		return fmt.Errorf("--advertise %q must be a host name or IPv4 address that clients can connect to, without a port",
 			o.Advertise)
 	}
 	return nil
@@ -90,7 +90,8 @@ func (o *Options) inspectNetwork(ctx context.Context) (own machineAddresses, _ e
 	}
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", o.advertisedHost())
 	if err != nil {
-		return nil, fmt.Errorf("--advertise %s: the onebox itself must find an IPv4 address for it: %w", o.Advertise, err)
+		return nil, fmt.Errorf("--advertise %s: the onebox itself must be able to resolve this name to an IPv4 address: %w",
+			o.Advertise, err)
 	}
 	return own, o.checkAdvertised(found[0].Unmap(), own)
 }
@@ -102,18 +103,19 @@ func (o *Options) checkAdvertised(ip netip.Addr, own machineAddresses) error {
 	case ip == listen || ip.String() == loopback:
 		return nil
 	case listen.IsLoopback() || (!own.isOutside(ip) && !listen.IsUnspecified()):
-		return fmt.Errorf("--advertise %s leads to %s, but the onebox listens on %s: use --listen 0.0.0.0",
+		return fmt.Errorf("--advertise %s resolves to %s, but the onebox listens on %s: use --listen 0.0.0.0",
 			o.Advertise, ip, listen)
 	case own.isOutside(ip) && !o.RemoteAdmin:
-		return fmt.Errorf("--advertise %s leads to %s, which is no address of this machine or container. If ports are "+
-			"forwarded from there, add --remote-admin, because the servers will call each other that way", o.Advertise, ip)
+		return fmt.Errorf("--advertise %s resolves to %s, which is not an address of this machine or container. If "+
+			"ports are forwarded from that address, add --remote-admin, because the servers will call each other through it",
+			o.Advertise, ip)
 	}
 	return nil
 }
 
 // warning says what other machines may do. It is empty for a plain onebox.
 func (o *Options) warning() string {
-	open := fmt.Sprintf("This cluster is open: it has no logins, and anyone who reaches its ports on %s "+
+	open := fmt.Sprintf("This cluster is open: it has no authentication, and anyone who can reach its ports on %s "+
 		"can read, change and delete every record", o.listenIP())
 	switch {
 	case o.RemoteAdmin:
@@ -121,5 +123,5 @@ func (o *Options) warning() string {
 	case o.listenIP().IsLoopback():
 		return ""
 	}
-	return open + ". Administration from outside needs --remote-admin or ARION_ONEBOX_REMOTE_ADMIN=true."
+	return open + ". Remote administration requires --remote-admin or ARION_ONEBOX_REMOTE_ADMIN=true."
 }

@@ -101,12 +101,15 @@ func (o *Options) Validate() error {
 	check(o.Dir != "", "--dir is required")
 	check(o.Metas == 1 || o.Metas == 3 || o.Metas == 5, "--metas must be 1, 3 or 5, not %d", o.Metas)
 	check(o.Replicas >= 1 && o.Replicas <= maxReplicas, "--replicas must be between 1 and %d, not %d", maxReplicas, o.Replicas)
-	check(validRange(o.MetaPort, o.Metas), "--meta-port %d: %d ports from there do not fit", o.MetaPort, o.Metas)
-	check(validRange(o.ReplicaPort, o.Replicas), "--replica-port %d: %d ports from there do not fit", o.ReplicaPort, o.Replicas)
+	check(validRange(o.MetaPort, o.Metas), "--meta-port %d: %d consecutive ports starting there are not all valid",
+		o.MetaPort, o.Metas)
+	check(validRange(o.ReplicaPort, o.Replicas),
+		"--replica-port %d: %d consecutive ports starting there are not all valid", o.ReplicaPort, o.Replicas)
 	seen := make(map[string]bool)
 	for _, t := range o.Tables {
 		check(!seen[t.Name], "--table %s is given twice", t.Name)
-		check(t.Replicas <= o.Replicas, "--table %s wants %d replicas, and there are %d replica servers", t.Name, t.Replicas, o.Replicas)
+		check(t.Replicas <= o.Replicas, "--table %s needs %d replicas, but there are only %d replica servers", t.Name,
+			t.Replicas, o.Replicas)
 		seen[t.Name] = true
 	}
 	if len(problems) == 0 {
@@ -125,7 +128,8 @@ func (o *Options) checkOverlap() error {
 	for _, n := range o.nodes() {
 		for _, p := range n.ports() {
 			if other, taken := users[p.Address]; taken {
-				return fmt.Errorf("%s of %s and %s would both be %s; move --meta-port or --replica-port", p.Use, n.name, other, p.Address)
+				return fmt.Errorf("the %s port of %s and a port of %s would both be %s; change --meta-port or --replica-port",
+					p.Use, n.name, other, p.Address)
 			}
 			users[p.Address] = n.name
 		}

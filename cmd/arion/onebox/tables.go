@@ -99,7 +99,8 @@ func exists(ctx context.Context, a *admin.Admin, t Table) (bool, error) {
 	case err != nil:
 		return false, err
 	case t.Partitions != 0 && found.Partitions%t.Partitions != 0, t.Replicas != 0 && found.Replicas != t.Replicas: // they can be doubled
-		return true, fmt.Errorf("exists with %d partitions and %d replicas, not as asked for", found.Partitions, found.Replicas)
+		return true, fmt.Errorf("already exists with %d partitions and %d replicas, which differs from --table",
+			found.Partitions, found.Replicas)
 	}
 	return true, nil
 }
@@ -115,7 +116,7 @@ func waitServing(ctx context.Context, t *client.Table, partitions int) error {
 				return err
 			})
 			if err != nil {
-				return fmt.Errorf("partition %d of %s does not serve: %w", index, t.Name(), err)
+				return fmt.Errorf("partition %d of %s is not available: %w", index, t.Name(), err)
 			}
 			return nil
 		})
