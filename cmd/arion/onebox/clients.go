@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	// redisTable becomes database 0 of Redis's clients.
+	// redisTable is the table that Redis clients see as database 0.
 	redisTable = "temp"
-	// redisMark names a file which says that this has been done, so that a user can undo it for good.
+	// redisMark is the name of a marker file that records that database 0 has been set up. If the user later
+	// removes the mapping, the marker keeps the next start from restoring it.
 	redisMark = "redis-database"
 )
 
-// welcomeClients completes the tables for clients, and writes the guide.
+// welcomeClients sets up Redis database 0 and builds the connection guide that is printed after READY.
 func (b *box) welcomeClients(ctx context.Context) error {
 	c, err := client.Open(ctx, b.options.MetaList())
 	if err != nil {
@@ -40,7 +41,7 @@ func (b *box) welcomeClients(ctx context.Context) error {
 	return err
 }
 
-// offerRedis makes redisTable database 0, unless the directory has had a database before.
+// offerRedis maps redisTable to Redis database 0, unless this onebox has or has ever had a Redis database.
 func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 	mark := filepath.Join(b.options.Dir, redisMark)
 	if _, err := os.Stat(mark); !errors.Is(err, os.ErrNotExist) {
@@ -53,7 +54,8 @@ func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 	if !slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Envs[setting.RedisDatabase] != "" }) {
 		err := a.SetEnvs(ctx, redisTable, map[string]string{setting.RedisDatabase: "0"})
 		if errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrInvalidArgument) {
-			// There is no such table, or the upgrade of an older directory is not finalized yet.
+			// The table does not exist, or the directory is from an older release and its upgrade is not finalized
+			// yet.
 			b.log.WithError(err).Info("table " + redisTable + " is not available to Redis clients")
 			return nil
 		}
@@ -64,7 +66,8 @@ func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 	return durable.ReplaceFile(mark, nil)
 }
 
-// guide says where each kind of client connects, and which of the tables it can use.
+// guide returns a text table that shows, for each kind of client, the address to connect to and the tables it
+// can use.
 func (o *Options) guide(tables []admin.Table) string {
 	byModel := map[string][]string{}
 	var databases, stores []string
@@ -91,7 +94,7 @@ func (o *Options) guide(tables []admin.Table) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
-		_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", r[0], r[1], r[2]) // a Builder does not fail
+		_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", r[0], r[1], r[2]) // writing to a Builder cannot fail
 	}
 	_ = w.Flush()
 	if warning := o.warning(); warning != "" {
@@ -100,10 +103,11 @@ func (o *Options) guide(tables []admin.Table) string {
 	return text.String()
 }
 
-// mostNamed keeps each kind of client on one line.
+// mostNamed limits the number of names listed, so that each kind of client fits on one line.
 const mostNamed = 4
 
-// named lists names after their noun. Without any, it gives the shell's command that makes one.
+// named formats a list of names preceded by noun, such as "tables a, b". If the list is empty, it suggests
+// command, the shell command that creates one.
 func named(noun string, names []string, command string) string {
 	switch {
 	case len(names) == 0:

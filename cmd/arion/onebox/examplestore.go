@@ -12,10 +12,13 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// exampleStore is the table of IKV's examples. Some users expect it to be there, and others create it in a script.
+// exampleStore is the table that IKV's examples use. Some users expect it to exist, while others create it in
+// a script.
 var exampleStore = Table{Name: "user-profile", PrimaryKey: "firstname"}
 
-// givesWay reports whether a creation would fail only because of an exampleStore that is unchanged and empty.
+// givesWay reports whether the existing table should be replaced so that a request to create wanted can
+// succeed. This is the case only for an empty, unmodified exampleStore that is the sole obstacle to the
+// request.
 func (b *box) givesWay(ctx context.Context, existing *catalog.Table, wanted api.TableSpec) bool {
 	if existing.Name != exampleStore.Name || !maps.Equal(existing.Envs, exampleStore.envs(b.options.Replicas)) {
 		return false
@@ -28,13 +31,13 @@ func (b *box) givesWay(ctx context.Context, existing *catalog.Table, wanted api.
 	return b.isEmpty(ctx, existing.Name)
 }
 
-// isEmpty returns false if the table cannot be read.
+// isEmpty reports whether a table has no records. It returns false if the table cannot be read.
 func (b *box) isEmpty(ctx context.Context, table string) bool {
 	c, err := client.Open(ctx, b.options.MetaList())
 	if err != nil {
 		return false
 	}
-	defer func() { _ = c.Close() }() // it has only read
+	defer func() { _ = c.Close() }() // the client has written nothing
 	scanners, err := c.Table(table).UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true})
 	if err != nil {
 		return false

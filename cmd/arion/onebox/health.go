@@ -13,17 +13,19 @@ import (
 )
 
 const (
-	// probeTimeout bounds one question, which a running onebox answers from memory.
+	// probeTimeout is the timeout of one readiness request. A running onebox answers it from memory.
 	probeTimeout = 5 * time.Second
-	// probeInterval is short against a start, which takes a second or more.
+	// probeInterval is the delay between readiness requests. It is short compared with start-up, which takes at
+	// least a second.
 	probeInterval = 100 * time.Millisecond
-	// maxReason bounds what is shown of an answer, since another program may have the port.
+	// maxReason limits how much of a response is shown, because an unrelated program may be listening on the
+	// port.
 	maxReason = 1 << 10
 )
 
 var errNotServing = errors.New("it is starting or stopping")
 
-// ready returns nil from READY until the stop, while every server can serve.
+// ready returns nil if the onebox has printed READY, is not stopping, and all its servers are ready.
 func (b *box) ready() error {
 	if !b.serving.Load() {
 		return errNotServing
@@ -31,7 +33,8 @@ func (b *box) ready() error {
 	return b.serversReady()
 }
 
-// AwaitHealthy returns nil once the onebox at address is ready. It asks at least once, and for at most wait.
+// AwaitHealthy polls the onebox at address until it is ready, and returns an error if it is not ready within
+// wait. It always makes at least one attempt.
 func AwaitHealthy(ctx context.Context, address string, wait time.Duration) error {
 	for deadline := time.Now().Add(wait); ; time.Sleep(probeInterval) {
 		err := probe(ctx, address)
@@ -51,7 +54,8 @@ func probe(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	direct := &http.Transport{DisableKeepAlives: true} // container engines pass on the host's HTTP_PROXY
+	// bypass proxies: container engines pass the host's HTTP_PROXY into the container
+	direct := &http.Transport{DisableKeepAlives: true}
 	response, err := direct.RoundTrip(request)
 	if err != nil {
 		return err

@@ -10,14 +10,15 @@ import (
 	"slices"
 )
 
-// Raft, gossip and the identities of the meta servers stay on loopback, whatever the options say. A directory
-// therefore opens under any other address: only the replica servers register anew.
+// Raft, gossip and the meta servers' identities always use the loopback address, regardless of the options. A
+// data directory can therefore be reopened with any other --listen or --advertise address; the replica
+// servers just register again.
 
 const loopback = "127.0.0.1"
 
 var hostNameForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
-// listenIP is not valid if the option is no address.
+// listenIP returns the parsed Listen option, or the zero Addr if it is not an IP address.
 func (o *Options) listenIP() netip.Addr {
 	ip, _ := netip.ParseAddr(cmp.Or(o.Listen, loopback))
 	return ip.Unmap()
@@ -35,10 +36,10 @@ func (o *Options) advertisedHost() string {
 	return cmp.Or(o.Advertise, o.listenIP().String())
 }
 
-// listening is the address that a server binds for clients.
+// listening returns the address on which server n listens for clients.
 func (o *Options) listening(n node) string { return n.on(o.listenIP().String()) }
 
-// advertised is the address at which clients are told to reach a server.
+// advertised returns the address of server n that is advertised to clients.
 func (o *Options) advertised(n node) string { return n.on(o.advertisedHost()) }
 
 func (o *Options) advertisedMetas() (list []string) {
@@ -48,13 +49,13 @@ func (o *Options) advertisedMetas() (list []string) {
 	return list
 }
 
-// on returns the address of the server's client port on another host.
+// on returns the server's client address with its host replaced by host.
 func (n node) on(host string) string {
-	_, port, _ := net.SplitHostPort(n.addr) // made by JoinHostPort
+	_, port, _ := net.SplitHostPort(n.addr) // cannot fail: addr comes from JoinHostPort
 	return net.JoinHostPort(host, port)
 }
 
-// checkHosts looks only at the form of the options.
+// checkHosts validates the syntax of the Listen and Advertise options. It does not access the network.
 func (o *Options) checkHosts() error {
 	if !o.listenIP().Is4() && !o.listenIP().IsUnspecified() {
 		return fmt.Errorf("--listen %q must be an IPv4 address without a port; 0.0.0.0 listens on all interfaces", o.Listen)
@@ -66,15 +67,15 @@ func (o *Options) checkHosts() error {
 	return nil
 }
 
-// machineAddresses are the addresses of the interfaces of this machine or container.
+// machineAddresses lists the IP addresses of the network interfaces of this machine or container.
 type machineAddresses []netip.Addr
 
 func (m machineAddresses) isOutside(ip netip.Addr) bool {
 	return !ip.IsLoopback() && !slices.Contains(m, ip.WithZone(""))
 }
 
-// inspectNetwork returns the machine's addresses, and fails if the servers would not reach each other. A onebox that
-// stays on 127.0.0.1 needs no look at the network.
+// inspectNetwork returns the machine's addresses, or an error if the servers could not reach each other at
+// the advertised address. It does nothing if the onebox uses only 127.0.0.1.
 func (o *Options) inspectNetwork(ctx context.Context) (own machineAddresses, _ error) {
 	if o.listenIP().String() == loopback && o.advertisedHost() == loopback {
 		return nil, nil
@@ -96,7 +97,8 @@ func (o *Options) inspectNetwork(ctx context.Context) (own machineAddresses, _ e
 	return own, o.checkAdvertised(found[0].Unmap(), own)
 }
 
-// checkAdvertised takes the address of the advertised host, which the servers also use for calls to each other.
+// checkAdvertised checks that the servers can reach each other at ip, the resolved address of the advertised
+// host. They use the advertised address for calls to each other, just as clients do.
 func (o *Options) checkAdvertised(ip netip.Addr, own machineAddresses) error {
 	listen := o.listenIP()
 	switch {
@@ -113,7 +115,8 @@ func (o *Options) checkAdvertised(ip netip.Addr, own machineAddresses) error {
 	return nil
 }
 
-// warning says what other machines may do. It is empty for a plain onebox.
+// warning returns a security warning that describes what other machines can do to the onebox. It returns ""
+// if the onebox listens only on loopback and remote administration is off.
 func (o *Options) warning() string {
 	open := fmt.Sprintf("This cluster is open: it has no authentication, and anyone who can reach its ports on %s "+
 		"can read, change and delete every record", o.listenIP())
