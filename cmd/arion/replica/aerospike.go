@@ -114,7 +114,7 @@ func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEd
 			return err
 		}
 	}
-	return fmt.Errorf("others keep changing %s of the namespace, try again", key)
+	return fmt.Errorf("%s of the namespace kept being changed concurrently; try again", key)
 }
 
 // tryEdit makes one attempt at a compare-and-set. It returns false and no error if the setting changed

@@ -7,15 +7,15 @@ import (
 )
 
 var disputedCopy = prometheus.NewDesc("arion_replica_disputed_copy",
-	"1 for each replica here whose committed entries contradicted its leader's; acknowledged writes may be lost.",
+	"1 for each local replica whose committed entries conflicted with its leader's; acknowledged writes may be lost.",
 	[]string{"directory"}, nil)
 
 var keptCopy = prometheus.NewDesc("arion_replica_kept_copy",
-	"1 for each closed replica here whose data is kept, usually until its replacement has caught up.",
+	"1 for each closed local replica whose data is being kept, usually until its replacement has caught up.",
 	[]string{"directory"}, nil)
 
 var corruptKeptCopy = prometheus.NewDesc("arion_replica_kept_copy_corrupt",
-	"1 for each kept copy in which this server has found corrupt data since it started.",
+	"1 for each closed, kept replica in which this server has found corrupt data since it started.",
 	[]string{"directory"}, nil)
 
 // copyCollector names directories that may hold records which their shards have lost.

@@ -7,7 +7,8 @@ import (
 )
 
 var tableCutShort = prometheus.NewDesc("arion_replica_table_changes_cut_short",
-	"A table's shards led here whose changes are deleted for lack of room before their time.", []string{"table"}, nil)
+	"Number of a table's shards led by this server whose change feed is trimmed early for lack of space.",
+	[]string{"table"}, nil)
 
 // cutShortCollector breaks the gauge changes_cut_short down by table.
 type cutShortCollector struct{ *Server }

@@ -8,9 +8,9 @@ import (
 )
 
 var (
-	diskCapacityDesc = diskDesc("capacity_bytes", "Size of the file system of a disk; 0 while the disk has failed.")
-	diskFreeDesc     = diskDesc("free_bytes", "Space that is available on a disk; 0 while the disk has failed.")
-	diskFailedDesc   = diskDesc("failed", "1 while a disk has failed or is not mounted.")
+	diskCapacityDesc = diskDesc("capacity_bytes", "Size of a disk's file system; 0 if the disk has failed.")
+	diskFreeDesc     = diskDesc("free_bytes", "Available space on a disk; 0 if the disk has failed.")
+	diskFailedDesc   = diskDesc("failed", "1 if a disk has failed or is not mounted.")
 )
 
 func diskDesc(name, help string) *prometheus.Desc {

@@ -27,12 +27,16 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 		reg.Register(copyCollector{corruptKeptCopy, s.host.CorruptKeptCopies}),
 		reg.Register(groupCollector{s}),
 		reg.Register(cutShortCollector{s}),
-		gauge("shards_asleep", "Replicas here whose shard is idle, and costs neither ticks nor heartbeats.", func() float64 { return float64(s.raft.Asleep()) }),
-		gauge("shard_clock_ahead_seconds", "Greatest lead of a shard's clock over this server's; records with a TTL end so much too early.", func() float64 {
-			var most time.Duration
-			s.host.Each(func(_, _ int32, r *host.Replica) { most = max(most, r.ClockAhead()) })
-			return most.Seconds()
-		}),
+		gauge("shards_asleep",
+			"Number of local replicas whose shard is idle and therefore needs no raft ticks or heartbeats.",
+			func() float64 { return float64(s.raft.Asleep()) }),
+		gauge("shard_clock_ahead_seconds",
+			"Maximum amount by which a shard's clock is ahead of this server's; records with a TTL expire this much too "+
+				"early.", func() float64 {
+				var most time.Duration
+				s.host.Each(func(_, _ int32, r *host.Replica) { most = max(most, r.ClockAhead()) })
+				return most.Seconds()
+			}),
 		gauge("archive_behind_seconds", "Age of the oldest change of a shard led here that is not archived yet; 0 if none are to be.", func() float64 {
 			until := s.host.ArchivedUntilMS()
 			if until == 0 {
@@ -40,20 +44,28 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 			}
 			return max(0, s.clock.Now().Sub(time.UnixMilli(int64(until))).Seconds())
 		}),
-		gauge("duplication_behind_seconds", "Age of the oldest change of a shard led here that another cluster has not taken over yet.", func() float64 {
-			behind := 0.0
-			for _, d := range s.host.Duplications() {
-				behind = max(behind, float64(d.BehindMS)/1000)
-			}
-			return behind
-		}),
-		gauge("trash_bytes", "Disk space of the replicas that were given up and are not deleted yet.", func() float64 { return float64(s.host.TrashBytes()) }),
-		gauge("raft_log_bytes", "Disk space of the raft log.", func() float64 { return float64(storage.DirBytes(filepath.Join(s.host.Disk().Dir(), identity.RaftDir))) }),
-		gauge("compactions_without_space", "Replicas whose last compaction was stopped to leave the disk its reserve.", s.counting(func(r *host.Replica) bool {
-			_, why := s.host.CompactionWaits(r)
-			return why != nil
-		})),
-		gauge("changes_cut_short", "Shards led here whose changes are deleted for lack of room before their time.", s.counting((*host.Replica).ChangesCutShort)),
+		gauge("duplication_behind_seconds",
+			"Age of the oldest change not yet applied by a destination cluster, among the shards led by this server.",
+			func() float64 {
+				behind := 0.0
+				for _, d := range s.host.Duplications() {
+					behind = max(behind, float64(d.BehindMS)/1000)
+				}
+				return behind
+			}),
+		gauge("trash_bytes", "Disk space used by removed replicas that have not been deleted yet.",
+			func() float64 { return float64(s.host.TrashBytes()) }),
+		gauge("raft_log_bytes", "Disk space used by the raft log.",
+			func() float64 { return float64(storage.DirBytes(filepath.Join(s.host.Disk().Dir(), identity.RaftDir))) }),
+		gauge("compactions_without_space",
+			"Number of replicas whose last compaction was stopped to keep the disk's reserve of free space.",
+			s.counting(func(r *host.Replica) bool {
+				_, why := s.host.CompactionWaits(r)
+				return why != nil
+			})),
+		gauge("changes_cut_short",
+			"Number of shards led by this server whose change feed is trimmed early for lack of space.",
+			s.counting((*host.Replica).ChangesCutShort)),
 	)
 }
 

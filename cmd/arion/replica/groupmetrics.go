@@ -12,12 +12,14 @@ func groupDesc(name, help string) *prometheus.Desc {
 }
 
 var (
-	groupLag     = groupDesc("lag_seconds", "How long ago the time is before which a consumer group has committed all changes.")
-	groupKeep    = groupDesc("keep_seconds", "The changes.keep of a consumer group's table. A group with a greater lag loses changes.")
-	groupWorkers = groupDesc("workers", "Workers of a consumer group whose leases run.")
-	groupFailing = groupDesc("failing_workers", "Workers of a consumer group that are retrying a change.")
-	groupStalled = groupDesc("stalled", "1 if a worker has committed none of its waiting changes for a minute.")
-	groupLost    = groupDesc("lost", "1 if a consumer group is known to have lost changes, and needs a reset.")
+	groupLag = groupDesc("lag_seconds",
+		"Lag of a consumer group: it has committed all changes older than this many seconds.")
+	groupKeep = groupDesc("keep_seconds",
+		"The changes.keep setting of a consumer group's table. A group whose lag exceeds it loses changes.")
+	groupWorkers = groupDesc("workers", "Number of workers in a consumer group that hold an unexpired lease.")
+	groupFailing = groupDesc("failing_workers", "Number of workers in a consumer group that are retrying a change.")
+	groupStalled = groupDesc("stalled", "1 if a worker has had pending changes for a minute without committing any.")
+	groupLost    = groupDesc("lost", "1 if a consumer group is known to have lost changes and must be reset.")
 )
 
 // groupCollector reports the consumer groups of the tables whose first shard is led here.

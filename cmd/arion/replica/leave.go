@@ -38,7 +38,7 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 	if led > 0 && leaders() >= led {
 		return // there is nobody to send them to
 	}
-	s.log.Info("sending clients to the new leaders before the port closes")
+	s.log.Info("redirecting clients to the new leaders before closing the port")
 	var fronts sync.WaitGroup
 	if connected {
 		fronts.Go(func() { s.ordered.SendClientsAway(ctx) })

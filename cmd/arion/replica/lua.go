@@ -11,6 +11,7 @@ import (
 func prepareLua(memory config.Size, log *logrus.Entry) {
 	lua.LimitMemory(int64(memory))
 	if name, mended := lua.Release(); !mended {
-		log.WithField("lua", name).Warn("this build uses a Lua with known faults; before you run scripts, see docs/reference/platforms.md")
+		log.WithField("lua",
+			name).Warn("this build uses a Lua version with known bugs; read docs/reference/platforms.md before running scripts")
 	}
 }

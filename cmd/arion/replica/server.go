@@ -192,7 +192,7 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 	s.addresses.Store(&ports)
 	s.prober.SetNodes(nodes)
 	if err := s.raft.SetAddresses(addresses); err != nil {
-		s.log.WithError(err).Warn("addresses of other nodes are not kept on disk")
+		s.log.WithError(err).Warn("cannot save the addresses of other nodes to disk")
 	}
 }
 
@@ -297,7 +297,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	if deps.Also != nil {
 		go func() { // ends when s.rpc closes
 			if err := s.rpc.Serve(deps.Also); err != nil {
-				s.log.WithError(err).Error("the second port is served no more")
+				s.log.WithError(err).Error("stopped serving the additional port")
 			}
 		}()
 	}

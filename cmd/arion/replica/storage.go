@@ -19,11 +19,18 @@ func tableDesc(name, help string) *prometheus.Desc {
 }
 
 var storageGauges = []storageGauge{
-	{tableDesc("stored_bytes", "Disk space of the table's files on this node."), func(s *engine.Stats) uint64 { return s.SizeBytes }, false},
-	{tableDesc("live_bytes", "Estimated part of the stored bytes that is not expired, deleted or overwritten."), func(s *engine.Stats) uint64 { return s.LiveBytes }, false},
-	{tableDesc("estimated_records", "Estimated records of the table on this node, of leaders and followers."), func(s *engine.Stats) uint64 { return s.EstimatedRecords }, false},
-	{tableDesc("compaction_debt_bytes", "Input of the table's compactions that are due or under way."), func(s *engine.Stats) uint64 { return s.PendingCompactionBytes }, false},
-	{tableDesc("level0_files", "Most files in level 0 of a replica of the table. Writes are slowed above 12."), func(s *engine.Stats) uint64 { return s.Level0Files }, true},
+	{tableDesc("stored_bytes", "Disk space used by the table's files on this node."),
+		func(s *engine.Stats) uint64 { return s.SizeBytes }, false},
+	{tableDesc("live_bytes", "Estimated size of the stored data that is not expired, deleted or overwritten."),
+		func(s *engine.Stats) uint64 { return s.LiveBytes }, false},
+	{tableDesc("estimated_records",
+		"Estimated number of the table's records on this node, counting both leaders and followers."),
+		func(s *engine.Stats) uint64 { return s.EstimatedRecords }, false},
+	{tableDesc("compaction_debt_bytes", "Input size of the table's pending and running compactions."),
+		func(s *engine.Stats) uint64 { return s.PendingCompactionBytes }, false},
+	{tableDesc("level0_files",
+		"Maximum number of level 0 files in any replica of the table. Writes are slowed down above 12."),
+		func(s *engine.Stats) uint64 { return s.Level0Files }, true},
 }
 
 // storageCollector reports storageGauges from the figures that replicas keep for their reports.

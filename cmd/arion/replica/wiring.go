@@ -88,7 +88,8 @@ func (s *Server) http(deps Deps) http.Handler {
 	if deps.Console != nil {
 		h.RouteConsole(deps.Console)
 	}
-	h.Route("/replica/data_version", "data version of a table's shards here: ?app_id=N", http.HandlerFunc(s.dataVersion))
+	h.Route("/replica/data_version", "data version of a table's shards on this server: ?app_id=N",
+		http.HandlerFunc(s.dataVersion))
 	options := httpapi.Options{
 		Gate: s.gate, Router: s.router, Now: s.clock.Now, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes),
 	}
@@ -96,7 +97,7 @@ func (s *Server) http(deps Deps) http.Handler {
 		options.Admin = pages.TableAPI()
 	}
 	records := httpapi.New(options)
-	h.Route(listen.RecordsPath, "the records of tables, described at /api/v1/openapi.yaml", records)
+	h.Route(listen.RecordsPath, "records API, described at /api/v1/openapi.yaml", records)
 	return records.Before(s.console.HTTP(h))
 }
 
