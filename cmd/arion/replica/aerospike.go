@@ -23,9 +23,9 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// aerospike creates the front for Aerospike's clients. They know nothing of meta servers, and send
-// changes of users, indexes and functions to any node, so the front is given the means to relay
-// those.
+// aerospike creates the front for Aerospike clients. These clients are unaware of meta servers and send
+// changes to users, indexes and functions to any node, so the front gets callbacks that relay such changes to
+// the meta servers.
 func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.Front {
 	s.metas = peer.New(s.pool, s.host.Metas)
 	s.metas.MetaTimeout = changeTimeout
@@ -46,11 +46,12 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 	})
 }
 
-// changeTimeout bounds a question to one meta server.
+// changeTimeout is the timeout for a request to a single meta server.
 const changeTimeout = 3 * time.Second
 
-// changeAccess asks the metas to change the access rules. The caller must have checked that its
-// client may do so: the metas see only this server, which is allowed everything.
+// changeAccess sends a change of the access rules to the meta servers. The caller must already have
+// authorised its client, because the meta servers see the request as coming from this server, which has all
+// permissions.
 func (s *Server) changeAccess(c acl.Change) error { return s.commandMeta("access.change", c.Text()) }
 
 // commandMeta runs a remote command on the meta servers. The command must print nothing on success,
@@ -67,8 +68,8 @@ func (s *Server) commandMeta(name string, args ...string) error {
 	return nil
 }
 
-// unanswered marks the error of a call that no meta server has confirmed or refused, so that the front reports a
-// timeout to its client.
+// unanswered wraps err in kv.ErrTimeout, so that the front reports a timeout to its client. It is used when
+// no meta server has confirmed or rejected a call.
 func unanswered(err error) error { return fmt.Errorf("%w: %w", kv.ErrTimeout, err) }
 
 // latestRules fetches the access rules from the meta servers. Unlike this node's copy, they include
@@ -98,16 +99,16 @@ func (s *Server) editDuplications(who *auth.Caller, table string, edit aerospike
 	})
 }
 
-// settingEdit returns the text of a setting as it is, and as it is to be.
+// A settingEdit returns the current and the desired text of a setting.
 type settingEdit func(*setting.Values) (before, after string, _ error)
 
-// editTries bounds the compare-and-set attempts of editSetting.
+// editTries is the maximum number of compare-and-set attempts in editSetting.
 const editTries = 100
 
-// editSetting changes a setting that holds a list. Concurrent edits are serialised: by a mutex within this
+// editSetting changes a list-valued table setting. Concurrent edits are serialised by a mutex within this
 // server, and by compare-and-set between servers. edit may be called more than once.
 func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEdit) error {
-	s.editing.Lock() // so that only those of other servers meet
+	s.editing.Lock() // edits on this server then conflict only with those on other servers
 	defer s.editing.Unlock()
 	for range editTries {
 		if done, err := s.tryEdit(who, table, key, edit); done || err != nil {
@@ -135,14 +136,14 @@ func (s *Server) tryEdit(who *auth.Caller, name, key string, edit settingEdit) (
 	return s.updateSetting(who, name, key, after, tables[i].Envs[key])
 }
 
-// setSetting changes one setting of a table, if the meta leader allows it to who.
+// setSetting changes one table setting on behalf of who. The meta leader checks who's permissions.
 func (s *Server) setSetting(who *auth.Caller, table, name, value string) error {
 	_, err := s.updateSetting(who, table, name, value)
 	return err
 }
 
-// updateSetting is setSetting with a condition: if a former value is given, done is false unless the setting
-// still had it.
+// updateSetting is a conditional setSetting. If former is given, the setting is changed only if it still has
+// that value, and done reports whether it was changed.
 func (s *Server) updateSetting(who *auth.Caller, table, name, value string, former ...string) (done bool, err error) {
 	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
 	q.AppName, q.Op, q.Keys, q.Values, q.Were = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}, former

@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// gossiped is the router's view of the cluster, from which it guesses where to forward a request. It
-// may be out of date: a server that no longer leads refuses the request.
+// gossiped implements route.Cluster using gossip. The router uses it to choose where to forward a request.
+// Stale information is harmless, because a server that is no longer the leader rejects the request.
 type gossiped struct{ *Server }
 
 // EachReport implements route.Cluster.
@@ -24,11 +24,11 @@ func (s gossiped) EachReport(f func(route.Report)) {
 	})
 }
 
-// Address implements route.Cluster. Only the metas are believed, see learn.
+// Address implements route.Cluster. It uses only addresses from the meta servers, not from gossip; see learn.
 func (s gossiped) Address(node int64) string { return (*s.addresses.Load())[node] }
 
-// others returns the addresses of the other replica servers by node id, for Aerospike's list of
-// peers. It starts from what the metas have told, and lets gossip add, move and remove servers.
+// others returns the addresses of the other replica servers by node id, for Aerospike's peer list. It starts
+// with the list from the meta servers, and then adds, updates and removes entries according to gossip.
 func (s *Server) others() map[int64]string {
 	all := maps.Clone(*s.addresses.Load())
 	for _, m := range s.gossip.Members() {

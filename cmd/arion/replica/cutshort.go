@@ -10,7 +10,7 @@ var tableCutShort = prometheus.NewDesc("arion_replica_table_changes_cut_short",
 	"Number of a table's shards led by this server whose change feed is trimmed early for lack of space.",
 	[]string{"table"}, nil)
 
-// cutShortCollector breaks the gauge changes_cut_short down by table.
+// cutShortCollector exports the changes_cut_short gauge per table.
 type cutShortCollector struct{ *Server }
 
 func (cutShortCollector) Describe(out chan<- *prometheus.Desc) { out <- tableCutShort }

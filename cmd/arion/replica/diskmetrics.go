@@ -17,8 +17,8 @@ func diskDesc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("arion_replica_disk_"+name, help, []string{"disk"}, nil)
 }
 
-// diskCollector reports the disks that `node disk` lists, under the same tags. It reads the latest
-// measurements, so a scrape never waits for a disk.
+// diskCollector exports metrics for the disks that `node disk` lists, labelled with the same tags. It uses
+// cached measurements, so a scrape never blocks on a disk.
 type diskCollector struct{ server *Server }
 
 // Describe implements prometheus.Collector.

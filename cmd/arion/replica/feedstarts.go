@@ -9,19 +9,20 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// A consumer group without workers does not notice that a shard has deleted changes which it needs. So the server that
-// reports the group asks the leaders where their feeds start. The question and the answer are JSON.
+// A consumer group without workers cannot detect that a shard has deleted changes that the group still needs.
+// The server that exports the group's metrics therefore asks the shard leaders for the oldest position in
+// their feeds. The request and the response are JSON.
 
 const (
 	feedStartsTopic = "feed starts"
-	// feedStartsTimeout is short, since a scrape of the metrics waits for the answers.
+	// feedStartsTimeout is short because a metrics scrape waits for the responses.
 	feedStartsTimeout = 500 * time.Millisecond
 )
 
-// feedStarts has the oldest positions that some shards keep, by the id of their table.
+// feedStarts maps a table id to the oldest retained feed position of each of its shards.
 type feedStarts map[int32][]group.Range
 
-// ownFeedStarts covers the shards of some tables that this server leads.
+// ownFeedStarts returns the oldest feed positions of the shards of the given tables that this server leads.
 func (s *Server) ownFeedStarts(tables map[int32]bool) feedStarts {
 	starts := feedStarts{}
 	s.host.Each(func(table, _ int32, r *host.Replica) {
@@ -37,15 +38,16 @@ func (s *Server) answerFeedStarts(question []byte) []byte {
 	if json.Unmarshal(question, &tables) != nil {
 		return nil
 	}
-	answer, _ := json.Marshal(s.ownFeedStarts(tables)) // it has only numbers
+	answer, _ := json.Marshal(s.ownFeedStarts(tables)) // marshalling numbers cannot fail
 	return answer
 }
 
-// askFeedStarts returns nil if the server is slow, down or of an earlier release.
+// askFeedStarts requests the oldest feed positions from another server. It returns nil if that server is
+// slow, is down, or runs an earlier release.
 func (s *Server) askFeedStarts(server string, tables map[int32]bool) (starts feedStarts) {
 	ctx, cancel := context.WithTimeout(context.Background(), feedStartsTimeout)
 	defer cancel()
-	question, _ := json.Marshal(tables) // it has only numbers
+	question, _ := json.Marshal(tables) // marshalling numbers cannot fail
 	answer, err := s.router.Ask(ctx, server, feedStartsTopic, question)
 	if err != nil || json.Unmarshal(answer, &starts) != nil {
 		return nil
@@ -53,7 +55,8 @@ func (s *Server) askFeedStarts(server string, tables map[int32]bool) (starts fee
 	return starts
 }
 
-// allFeedStarts covers the shards of some tables whose leaders answer.
+// allFeedStarts collects the oldest feed positions of all shards of the given tables. Shards whose leaders do
+// not respond are omitted.
 func (s *Server) allFeedStarts(tables map[int32]bool) feedStarts {
 	leaders := map[string]bool{}
 	for table := range tables {

@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/replica/storage"
 )
 
-// registerGauges registers the metrics that summarize all replicas of the node, for alerts and for
-// the shell's doctor. They are computed at each scrape. Lags are those of the worst shard, because
-// a restore or a switchover can go no further than that one.
+// registerGauges registers node-wide metrics, which alerts and the doctor command use. They are computed on
+// each scrape. Lag metrics report the worst shard, because that shard limits how far a restore or a
+// switchover can go.
 func (s *Server) registerGauges(reg prometheus.Registerer) error {
 	gauge := func(name, help string, value func() float64) error {
 		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "arion_replica_" + name, Help: help}, value))
@@ -69,7 +69,7 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 	)
 }
 
-// counting returns a function that counts the replicas with a property.
+// counting returns a function that counts the local replicas for which has returns true.
 func (s *Server) counting(has func(*host.Replica) bool) func() float64 {
 	return func() (n float64) {
 		s.host.Each(func(_, _ int32, r *host.Replica) {

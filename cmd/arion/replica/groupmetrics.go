@@ -22,7 +22,8 @@ var (
 	groupLost    = groupDesc("lost", "1 if a consumer group is known to have lost changes and must be reset.")
 )
 
-// groupCollector reports the consumer groups of the tables whose first shard is led here.
+// groupCollector exports consumer group metrics. A table's groups are exported by the leader of its first
+// shard.
 type groupCollector struct{ *Server }
 
 func (groupCollector) Describe(out chan<- *prometheus.Desc) {
@@ -40,7 +41,7 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 	})
 	unattended := map[int32]bool{}
 	for table, r := range first {
-		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // the replica is closing, or reports its damage itself
+		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // on error, the replica is closing or reports the damage itself
 		if len(groups) == 0 {
 			delete(first, table)
 		}
@@ -51,9 +52,10 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 	starts := c.allFeedStarts(unattended)
 	oneIf := map[bool]float64{true: 1}
 	for table, r := range first {
-		groups, _ := r.ConsumerGroups(group.Caller{}, starts[r.Table().ID]) // as above
+		// errors are ignored for the same reason as above
+		groups, _ := r.ConsumerGroups(group.Caller{}, starts[r.Table().ID])
 		for _, g := range groups {
-			if r.Table().Settings.Changes.Keep == 0 && !g.Lost { // there is no time to compare its lag with
+			if r.Table().Settings.Changes.Keep == 0 && !g.Lost { // there is no retention period to compare the lag with
 				continue
 			}
 			gauge := func(d *prometheus.Desc, value float64) {

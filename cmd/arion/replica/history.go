@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// startHistory begins to record the figures for the console's charts. The gate must be open.
+// startHistory starts recording the statistics for the console's charts. s.gate must already be set.
 func (s *Server) startHistory() *history.Recorder {
 	return history.Start(history.Options{
 		Self: s.Addr(), Read: s.reading, Peers: s.peers, Task: s.node.Tasks.Task(tasks.History, ""),
@@ -24,7 +24,7 @@ func (s *Server) startHistory() *history.Recorder {
 	})
 }
 
-// reading returns the present state of the server's counters.
+// reading returns a snapshot of the server's counters for the history recorder.
 func (s *Server) reading() history.Reading {
 	tables := map[string]*load.Table{}
 	s.host.Each(func(_, _ int32, r *host.Replica) {

@@ -12,17 +12,19 @@ import (
 )
 
 const (
-	// resignTime bounds the wait for others to take over the leaders of a server that stops.
+	// resignTime limits how long a stopping server waits for other replicas to take over leadership of its
+	// shards.
 	resignTime = time.Second
 	resignPoll = 10 * time.Millisecond
 )
 
-// peers returns the addresses of the other replica servers that are alive.
+// peers returns the addresses of the other live replica servers.
 func (s *Server) peers() []string { return slices.Sorted(maps.Values(s.others())) }
 
-// sendClientsAway is the first step of a planned stop. The clients of Pegasus for Python, Go and Node learn
-// of a new leader only from the old one, and those of Oxia fail while they have not heard of it. So if any have
-// been here lately, the server gives up its leaders while its port is open, and serves on for some seconds.
+// sendClientsAway is the first step of a graceful shutdown. Pegasus's Python, Go and Node clients discover a
+// new leader only through the old one, and Oxia clients fail until they have been notified of it. If any such
+// clients have connected recently, the server therefore transfers leadership while its port is still open,
+// and keeps serving for a few seconds.
 func (s *Server) sendClientsAway(ctx context.Context) {
 	routed, connected := s.records.HasRoutedClients(), s.ordered.HasClients()
 	if !routed && !connected {
@@ -30,13 +32,13 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 	}
 	leaders := s.counting((*host.Replica).Leading)
 	led := leaders()
-	s.raft.SetUnfit(true) // or it could be given leaders again
+	s.raft.SetUnfit(true) // keep leadership from being transferred back to this server
 	s.host.Each(func(_, _ int32, r *host.Replica) { r.Reconsider() })
 	for end := time.Now().Add(resignTime); leaders() > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		wait.Sleep(ctx, resignPoll)
 	}
 	if led > 0 && leaders() >= led {
-		return // there is nobody to send them to
+		return // no other server took over, so clients cannot be redirected
 	}
 	s.log.Info("redirecting clients to the new leaders before closing the port")
 	var fronts sync.WaitGroup
@@ -45,7 +47,7 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 	}
 	if routed {
 		s.records.SendClientsAway(ctx)
-		s.records.HandOverScans(ctx) // now, so that they can be found while the port closes
+		s.records.HandOverScans(ctx) // hand over scans now, so that clients can resume them while the port is closing
 	}
 	fronts.Wait()
 }

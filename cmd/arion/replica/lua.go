@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/internal/lua"
 )
 
-// prepareLua gives the interpreters of all fronts their memory, and warns of a library with known faults.
+// prepareLua sets the memory limit shared by the Lua interpreters of all fronts. It logs a warning if the
+// linked Lua library has known bugs.
 func prepareLua(memory config.Size, log *logrus.Entry) {
 	lua.LimitMemory(int64(memory))
 	if name, mended := lua.Release(); !mended {

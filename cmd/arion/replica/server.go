@@ -1,6 +1,6 @@
-// Package replica assembles a replica server: it wires identity, raft, gossip, storage, the host of
-// shards, the gate and the fronts together. It is the only package that knows both the fronts and
-// the packages below replica.
+// Package replica assembles a replica server from its parts: identity, raft, gossip, storage, the shard host,
+// the gate and the fronts. It is the only package that imports both the fronts and the packages under the
+// top-level replica directory.
 package replica
 
 import (
@@ -55,18 +55,19 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// Deps are what a server gets from its process.
+// Deps contains the dependencies that the enclosing process provides to a replica server.
 type Deps struct {
 	node.Deps
 	Opener engine.Opener
-	// OpenForeign opens databases of Apache Pegasus, for restores.
+	// OpenForeign opens an Apache Pegasus database during a restore.
 	OpenForeign func(dir string) (engine.Foreign, error)
-	// ReadTable reads the files of bulk loads.
+	// ReadTable reads the input files of a bulk load.
 	ReadTable bulkload.ReadTable
-	// Also, if set, is a second port, which is served like the first. The server closes it.
+	// Also is an optional second listener, which serves the same protocols as the main port. The server closes
+	// it.
 	Also net.Listener
-	// Linger makes Close send clients to the new leaders first, which takes some seconds. It is
-	// for a server whose cluster runs on.
+	// Linger makes Close first redirect clients to the new leaders, which takes a few seconds. Set it if the
+	// rest of the cluster keeps running after this server stops.
 	Linger bool
 }
 
@@ -82,8 +83,8 @@ type Server struct {
 	gossip   *gossip.Gossip
 	pool     *rpc.Pool
 	prober   *probe.Prober
-	forwards *rpc.Pool   // takes requests to other servers
-	metas    *peer.Peers // for the changes that clients of Aerospike ask for
+	forwards *rpc.Pool   // connections for forwarding requests to other servers
+	metas    *peer.Peers // relays Aerospike clients' changes to the meta servers
 	host     *host.Host
 	saver    *saver.Saver
 	throttle *throttle.Registry
@@ -95,23 +96,23 @@ type Server struct {
 	records  *pegasus.Records
 	ordered  *oxia.Server
 	linger   bool            // see Deps.Linger
-	tracer   *tracing.Tracer // nil = off
+	tracer   *tracing.Tracer // nil if tracing is off
 	rpc      *listen.Server
 	served   chan error
-	self     int64      // id of the node
-	editing  wait.Mutex // of the indexes of a table
-	// addresses are those of all replica servers, by id, as the metas have told.
+	self     int64      // this node's id
+	editing  wait.Mutex // serialises editSetting
+	// addresses maps the id of every replica server to its address, as reported by the meta servers.
 	addresses atomic.Pointer[map[int64]string]
 
 	closeOnce sync.Once
 	closeErr  error
 }
 
-// Open starts a replica server and returns once it listens. It need not have
-// found a meta server by then; Ready tells.
+// Open starts a replica server and returns once it is listening. The server may not have reached a meta
+// server yet; use Ready to check.
 //
-// Each part is opened after those that it uses. The new life of the node is recorded with the
-// position of the raft log before any replica can add to it, and connections are accepted last.
+// Components are opened in dependency order. The node's new incarnation (its "life") is recorded together
+// with the raft log position before any replica can append to the log. Connections are accepted last.
 func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err error) {
 	n, err := node.New(cfg, deps.Deps)
 	if err != nil {
@@ -127,8 +128,8 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 			_ = s.Close(context.Background())
 		}
 	}()
-	// The port first: it is what two servers started by mistake collide on, and
-	// nothing on disk has been touched yet.
+	// Bind the port before touching the disk, so that a second server started by mistake fails here without
+	// harm.
 	if s.listener, err = deps.Env.Listen(cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
 	}
@@ -157,7 +158,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	s.self = int64(id.NodeID)
 	endpoint := s.node.Endpoint(arion.NodeRole_REPLICA, id)
 	endpoint.Life = id.Life()
-	ignore := func(int64, []*arion.ReplicaReport, bool) {} // only metas follow shards
+	ignore := func(int64, []*arion.ReplicaReport, bool) {} // only meta servers track shard reports
 	if s.gossip, err = s.node.OpenGossip(endpoint, nil, ignore); err != nil {
 		return nil, err
 	}
@@ -196,7 +197,7 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 	}
 }
 
-// openHost creates the scheduler of background work and starts the host, which owns it from then on.
+// openHost creates the background job scheduler and starts the host, which takes ownership of the scheduler.
 func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity, layout *disks.Layout) error {
 	scheduler := jobs.New(jobs.Options{
 		Rate: int64(s.cfg.Raft.SnapshotRate), Processors: machine.Processors(), Capacity: machine.Capacity,
@@ -238,7 +239,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	return err
 }
 
-// serve creates the gate, the router and the fronts of all protocols, and starts to accept connections. The
+// serve creates the gate, the router and the fronts for all protocols, and starts accepting connections. The
 // host must be open.
 func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
@@ -246,7 +247,8 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.console.Register(commands)
 	s.node.OpenGuard(s.host.Rules)
 	cluster := func() int64 { return s.host.Whereabouts(nil).ClusterID }
-	s.forwards = s.node.Trust.PoolWithin(cluster) // of its own, since many requests may wait for a leader
+	// a separate pool, because many forwarded requests may be waiting for a leader
+	s.forwards = s.node.Trust.PoolWithin(cluster)
 	s.gate = gate.New(gate.Options{
 		Host: s.host, Tracer: s.tracer, Guard: s.node.Guard,
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
@@ -295,7 +297,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.rpc = s.node.Port(mux, s.http(deps), thriftFront, s.aerospike(deps, endpoint), s.ordered, redisFront)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if deps.Also != nil {
-		go func() { // ends when s.rpc closes
+		go func() { // returns when s.rpc is closed
 			if err := s.rpc.Serve(deps.Also); err != nil {
 				s.log.WithError(err).Error("stopped serving the additional port")
 			}
@@ -303,10 +305,10 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	}
 }
 
-// Addr is the address that clients are told to dial.
+// Addr returns the address that is advertised to clients.
 func (s *Server) Addr() string { return s.cfg.RPCAddress() }
 
-// Ready is nil once the node holds what the metas want it to hold, and while it can
+// Ready returns nil if the node has the replicas that the meta servers have assigned to it, and is able to
 // write.
 func (s *Server) Ready() error {
 	if err := s.raft.LogStuck(); err != nil {
@@ -315,22 +317,23 @@ func (s *Server) Ready() error {
 	return s.host.Ready()
 }
 
-// Close stops the server. The order is part of the contract with clients:
+// Close stops the server. Clients depend on the order of the steps:
 //
-//  1. requests held back by a rate go on, new ones are not held any more
-//  2. no new connections or requests; what is in flight is answered, and open scans are handed over
-//  3. leaders move away and replicas close, which flushes them
-//  4. gossip says good-bye, so that nobody waits for a probe to fail
-//  5. raft closes, and the metas are told where its log has ended
-//  6. connections to others
+//  1. Throttled requests are released, and new requests are no longer throttled.
+//  2. New connections and requests are rejected, requests in progress finish, and open scans are handed over.
+//  3. Leadership is transferred, and the replicas are flushed and closed.
+//  4. The node leaves the gossip cluster, so that other nodes need not wait for a probe to fail.
+//  5. Raft is closed, and the final log position is reported to the meta servers.
+//  6. Connections to other servers are closed.
 //
-// With Deps.Linger, sendClientsAway precedes all that. Later calls wait for the first one and return its result.
+// If Deps.Linger is set, sendClientsAway runs first. Later calls to Close wait for the first call and return
+// its result.
 func (s *Server) Close(ctx context.Context) error {
 	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
 	return s.closeErr
 }
 
-// close also cleans up after an Open that has failed, so any part may be missing.
+// close implements Close. It also cleans up after a failed Open, so any component may be nil.
 func (s *Server) close(ctx context.Context) error {
 	var errs []error
 	if s.linger {
@@ -363,7 +366,7 @@ func (s *Server) close(ctx context.Context) error {
 	}
 	if s.raft != nil {
 		err := s.raft.Close()
-		if err == nil && s.host != nil { // a log that is stuck may never tell its position
+		if err == nil && s.host != nil { // reading the position of a stuck log could block for ever
 			s.host.ReportStop()
 		}
 		errs = append(errs, err)
@@ -379,5 +382,5 @@ func (s *Server) close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// leaveTimeout bounds the good-bye to the gossip cluster.
+// leaveTimeout limits how long Close waits to announce that the node is leaving the gossip cluster.
 const leaveTimeout = 500 * time.Millisecond

@@ -7,11 +7,12 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// storageGauge is a figure of the engines of a table's replicas on this node.
+// A storageGauge is a per-table metric computed from the storage engine statistics of the table's local
+// replicas.
 type storageGauge struct {
 	desc   *prometheus.Desc
 	figure func(*engine.Stats) uint64
-	worst  bool // of the replicas, instead of their sum
+	worst  bool // report the maximum over the replicas instead of the sum
 }
 
 func tableDesc(name, help string) *prometheus.Desc {
@@ -33,7 +34,8 @@ var storageGauges = []storageGauge{
 		func(s *engine.Stats) uint64 { return s.Level0Files }, true},
 }
 
-// storageCollector reports storageGauges from the figures that replicas keep for their reports.
+// storageCollector exports storageGauges, using the statistics that replicas cache for their periodic
+// reports.
 type storageCollector struct{ s *Server }
 
 // Describe implements prometheus.Collector.

@@ -12,15 +12,16 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// processorTime is what the process has used since its start.
+// processorTime returns the CPU time that the process has used since it started.
 func processorTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// usageMeter returns a function for one goroutine, which tells how busy the processors were in the last
-// whole window. Computing takes no time on a simulated machine.
+// usageMeter returns a function that reports the process's CPU usage over the last complete measurement
+// window. The function is not safe for concurrent use. In a simulation it reports no usage, because
+// computation takes no simulated time.
 func usageMeter(cfg *config.Config, simulated bool) func() arion.NodeUsage {
 	var usage arion.NodeUsage
 	if !simulated {
@@ -38,17 +39,18 @@ func usageMeter(cfg *config.Config, simulated bool) func() arion.NodeUsage {
 	}
 }
 
-// What a server must have for each shard. A small shard takes about half of it, and the rest is left to caches,
-// requests and connections. docs/operating/capacity.md has the measurements.
+// The memory and file descriptors budgeted per shard. A small shard uses about half of each, which leaves the
+// rest for caches, requests and connections. See docs/operating/capacity.md for the measurements.
 const (
 	memoryPerShard = config.MB
 	filesPerShard  = 16
 )
 
-// maxShards returns for how many shards the server has room, if its process may open so many files.
+// maxShards returns the number of shards that the server can hold, given its memory and the process's limit
+// on open files.
 func maxShards(cfg *config.Config, files int) int32 {
 	memory := cfg.Node.Memory
-	if memory == 0 { // the parts of the budget were given one by one
+	if memory == 0 { // node.memory is unset, because its components were configured individually
 		available, _ := machine.Memory()
 		memory = config.Size(available) / 2
 	}

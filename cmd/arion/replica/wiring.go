@@ -24,19 +24,19 @@ import (
 	"github.com/arionkv/arion/replica/storage"
 )
 
-// knownShare sizes the apply.Known cache as a fraction of replica.block_cache. The memory comes on
-// top of the block cache, and is allocated only once a table keeps a change feed. With a block
-// cache of 256 MB it has room for a million keys.
+// The size of the apply.Known cache is replica.block_cache divided by knownShare. This memory is in addition
+// to the block cache, and is allocated only once a table has a change feed. With a 256 MB block cache, it
+// holds a million keys.
 const knownShare = 16
 
-// openTimeout bounds the wait for a former replica of the shard to end.
+// openTimeout limits how long opening a replica waits for the shard's previous replica on this node to close.
 const openTimeout = 30 * time.Second
 
 // replayTimeout replaces openTimeout for a replica that may have to replay archived changes.
 const replayTimeout = 24 * time.Hour
 
-// opener returns the function with which the host opens replicas. The apply.Known cache is
-// created once here, so its limit applies to the node as a whole.
+// opener returns the function that the host calls to open a replica. All replicas share one apply.Known
+// cache, so its limit applies to the whole node.
 func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler, disk *storage.Disk) (host.OpenFunc, error) {
 	metrics, err := shard.NewMetrics(deps.Registry)
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler, disk *storage.Disk
 	}, nil
 }
 
-// openConsole makes what operators ask for figures and settings.
+// openConsole creates the component that serves operators' requests for statistics and settings.
 func (s *Server) openConsole(deps Deps) {
 	memory, _ := deps.Opener.(console.Memory)
 	s.console = console.New(console.Options{
@@ -71,7 +71,8 @@ func (s *Server) openConsole(deps Deps) {
 	})
 }
 
-// parentDir is where a replica of a shard made by a split finds its base.
+// parentDir returns the directory of the parent replica from which a shard created by a split takes its
+// initial data. It returns "" if the assignment has no parent.
 func parentDir(a *arion.ReplicaAssignment, dir string) string {
 	if a.Base == nil {
 		return ""
@@ -79,7 +80,8 @@ func parentDir(a *arion.ReplicaAssignment, dir string) string {
 	return shard.DirOf(filepath.Dir(dir), a.TableID, a.Base.Parent, a.Base.ParentReplicaID, a.Base.ParentGroup)
 }
 
-// http is the HTTP side of the node: the common paths and those of the role.
+// http returns the node's HTTP handler, which serves the paths common to all servers and those of a replica
+// server.
 func (s *Server) http(deps Deps) http.Handler {
 	h := obs.NewHTTP(obs.HTTPOptions{
 		Registry: deps.Registry, Ready: s.Ready, Notes: s.host.Failed, Version: version.Release, GitCommit: version.Commit(),
@@ -101,8 +103,8 @@ func (s *Server) http(deps Deps) http.Handler {
 	return records.Before(s.console.HTTP(h))
 }
 
-// dataVersion answers what the admin tools compare between clusters before they
-// copy data: the format version of stored values, per shard.
+// dataVersion serves the format version of each shard's stored values. Admin tools compare these versions
+// between clusters before copying data.
 func (s *Server) dataVersion(w http.ResponseWriter, r *http.Request) {
 	id, err := strconv.ParseInt(r.URL.Query().Get("app_id"), 10, 32)
 	if err != nil {
@@ -122,15 +124,15 @@ func (s *Server) dataVersion(w http.ResponseWriter, r *http.Request) {
 	obs.WriteJSON(w, http.StatusOK, versions)
 }
 
-// removeLog frees the raft log of a replica that was assigned to other nodes.
+// removeLog deletes the raft log of a replica that is no longer assigned to this node.
 func (s *Server) removeLog(group, replicaID int64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	return shard.RemoveLog(ctx, s.raft, group, replicaID)
 }
 
-// openDisks finds the disks of the node and puts its raft directory in place. It must precede the
-// opening of the raft log, which would begin anew on a disk that is not mounted.
+// openDisks locates the node's disks and sets up its raft directory. It must run before the raft log is
+// opened; otherwise an unmounted disk would cause a new, empty log to be created.
 func (s *Server) openDisks(id identity.Identity) (*disks.Layout, error) {
 	if err := disks.PlaceLog(s.cfg.Node.Dir, s.cfg.Replica.LogDir, len(id.Lives) > 0); err != nil {
 		return nil, err
