@@ -44,8 +44,9 @@ func (p Port) ephemeral() bool {
 }
 
 // ErrOutgoing explains a taken port for which MayBeOutgoing holds.
-var ErrOutgoing = errors.New("if no other server has the port, an outgoing connection of some program has, which ends by itself: " +
-	"Linux gives ports of this range away unless net.ipv4.ip_local_reserved_ports names them, see docs/reference/cluster.md, Ports")
+var ErrOutgoing = errors.New("if no other server uses the port, some program's outgoing connection is using it " +
+	"temporarily: Linux assigns ports in this range to outgoing connections unless they are listed in " +
+	"net.ipv4.ip_local_reserved_ports; see docs/reference/cluster.md, Ports")
 
 // MayBeOutgoing reports whether err, a result of Try, can be due to an outgoing connection.
 func (p Port) MayBeOutgoing(err error) bool {
@@ -61,12 +62,13 @@ func CheckPorts(c *config.Config) error {
 		switch {
 		case err == nil:
 		case p.MayBeOutgoing(err):
-			return fmt.Errorf("the %s port %s cannot be used: %w; %w; another rpc.listen moves all ports", p.Use, p.Address, err, ErrOutgoing)
+			return fmt.Errorf("the %s port %s cannot be used: %w; %w; changing rpc.listen moves all ports", p.Use, p.Address,
+				err, ErrOutgoing)
 		case p.Use == "rpc":
 			return fmt.Errorf("the rpc port %s cannot be used: %w; set another with rpc.listen", p.Address, err)
 		default:
-			return fmt.Errorf("the %s port %s cannot be used: %w; it follows from the rpc port %s unless %s.listen is set: "+
-				"another rpc.listen moves all three", p.Use, p.Address, err, c.RPC.Listen, p.Use)
+			return fmt.Errorf("the %s port %s cannot be used: %w; it is derived from the rpc port %s unless %s.listen is "+
+				"set, so changing rpc.listen moves all three ports", p.Use, p.Address, err, c.RPC.Listen, p.Use)
 		}
 	}
 	return nil

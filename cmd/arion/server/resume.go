@@ -29,7 +29,7 @@ func ResumeAfterHook(ctx context.Context, cfg *config.Config, log logrus.FieldLo
 	if _, err := os.Stat(hookPath(cfg)); err != nil {
 		return
 	}
-	log.Info("the stop hook may have left this node drained; it will be resumed once the meta servers answer")
+	log.Info("the stop hook may have left this node drained; it will be resumed once the meta servers respond")
 	for {
 		err := resumeNode(ctx, cfg)
 		if err == nil {
@@ -41,7 +41,8 @@ func ResumeAfterHook(ctx context.Context, cfg *config.Config, log logrus.FieldLo
 		}
 	}
 	if err := os.Remove(hookPath(cfg)); err != nil {
-		log.WithError(err).Warn("cannot remove the stop hook's file; the next start will also end a drain of the leaders")
+		log.WithError(err).Warn(
+			"cannot remove the stop hook's marker file; the next start will also cancel any leader drain of this node")
 	}
 }
 
