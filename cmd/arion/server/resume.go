@@ -14,17 +14,18 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// hookFile exists in a node's directory while the stop hook may have left the node drained. That happens if the meta
-// servers stop before the hook has resumed the node, or if the hook is killed. The catalog does not record who drained
-// a node, so only this file tells the hook's drain from an operator's.
+// hookFile is a marker in the node's directory that exists while the stop hook may have left the node
+// drained. That happens if the meta servers stop before the hook has resumed the node, or if the hook is
+// killed. The catalog does not record who drained a node, so this file is the only way to distinguish the
+// hook's drain from an operator's.
 const hookFile = "drained-by-hook"
 
 const resumeRetry = time.Second
 
 func hookPath(cfg *config.Config) string { return filepath.Join(cfg.Node.Dir, hookFile) }
 
-// ResumeAfterHook takes a starting replica server back into service if its stop hook could not. It retries until it
-// succeeds or ctx ends.
+// ResumeAfterHook resumes a starting replica server if its stop hook left it drained. It retries until it
+// succeeds or ctx is done.
 func ResumeAfterHook(ctx context.Context, cfg *config.Config, log logrus.FieldLogger) {
 	if _, err := os.Stat(hookPath(cfg)); err != nil {
 		return
@@ -46,7 +47,8 @@ func ResumeAfterHook(ctx context.Context, cfg *config.Config, log logrus.FieldLo
 	}
 }
 
-// resumeNode ends a drain of the node's leaders. The hook never moves replicas, so a full drain is an operator's.
+// resumeNode cancels a leader-only drain of this node. It leaves a full drain in place: the hook never moves
+// replicas, so an operator must have started it.
 func resumeNode(ctx context.Context, cfg *config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
