@@ -36,7 +36,7 @@ func Report(ctx context.Context, ready func() error, first bool, log logrus.Fiel
 		err := send(socket, message)
 		if err != nil && !warned {
 			warned = true
-			log.WithError(err).Warn("cannot tell systemd the state of the server")
+			log.WithError(err).Warn("cannot send the server's status to systemd")
 		}
 		return err == nil
 	})
