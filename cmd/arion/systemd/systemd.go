@@ -1,5 +1,5 @@
-// Package systemd tells the service manager when a server is ready, as units of Type=notify expect.
-// The protocol is a datagram of KEY=VALUE lines to the socket that NOTIFY_SOCKET names.
+// Package systemd notifies the service manager when a server is ready, as units with Type=notify require.
+// Each notification is a datagram of KEY=VALUE lines, sent to the socket named by NOTIFY_SOCKET.
 package systemd
 
 import (
@@ -13,19 +13,22 @@ import (
 )
 
 const (
-	// startingPoll is how often a server is asked until it is ready, and runningPoll afterwards.
+	// The server's readiness is polled every startingPoll until start-up completes, and every runningPoll
+	// afterwards.
 	startingPoll = 100 * time.Millisecond
 	runningPoll  = 2 * time.Second
-	// firstStartWait bounds the wait of a server without data. A new cluster becomes ready only once
-	// all its meta servers run, so a script that starts them one after the other would wait for ever.
+	// firstStartWait is how long a server without data waits before reporting that it has started, even if it
+	// is not ready. A new cluster becomes ready only once all its meta servers are running, so without this
+	// limit a script that starts them one at a time would hang.
 	firstStartWait = 10 * time.Second
-	// sendTimeout keeps a manager that does not read from holding up a stop.
+	// sendTimeout keeps an unresponsive service manager from blocking shutdown.
 	sendTimeout = 5 * time.Second
 )
 
-// Report keeps the service manager informed until ctx ends. The start is complete once ready returns
-// nil, or for the first start of a server after firstStartWait at the latest. Whatever ready objects
-// to, then or later, is shown by systemctl status. Without a manager, Report returns at once.
+// Report sends status notifications to the service manager until ctx is done. It reports start-up as complete
+// once ready returns nil or, if this is the server's first start, after firstStartWait at the latest. Any
+// error from ready, during or after start-up, is shown by systemctl status. Report returns immediately if
+// there is no service manager.
 func Report(ctx context.Context, ready func() error, first bool, log logrus.FieldLogger) {
 	socket := os.Getenv("NOTIFY_SOCKET")
 	if socket == "" {
@@ -42,7 +45,7 @@ func Report(ctx context.Context, ready func() error, first bool, log logrus.Fiel
 	})
 }
 
-// report sends each change of state, and repeats a message that tell could not deliver.
+// report calls tell for each change of state, and retries a message if tell returns false.
 func report(ctx context.Context, ready func() error, first bool, tell func(message string) bool) {
 	began, started, told := time.Now(), false, ""
 	for ctx.Err() == nil {
