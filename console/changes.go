@@ -46,7 +46,7 @@ func (v *visitor) changes(w http.ResponseWriter, r *http.Request) {
 	case err == nil:
 		answer(w, http.StatusOK, view)
 	case errors.Is(err, client.ErrDisabled):
-		refuse(w, http.StatusConflict, errors.New("the table keeps no changes: set its changes.keep"))
+		refuse(w, http.StatusConflict, errors.New("the table has no change feed: set changes.keep to enable it"))
 	case errors.Is(err, client.ErrChangesLost):
 		refuse(w, http.StatusGone, err)
 	default:

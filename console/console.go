@@ -97,7 +97,7 @@ func (c *Console) routes() []route {
 func misdirected(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusMisdirectedRequest, map[string]string{
 		"code":  "wrong_server",
-		"error": "this is a meta server; records are served by any replica server, whose addresses arion node list shows",
+		"error": "this is a meta server; send requests for records to any replica server (see arion node list)",
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	errSocket   = errors.New("the console does not connect to Unix sockets: name the server as HOST:PORT")
-	errStranger = errors.New("the console connects only to the servers of its cluster, which node list shows")
+	errSocket   = errors.New("the console does not connect to Unix sockets: specify the server as HOST:PORT")
+	errStranger = errors.New("the console connects only to the servers of its cluster (see node list)")
 )
 
 // namingServers are the commands that connect to an address from the user. The others get all addresses from the

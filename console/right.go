@@ -23,8 +23,9 @@ import (
 // itself may change things. Elsewhere the servers decide it by the login.
 
 var (
-	errName   = errors.New("open the console by the server's IP address or as localhost: a cluster without logins refuses host names, which another site could point at it")
-	errSite   = errors.New("this call comes from another site")
+	errName = errors.New("open the console by the server's IP address or as localhost: a cluster without logins " +
+		"rejects host names, to prevent DNS rebinding attacks")
+	errSite   = errors.New("cross-site requests are not allowed")
 	errRemote = errors.New("this cluster has no logins, so the console accepts changes only from a browser on the server's own machine: use ssh -L, or the shell")
 	crossing  = http.NewCrossOriginProtection()
 )
@@ -152,7 +153,7 @@ func (v *visitor) mayRun(r *http.Request, verb string) error {
 	case changing[verb]:
 		return v.mayChange(r)
 	}
-	return errors.New("the console does not offer this command: use the shell, arion shell --meta HOST:PORT")
+	return errors.New("this command is not available in the console: use the shell (arion shell --meta HOST:PORT)")
 }
 
 // hideContents is the cluster setting. The console does not change it: whoever is kept from records could switch it off.
@@ -160,7 +161,8 @@ const hideContents = "hide_contents"
 
 var (
 	errHidden = errors.New("this cluster hides records in the console: its setting " + hideContents + " is on")
-	errUnhide = errors.New(hideContents + " is not changed in the console: use the shell, arion shell --meta HOST:PORT")
+	errUnhide = errors.New(hideContents +
+		" cannot be changed in the console: use the shell (arion shell --meta HOST:PORT)")
 )
 
 // maySeeRecords returns nil if the cluster allows the console to show records. The setting is read
@@ -175,7 +177,7 @@ func (v *visitor) maySeeRecords(ctx context.Context) error {
 		return nil // these servers have no such setting
 	}
 	if err != nil {
-		return fmt.Errorf("cannot tell whether this cluster hides records: %w", err)
+		return fmt.Errorf("cannot determine whether this cluster hides records: %w", err)
 	}
 	if hidden {
 		return errHidden

@@ -139,7 +139,8 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	v.auditCommand(r, parse.Texts(words), &a)
 	switch {
 	case out.full:
-		refuse(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the answer is larger than %d MB: ask for less, with --limit", maxOutput>>20))
+		refuse(w, http.StatusRequestEntityTooLarge,
+			fmt.Errorf("the output is larger than %d MB: reduce it with --limit", maxOutput>>20))
 		return
 	case !req.Text && json.Valid(out.written):
 		a.Result = out.written
@@ -153,7 +154,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 // over Line, which is split by the shell's rules. Without At, Line must hold exactly one command.
 func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, commands [][]parse.Word, err error) {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req); err != nil {
-		return req, nil, fmt.Errorf("the request is not the JSON expected: %w", err)
+		return req, nil, fmt.Errorf("invalid JSON request: %w", err)
 	}
 	before, after, _ := parse.CutLiteral(req.Words)
 	var words []parse.Word
@@ -168,7 +169,7 @@ func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, commands [
 	case err != nil:
 		return req, nil, err
 	case req.At == nil && len(commands) != 1:
-		return req, nil, errors.New("give one command")
+		return req, nil, errors.New("the line must contain exactly one command")
 	case req.At == nil || *req.At == 0:
 		return req, commands, nil
 	case *req.At < 0 || *req.At >= len(commands):
