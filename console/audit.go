@@ -17,16 +17,17 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// The console calls the cluster from its server's address, and the other servers log that address. The console
-// therefore writes lines of its own, with the address of its caller.
+// The console calls the cluster from the address of the server that hosts it, so the other servers log that
+// address instead of the user's. The console therefore writes its own audit entries, which contain the user's
+// address.
 
-// auditLog takes the lines. nil discards them.
+// An auditLog receives audit events. A nil auditLog discards them.
 type auditLog func(auth.Event)
 
 // AuditTo sets the audit log. It must be called before the first request.
 func (c *Console) AuditTo(record func(auth.Event)) { c.logins.log = record }
 
-// write completes and logs e. v is nil if the caller is not logged in.
+// write adds the request's address and user to e, and logs it. v is nil if the caller is not logged in.
 func (log auditLog) write(r *http.Request, v *visitor, e auth.Event) {
 	if log == nil {
 		return
@@ -43,7 +44,8 @@ func isRefusal(err error) bool {
 	return errors.Is(err, client.ErrDenied) || errors.Is(err, errNoLogin) || errors.Is(err, errRemoteChange)
 }
 
-// userName asks the servers once, since only they know whose a token is.
+// userName returns the visitor's user name. Only the servers can map a token to its user, so the name is
+// fetched from them and cached.
 func (v *visitor) userName(ctx context.Context) string {
 	if v == nil || !v.named() {
 		return acl.Anonymous
@@ -62,8 +64,8 @@ func (v *visitor) userName(ctx context.Context) string {
 	return cmp.Or(v.proof.User, "unknown")
 }
 
-// auditCommand logs a command that changes something, reads records or was refused. Its arguments may be secret, so
-// only the names of settings are taken from them.
+// auditCommand logs a command if it changes something, reads records, or was denied. The arguments may
+// contain secrets, so only the setting names among them are logged.
 func (v *visitor) auditCommand(r *http.Request, words []string, a *runAnswer) {
 	verb := command.Name(words)
 	if !changing[verb] && !onRecords[verb] && a.Exit != cli.ExitRefused {
@@ -83,7 +85,8 @@ func (v *visitor) auditCommand(r *http.Request, words []string, a *runAnswer) {
 	v.log.write(r, v, e)
 }
 
-// settingsAmong returns the words that are names of table settings, each once and in order.
+// settingsAmong returns the table setting names that occur in words, without duplicates, in the order of
+// setting.All.
 func settingsAmong(words []string) (names []string) {
 	for _, s := range setting.All {
 		if slices.Contains(words, s.Name) {

@@ -14,13 +14,15 @@ var (
 	errStranger = errors.New("the console connects only to the servers of its cluster (see node list)")
 )
 
-// namingServers are the commands that connect to an address from the user. The others get all addresses from the
-// cluster, and must also work for users who lack the right to list its servers.
+// namingServers lists the commands that connect to a user-supplied address, which must be checked against the
+// cluster's servers. Other commands skip the check: they get all addresses from the cluster, and must also
+// work for users who are not allowed to list its servers.
 var namingServers = commands(`server_info, server_stat, detect_hotkey,
 	node add_disk, node remove_disk, node move_to_disk`)
 
-// dial makes the connections of commands. Some commands take the address of a server, and a remote user must not make
-// this process open a path. The addresses of the meta servers do not come from the user.
+// dial opens connections for shell commands. Some commands take a server address, so dial rejects Unix
+// sockets to keep a remote user from making this process open an arbitrary path. The meta servers' sockets
+// are allowed, because their addresses do not come from the user.
 func (v *visitor) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if network != "tcp" && !slices.Contains(v.metas(), client.Local+address) {
 		return nil, errSocket
@@ -28,7 +30,8 @@ func (v *visitor) dial(ctx context.Context, network, address string) (net.Conn, 
 	return v.dialer.Dial(ctx, network, address)
 }
 
-// dialMember is dial for namingServers. It keeps users from finding out which ports this machine can reach.
+// dialMember is like dial, but connects only to the cluster's own servers. It is used for namingServers, so
+// that users cannot probe which ports this machine can reach.
 func (v *visitor) dialMember(ctx context.Context, network, address string) (net.Conn, error) {
 	if network != "tcp" || slices.Contains(v.metas(), address) {
 		return v.dial(ctx, network, address)
@@ -48,7 +51,8 @@ func (v *visitor) dialMember(ctx context.Context, network, address string) (net.
 	return nil, errors.Join(errStranger, err)
 }
 
-// memberAt returns the member that an address stands for, or "". Either may have a host name or an IP address.
+// memberAt returns the entry of members that refers to the same server as address, or "" if there is none.
+// Both may use host names or IP addresses.
 func memberAt(ctx context.Context, members []string, address string) string {
 	if slices.Contains(members, address) {
 		return address
@@ -62,7 +66,7 @@ func memberAt(ctx context.Context, members []string, address string) string {
 	return ""
 }
 
-// resolve returns the numeric forms of an address. One that is malformed or unknown has none.
+// resolve returns the IP:port forms of an address, or nil if the address is malformed or cannot be resolved.
 func resolve(ctx context.Context, address string) (numeric []string) {
 	host, port, _ := net.SplitHostPort(address)
 	ips, _ := net.DefaultResolver.LookupHost(ctx, host)

@@ -8,16 +8,16 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// historyView is the answer of the call history.
+// historyView is the response of the history endpoint.
 type historyView struct {
-	First  int64       `json:"first"` // Unix second at which the first column begins
-	Last   int64       `json:"last"`  // the same of the last column
-	Step   int64       `json:"step"`  // seconds of a column
+	First  int64       `json:"first"` // start of the first interval, in Unix seconds
+	Last   int64       `json:"last"`  // start of the last interval, in Unix seconds
+	Step   int64       `json:"step"`  // length of an interval, in seconds
 	Points []ops.Point `json:"points"`
 }
 
-// history answers ?minutes=N with the charts of the cluster, or with those of &table=NAME or
-// &node=ADDRESS.
+// history serves the chart data for the last ?minutes=N minutes, for the whole cluster or for the given
+// &table=NAME or &node=ADDRESS.
 func (v *visitor) history(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	minutes, err := strconv.Atoi(query.Get("minutes"))
