@@ -197,7 +197,7 @@ func TestPromptInATerminal(t *testing.T) {
 	x.types("enable\r")
 	x.waits(editing, "!")
 	x.types("drop warehouse\r")
-	x.waits("repeat warehouse to go on: ")
+	x.waits("type warehouse to confirm: ")
 	x.line("warehouse", "is dropped")
 	x.types("exit\r")
 	x.ends(0)
