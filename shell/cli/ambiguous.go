@@ -149,6 +149,6 @@ func sqlSet(words []parse.Word) string {
 	if !sqlAssignment.MatchString(strings.Join(masked, " ")) {
 		return ""
 	}
-	return "set writes a record, and is not SQL's SET; " +
-		"leave the line out, or put the sort key and the value in quotes if the record is meant"
+	return "set writes a record, and is not SQL's SET; remove the line or, if you do want to write this record, put " +
+		"the sort key and the value in quotes"
 }

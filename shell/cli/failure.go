@@ -171,7 +171,8 @@ func failureOfCall(e *client.Error) render.Failure {
 
 // askForOutcome returns the advice for a transaction whose outcome is unknown.
 func askForOutcome(id string) string {
-	return fmt.Sprintf("within %.0f minutes, transaction_outcome %s tells whether it was done", client.TransactionIDLifetime.Minutes(), AsWord(id))
+	return fmt.Sprintf("run transaction_outcome %[2]s within %.0[1]f minutes to find out whether it was committed",
+		client.TransactionIDLifetime.Minutes(), AsWord(id))
 }
 
 // isTransaction reports whether e comes from a transaction across hash keys. Such errors include their cause.
@@ -448,7 +449,8 @@ func (c *Run) AfterStart(err error, what, try string) error {
 // because its users type the server's text commands directly.
 func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	if admin.IsUnknownOutcome(e) && Changes(strings.Fields(verb)) {
-		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}
+		return render.Failure{What: verb + ": outcome unknown", Code: "IN_DOUBT", Cause: e.Text,
+			Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}
 	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
 	switch {

@@ -26,7 +26,7 @@ const checkedRecords = 100
 
 // AsWrittenFlag adds --as_written, which disables Run.CheckChange, and the flags for strict mode.
 func AsWrittenFlag(f *pflag.FlagSet) {
-	f.Bool("as_written", false, "do not check the fields and times of --where against the records")
+	f.Bool("as_written", false, "skip checking the fields and times in --where against the stored records")
 	StrictFlags(f)
 }
 

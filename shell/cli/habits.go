@@ -59,6 +59,7 @@ func (c *Run) HintAtTable(ctx context.Context, command string) {
 		return
 	}
 	if name := c.Text(0); c.Session.ModelOf(ctx, name) != "" {
-		c.Say("%s was taken for a hash key; for the table of that name: %s --table %s", Quoted(name), command, AsWord(name))
+		c.Say("%s was used as a hash key; to read the table with that name, run: %s --table %s", Quoted(name), command,
+			AsWord(name))
 	}
 }

@@ -116,7 +116,7 @@ func (i *Invocation) explain(v *Verb) {
 		_, _ = fmt.Fprintf(out, "also: %s\n", strings.Join(v.Aliases, ", "))
 	}
 	if v.Changes {
-		_, _ = fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
+		_, _ = fmt.Fprintln(out, "changes the cluster: at the prompt, type enable first or add --yes")
 	}
 	if v.Details != "" {
 		_, _ = fmt.Fprintf(out, "\n%s\n", v.Details)

@@ -146,8 +146,8 @@ func (s *Session) adviseOnSize(err error) string {
 	if err != nil {
 		return split
 	}
-	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d; "+
-		"a write above 8 MB also needs a node.memory of over 20 times its size",
+	return fmt.Sprintf("the table's size limit is %d bytes; envs set %s <bytes> allows up to %d; a write above 8 MB "+
+		"also needs a node.memory of over 20 times its size",
 		limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 

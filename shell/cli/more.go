@@ -103,7 +103,7 @@ func (c *Run) OfferMore(position string) bool {
 func runMore(ctx context.Context, c *Run) error {
 	s, r := c.Session, c.Session.rest
 	if s.rest = nil; r == nil || !slices.Equal(r.metas, s.Metas) {
-		return c.Done(render.Summary{Text: "There is no more.", Local: true})
+		return c.Done(render.Summary{Text: "No more results.", Local: true})
 	}
 	if r.pager.Holds() {
 		defer c.offer(r)

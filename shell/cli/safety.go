@@ -212,7 +212,7 @@ func (p Plan) text() string {
 // confirm asks the user to confirm the plan by typing p.Object.
 func (c *Run) confirm(p Plan, ask func(prompt string) (string, error)) (bool, error) {
 	_, _ = fmt.Fprintf(c.Session.Printer.Err, "This will %s.%s\n", render.SafeText(p.text()), noteLines(p.Notes))
-	answer, err := ask("repeat " + render.SafeText(p.Object) + " to go on: ")
+	answer, err := ask("type " + render.SafeText(p.Object) + " to confirm: ")
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}
