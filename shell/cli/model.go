@@ -132,9 +132,9 @@ func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
 	return err
 }
 
-// BlameModel replaces err with a clearer error if the likely cause is that the table's data model is not
-// needed. It is for verbs that take the table as an argument and therefore do not set Model. Call it while
-// that table is the current table.
+// BlameModel replaces err with a clearer error if the likely cause is that the table does not have the
+// required data model. It is for verbs that take the table as an argument and therefore do not set Model.
+// Call it while that table is the current table.
 func (i *Invocation) BlameModel(ctx context.Context, needed string, err error) error {
 	return i.blameModel(ctx, &Verb{Model: needed}, err)
 }

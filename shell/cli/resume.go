@@ -41,7 +41,7 @@ func (e *StoppedScan) advise(f render.Failure) render.Failure {
 	if !worthResuming(f.Exit) {
 		return f
 	}
-	// "the same", because a cursor does not include the value filters
+	// the rest of the command is still needed, because a cursor does not include the value filters
 	f.Try = "repeat the command with --cursor " + e.shownCursor()
 	return f
 }
