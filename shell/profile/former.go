@@ -22,6 +22,6 @@ func (p *Profile) Check() error {
 	if p.TLS == nil || p.Cert != "" {
 		return nil
 	}
-	return fmt.Errorf("context %q is not used: %w; connect with --cert, or save it again with ctx add --client_cert, "+
-		"giving the directory of a certificate or the file of the authority", p.Name, ErrFormerTLS)
+	return fmt.Errorf("cannot use context %q: %w; connect with --cert, or save it again with ctx add --client_cert, "+
+		"giving a certificate directory or a CA certificate file", p.Name, ErrFormerTLS)
 }
