@@ -81,7 +81,7 @@ func (c *AerospikeCluster) ask(ctx context.Context, p aerospikePeer, command str
 func (c *AerospikeCluster) Check(ctx context.Context) error {
 	names, err := c.ask(ctx, c.seed(), "namespaces")
 	if err == nil && !slices.Contains(strings.Split(names, ";"), c.Namespace) {
-		return fmt.Errorf("%s has no namespace %q, but %q", c.Seed, c.Namespace, names)
+		return fmt.Errorf("%s has no namespace %q; its namespaces are %q", c.Seed, c.Namespace, names)
 	}
 	return err
 }

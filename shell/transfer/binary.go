@@ -138,7 +138,7 @@ func (r *binaryReader) end() error {
 	if _, err := r.in.ReadByte(); err != nil {
 		return err
 	}
-	return r.damaged(errors.New("there are bytes behind the end mark"))
+	return r.damaged(errors.New("unexpected bytes after the end mark"))
 }
 
 // damaged returns a fatal error for the current position. It never wraps io.EOF, which callers

@@ -89,7 +89,7 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	}
 	w.named = len(paths)
 	if len(w.places) < w.named {
-		return nil, errors.New("two of the fields would have the same column")
+		return nil, errors.New("two of the fields would have the same column name")
 	}
 	if w.named > 0 {
 		if w.paths, err = expr.ParsePaths(paths...); err != nil {

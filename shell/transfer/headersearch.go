@@ -23,7 +23,7 @@ func (m *mapper) skipsToHeaderLine(line int64) (bool, error) {
 		m.warnings.skipped++ // no warning, because the user asked to skip it
 		return true, nil
 	case line > m.HeaderLine && m.HeaderLine > 0:
-		return false, fmt.Errorf("--header_line is %d, but that line has no names; the next line with text is %d",
+		return false, fmt.Errorf("--header_line is %d, but that line is empty; the next line with text is %d",
 			m.HeaderLine, line)
 	}
 	return false, nil
@@ -34,7 +34,7 @@ func (m *mapper) endWithoutHeader() error {
 	if m.warnings.skipped == 0 {
 		return nil
 	}
-	return fmt.Errorf("--header_line is %d, but the file's text ends above that line", m.HeaderLine)
+	return fmt.Errorf("--header_line is %d, but the file's text ends before that line", m.HeaderLine)
 }
 
 // accepts reports whether the candidate h is the header. If so, it adds warnings about the skipped lines

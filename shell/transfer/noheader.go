@@ -141,7 +141,7 @@ func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
 		}
 		if c.folded == m.key.folded {
 			return fmt.Errorf("the file seems to have no header: line %d begins with %s, like the rows below it; "+
-				"--column_names a,b,c names the columns, and --header says that the line is one", h.line, h.names())
+				"--column_names a,b,c names the columns, and --header confirms that the line is a header", h.line, h.names())
 		}
 		if !isLabel(c.name) {
 			m.warnOfDataAsHeader(h.line)

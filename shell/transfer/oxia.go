@@ -398,7 +398,7 @@ func (o *Oxia) changes(ctx context.Context, s oxiaShard, follow bool) error {
 	return nil
 }
 
-var errSilent = errors.New("the shard has no more to tell")
+var errSilent = errors.New("the shard has no further changes")
 
 // endOnSilence calls end unless ctx is done first. A server that hangs is silent too, so only the
 // silence counts that follows its answer to another request.

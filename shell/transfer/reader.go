@@ -130,7 +130,7 @@ func (o *Options) check() error {
 	case o.Document && o.Value != "":
 		return errors.New("--document stores the whole row as the value; leave out --value_column")
 	case o.KeyPrefix != "" && o.HashKey != "":
-		return errors.New("--generate_keys makes the keys; leave out the flag that names their column")
+		return errors.New("--generate_keys cannot be combined with a flag that names the key column")
 	case o.Literal && o.Escapes:
 		return errors.New("--escapes and --no_escapes exclude each other")
 	case o.Set != "" && o.SetColumn != "":
@@ -167,7 +167,8 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	}
 	if f == Binary || f == "" && isBinary(in, o.FileName) {
 		if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 {
-			return nil, errors.New("a binary export is for tables of the model records, and takes no flags for columns and no --ttl")
+			return nil,
+				errors.New("a binary export can only be imported into a table of the model records, without column flags or --ttl")
 		}
 		return newBinaryReader(in)
 	}

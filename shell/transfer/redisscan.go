@@ -154,7 +154,7 @@ func (r *RedisServer) expiryIn(ms int64) time.Time {
 
 func keyError(name []byte, err error) error {
 	if text := err.Error(); strings.HasPrefix(text, "MOVED") || strings.HasPrefix(text, "ASK") {
-		return fmt.Errorf("the key %.60q is moving to another server; wait until the cluster has finished that: %w", name, err)
+		return fmt.Errorf("the key %.60q is moving to another server; wait until the migration has finished: %w", name, err)
 	}
 	return fmt.Errorf("the key %.60q: %w", name, err)
 }

@@ -55,7 +55,7 @@ func (r *sheetRows) guessHeader() (*header, error) {
 	h := r.headerOf(r.take())
 	h.maybeSingle = true
 	if err := h.lacks(r.m); err != nil {
-		return nil, fmt.Errorf("%w; --sheet names another sheet", err)
+		return nil, fmt.Errorf("%w; use --sheet to read another sheet", err)
 	}
 	return h, nil
 }
@@ -102,7 +102,7 @@ func (r *sheetRows) findHeader() (*header, error) {
 	if search.closest == nil {
 		return nil, r.m.endWithoutHeader()
 	}
-	return nil, fmt.Errorf("%w; --sheet names another sheet", search.closest.lacks(r.m))
+	return nil, fmt.Errorf("%w; use --sheet to read another sheet", search.closest.lacks(r.m))
 }
 
 // peek reads ahead until r.ahead[i] exists, and reports whether it does. It drops empty rows and trailing

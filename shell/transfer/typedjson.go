@@ -208,4 +208,4 @@ func (t *typedJSON) convert(r *row, applies func(*cell) bool, appendPlain func(d
 }
 
 // errIon rejects Amazon Ion, DynamoDB's other export format.
-var errIon = errors.New("the file is in Amazon Ion; export the table again in the format DynamoDB JSON")
+var errIon = errors.New("the file is in Amazon Ion format; export the table again as DynamoDB JSON")
