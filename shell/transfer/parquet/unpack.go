@@ -41,7 +41,7 @@ func (f *spoolFile) unpack(codec compress.Codec, packed *io.SectionReader, size 
 	out := &pageWriter{file: f.file, size: size}
 	err = streamers[codec.CompressionCodec()](out, bufio.NewReaderSize(packed, 64<<10))
 	if errors.As(err, new(*fs.PathError)) {
-		return nil, fmt.Errorf("%w; TMPDIR names another directory for temporary files", err)
+		return nil, fmt.Errorf("%w; set TMPDIR to use another directory for temporary files", err)
 	}
 	if err != nil {
 		return nil, corrupt(err)
