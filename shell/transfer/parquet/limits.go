@@ -290,9 +290,9 @@ func deltaExpansion(data []byte, values uint64, prefixes bool) (bytes int64, err
 	return bytes, nil
 }
 
-// skipDeltas skips a sequence of at most most integers in DELTA_BINARY_PACKED encoding. The encoding is a
-// header with the first value, followed by blocks that each contain a minimum delta, the bit widths of the
-// miniblocks, and the miniblocks.
+// skipDeltas skips a sequence of integers in DELTA_BINARY_PACKED encoding, and fails if their number exceeds
+// most. The encoding is a header with the first value, followed by blocks that each contain a minimum delta,
+// the bit widths of the miniblocks, and the miniblocks.
 func skipDeltas(s *scanner, most uint64) {
 	blockSize, miniblocks, count := s.varint(), s.varint(), s.varint()
 	s.varint()
