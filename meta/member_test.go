@@ -20,9 +20,9 @@ func TestUnreadablePlaceIsNeverGuessed(t *testing.T) {
 		``:                             "damaged",
 		`{"format":1,"replica_id":-1}`: "damaged",
 		`{"format":2,"replica_id":1}`:  "newer release",
-		`{"replica_id":1}`:             "makes no sense",
-		`{"format":1}`:                 "makes no sense",
-		`{"format":1,"replica_id":1,"raft":"../other/raft"}`: "makes no sense",
+		`{"replica_id":1}`:             "has invalid contents",
+		`{"format":1}`:                 "has invalid contents",
+		`{"format":1,"replica_id":1,"raft":"../other/raft"}`: "has invalid contents",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, memberFileName), []byte(text), 0o600))
 		_, err := RaftDir(dir)
@@ -95,7 +95,8 @@ func TestWhatKeepsAServerFromResuming(t *testing.T) {
 		c.peer(2).life.Refusal = "its directory is an older copy"
 		require.ErrorContains(t, check(true), "older copy", "one objection outweighs a consent")
 		c.peer(3).metas = []*arion.MetaMember{{ReplicaID: 1, Removed: true}}
-		require.ErrorContains(t, check(true), "taken out of the group, says "+metaAt(3), "then no directory would help")
+		require.ErrorContains(t, check(true), "removed from the group, according to "+metaAt(3),
+			"then no directory would help")
 	})
 }
 

@@ -146,7 +146,7 @@ func TestServerWithoutALeaderAsksWhetherItWasRemoved(t *testing.T) {
 		c.keep(askRemovedEvery)
 		require.False(t, c.removed, "an election is no reason to ask")
 		c.keep(2 * askRemovedEvery)
-		require.ErrorContains(t, c.s.Ready(), "taken out")
+		require.ErrorContains(t, c.s.Ready(), "removed from the group")
 	})
 }
 

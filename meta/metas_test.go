@@ -58,7 +58,7 @@ func TestMetasComeAndGo(t *testing.T) {
 		require.Contains(t, c.command(0, "meta.add", "nonsense"), "error: ")
 		require.Contains(t, c.command(0, "meta.add", addr), "replica 2")
 		require.Contains(t, c.command(0, "meta.add", addr), "replica 2", "asked again")
-		require.Contains(t, c.command(0, "meta.add", "127.0.0.1:1"), "changing already")
+		require.Contains(t, c.command(0, "meta.add", "127.0.0.1:1"), "another membership change")
 		c.start(at)
 		c.awaitMeta(at, 2, catalog.MetaVoting)
 		require.Eventually(t, func() bool { return c.metas[at].group.State().Table(id) != nil }, patience, 10*time.Millisecond, "it has the whole catalog")
@@ -70,7 +70,7 @@ func TestMetasComeAndGo(t *testing.T) {
 		require.Contains(t, c.command(at, "meta.remove", "1"), "is leaving")
 		c.awaitMeta(at, 1, catalog.MetaRemoved)
 		require.Eventually(t, func() bool { return c.metas[0].group.Removed() && c.metas[at].Leading() }, patience, 10*time.Millisecond)
-		require.ErrorContains(t, c.metas[0].Ready(), "taken out")
+		require.ErrorContains(t, c.metas[0].Ready(), "removed from the group")
 		got, _ := c.create(at, "u", 2, 1, true)
 		require.Equal(t, code.OK, got, "the group of one that is left works")
 		require.Contains(t, c.command(at, "meta.remove", addr), "error: ", "the last one stays")
@@ -114,7 +114,7 @@ func TestOperatorCommands(t *testing.T) {
 			{"setting replica_repair_delay default", "5m0s"},
 			{"setting nothing", "error: "},
 			{"balance.plan", "would move"},
-			{"shard.recover all", "without a leader"},
+			{"shard.recover all", "have a leader"},
 			{"shard.recover t.9", "error: "},
 			{"help", "shard.recover"},
 		} {
@@ -142,12 +142,12 @@ func TestRemovedWhileDown(t *testing.T) {
 		c.awaitMeta(leader, uint64(gone)+1, catalog.MetaRemoved)
 
 		_, err := Open(context.Background(), c.confs[gone], c.deps(), pegasus.Serve)
-		require.ErrorContains(t, err, "was taken out of the group")
+		require.ErrorContains(t, err, "was removed from the group")
 		// A list with nobody to ask at the start; its catalog knows the others.
 		c.confs[gone].Meta.Servers = []string{c.confs[gone].RPC.Listen}
 		c.start(gone)
 		require.Eventually(t, c.metas[gone].group.Removed, patience, 10*time.Millisecond)
-		require.ErrorContains(t, c.metas[gone].Ready(), "taken out")
+		require.ErrorContains(t, c.metas[gone].Ready(), "removed from the group")
 	})
 }
 
@@ -182,8 +182,9 @@ func TestRecover(t *testing.T) {
 		// With this one they are, too, if they elect in the time that it waits; otherwise
 		// it finds the other at work.
 		require.Error(t, err)
-		require.Regexp(t, "nothing to recover|runs \\(catalog index", err.Error())
-		require.ErrorContains(t, noneAnswers(context.Background(), dialer{c.trust()}, []string{c.confs[returns].RPC.Listen}), "runs (catalog index")
+		require.Regexp(t, "nothing to recover|is running \\(catalog index", err.Error())
+		require.ErrorContains(t, noneAnswers(context.Background(), dialer{c.trust()},
+			[]string{c.confs[returns].RPC.Listen}), "is running (catalog index")
 		before := c.metas[returns].group.State().Version
 		c.stop(returns, c.metas[returns])
 
@@ -214,7 +215,7 @@ func TestRecover(t *testing.T) {
 		require.Equal(t, code.OK, got)
 
 		_, err = Open(context.Background(), c.confs[returns], c.deps(), pegasus.Serve)
-		require.ErrorContains(t, err, "was taken out of the group")
+		require.ErrorContains(t, err, "was removed from the group")
 		for _, at := range []int{destroyed, returns} {
 			addr := c.confs[at].RPC.Listen
 			c.confs[at].Node.Dir, c.confs[at].Meta.Join = t.TempDir(), true

@@ -27,10 +27,10 @@ func TestReadyNamesTheRootCause(t *testing.T) {
 			want    string
 		}{
 			{func() { c.stuck = errors.New("disk hangs") }, "disk hangs"},
-			{func() { c.leader = 0 }, "no meta server leads"},
-			{func() { c.s.forms = true }, "once all of meta.servers have answered"},
+			{func() { c.leader = 0 }, "no meta server is the leader"},
+			{func() { c.s.forms = true }, "after every server in meta.servers has responded"},
 			{func() { c.failure = errors.New("entry 7") }, "entry 7; restart it"},
-			{c.NoteRemoved, "taken out"},
+			{c.NoteRemoved, "removed from the group"},
 			{func() { c.s.stepOut(errors.New("older copy")) }, "older copy"},
 		} {
 			step.happens()

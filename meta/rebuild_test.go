@@ -74,7 +74,7 @@ func TestRebuild(t *testing.T) {
 		_, err = rebuild([]string{c.nodes[1].endpoint.RPCAddress}, true) // which knows the others
 		require.NoError(t, err)
 		_, err = rebuild(nil, true)
-		require.ErrorContains(t, err, "is the directory of a meta server")
+		require.ErrorContains(t, err, "already belongs to a meta server")
 
 		c.start(0)
 		require.Equal(t, 0, c.leader())
@@ -101,7 +101,7 @@ func TestMergeIntoACatalogInUse(t *testing.T) {
 		c.start(0)
 		_, two := c.create(c.leader(), "two", 2, 3, true)
 		c.must(0, "RPC_CM_RENAME_APP", &admin.ConfigurationRenameAppRequest{OldAppName: "one", NewAppName_: "uno"}, admin.NewConfigurationRenameAppResponse())
-		require.Contains(t, c.command(0, "catalog.merge"), "nothing to take in")
+		require.Contains(t, c.command(0, "catalog.merge"), "nothing to merge")
 
 		c.stop(0, c.metas[0])
 		c.confs[0].Node.Dir = old
@@ -118,7 +118,7 @@ func TestMergeIntoACatalogInUse(t *testing.T) {
 		require.Nil(t, c.metas[0].group.State().Table(two))
 		said, err = Merge(ctx, c.trust(), c.confs[0].RPC.Listen, nil, true)
 		require.NoError(t, err)
-		require.Contains(t, said, "two comes back")
+		require.Contains(t, said, "two is restored")
 		c.leader()
 		state := c.metas[0].group.State()
 		require.Equal(t, one, state.TableNamed("uno").ID)

@@ -36,13 +36,13 @@ func TestRebuildWithAMistypedClusterNameMakesNoCatalog(t *testing.T) {
 func TestRecoverNeedsTheLogOfAMetaServer(t *testing.T) {
 	cfg := loneConfig(t)
 	_, err := Recover(t.Context(), cfg, Deps{Log: testLog(t)}, true)
-	require.ErrorContains(t, err, "no meta server has run here")
+	require.ErrorContains(t, err, "no meta server has run in this directory")
 
 	_, err = identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster)
 	require.NoError(t, err)
 	require.NoError(t, memberFile{ReplicaID: 1, Started: true}.write(cfg.Node.Dir))
 	_, err = Recover(t.Context(), cfg, Deps{Log: testLog(t)}, true)
-	require.ErrorContains(t, err, "holds no log of the metas")
+	require.ErrorContains(t, err, "contains no raft log of the meta group")
 }
 
 // Beside a damaged meta.json there may be the only log of the catalog.
@@ -50,7 +50,7 @@ func TestRebuildKeepsOutOfADamagedDirectory(t *testing.T) {
 	cfg := loneConfig(t)
 	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, memberFileName), []byte("{"), 0o600))
 	_, err := Rebuild(t.Context(), cfg, Deps{Log: testLog(t)}, nil, true)
-	require.ErrorContains(t, err, "is the directory of a meta server")
+	require.ErrorContains(t, err, "already belongs to a meta server")
 }
 
 func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
@@ -81,7 +81,8 @@ func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
 func TestOneServingPeerForbidsARecovery(t *testing.T) {
 	withMetas(t, 3, func(t *testing.T, c *scene) {
 		c.peer(1).hangs, c.peer(2).report.State = true, arion.ReplicaState_CLOSING
-		require.ErrorContains(t, noneAnswers(t.Context(), c, c.s.cfg.Meta.Servers), metaAt(3)+" runs (catalog index 1000)")
+		require.ErrorContains(t, noneAnswers(t.Context(), c, c.s.cfg.Meta.Servers), metaAt(3)+
+			" is running (catalog index 1000)")
 		c.stop(3)
 		require.NoError(t, noneAnswers(t.Context(), c, c.s.cfg.Meta.Servers))
 	})

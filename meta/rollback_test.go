@@ -77,7 +77,7 @@ func TestEmptyMajority(t *testing.T) {
 			c.start(i)
 		}
 		require.Never(t, func() bool { return c.metas[0].Leading() || c.metas[1].Leading() }, 3*time.Second, 10*time.Millisecond)
-		require.ErrorContains(t, c.metas[0].Ready(), "all of meta.servers")
+		require.ErrorContains(t, c.metas[0].Ready(), "every server in meta.servers")
 		c.start(2)
 		for i := range 2 {
 			require.Eventually(t, func() bool { return c.metas[i].refusal.Load() != nil }, patience, 10*time.Millisecond)
@@ -108,7 +108,7 @@ func TestOlderMetaAtAColdStart(t *testing.T) {
 		require.NoError(t, noneAnswers(context.Background(), dialer{c.trust()}, []string{c.confs[0].RPC.Listen}), "it does not count")
 		r := admin.NewConfigurationListAppsResponse()
 		require.NoError(t, c.call(0, "RPC_CM_LIST_APPS", admin.NewConfigurationListAppsRequest(), r))
-		require.Contains(t, r.GetHintMessage(), "no part in the group", "clients ask the others at once")
+		require.Contains(t, r.GetHintMessage(), "no longer takes part in the group", "clients ask the others at once")
 	})
 }
 
@@ -273,7 +273,7 @@ func TestDirectoryMayMoveButNotRunTwice(t *testing.T) {
 			c.peers["two"], c.s.rollback.heard[2] = tc.atOldAddress, heardOf{Life: 1, Log: 150, Address: "two"}
 			moved := lifeOf(200, 1, 2)
 			moved.Node.RPCAddress = "elsewhere"
-			require.Equal(t, tc.refused, strings.Contains(refusalOf(t, c.s.rollback, moved), "a copy of that of two"), name)
+			require.Equal(t, tc.refused, strings.Contains(refusalOf(t, c.s.rollback, moved), "was copied from two"), name)
 		})
 	}
 }

@@ -88,7 +88,7 @@ func TestCreate(t *testing.T) {
 
 		refused := admin.NewConfigurationCreateAppResponse()
 		c.must(0, "RPC_CM_CREATE_APP", createRequest("a\nb", 4, 1, true, nil), refused)
-		require.Contains(t, refused.GetHintMessage(), `"a\nb" is no name for a table`)
+		require.Contains(t, refused.GetHintMessage(), `"a\nb" is not a valid table name`)
 
 		r := c.settled(0, "temp3")
 		require.Equal(t, "ERR_OK", r.Err.Errno)
@@ -293,7 +293,8 @@ func TestEnvs(t *testing.T) {
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 1, Keys: []string{"default_ttl"}, Values: []string{"60"}, ClearPrefix: &none}, "ERR_OK", ""},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 1, Keys: []string{"default_ttl"}, Values: []string{"abc"}}, "ERR_INVALID_PARAMETERS", "value \"abc\" of env \"default_ttl\": not a number from 0 to 2147483647; want seconds, 0 = none"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 1, Keys: []string{"no.such.env"}, Values: []string{"1"}}, "ERR_INVALID_PARAMETERS", "env \"no.such.env\" is not supported"},
-			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 1, Keys: []string{"default_ttl"}}, "ERR_INVALID_PARAMETERS", "as many values as keys are needed, and at least one"},
+			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 1, Keys: []string{"default_ttl"}},
+				"ERR_INVALID_PARAMETERS", "at least one key is required, and each key needs exactly one value"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "nosuch", Op: 1, Keys: []string{"default_ttl"}, Values: []string{"1"}}, "ERR_APP_NOT_EXIST", "app cannot be found"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 0}, "ERR_INVALID_PARAMETERS", "unknown operation"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 2, Keys: []string{"default_ttl"}}, "ERR_OK", "deleted keys:\n    default_ttl"},
@@ -527,6 +528,6 @@ func TestWipedMeta(t *testing.T) {
 		require.NoError(t, c.metas[2].Close(context.Background()))
 		c.confs[2].Node.Dir = t.TempDir()
 		_, err := Open(context.Background(), c.confs[2], c.deps(), pegasus.Serve)
-		require.ErrorContains(t, err, "must not vote without its log")
+		require.ErrorContains(t, err, "must not vote without its raft log")
 	})
 }
