@@ -85,5 +85,5 @@ func TestTermsAddUpOverTwoRecoveries(t *testing.T) {
 
 	l.Answer = metatest.StatusOf(metatest.Address(1), 9, 1, report)
 	_, err = api.TermOf(l.Service, l.Context(), l.Catalog, 1, 0, survivor)
-	require.ErrorContains(t, err, "does not confirm", "another node has the address")
+	require.ErrorContains(t, err, "did not confirm", "another node has the address")
 }

@@ -26,7 +26,7 @@ func TestShardsBeyondTheLimitAreRefused(t *testing.T) {
 	l.Tracker.Synced(&arion.SyncRequest{
 		Node: &arion.NodeEndpoint{NodeID: 1, Boot: 1}, KnownVersion: 1 << 40, Usage: &arion.NodeUsage{MaxShards: 8},
 	})
-	require.ErrorContains(t, createShards(l, "wide", 16), "would hold 16 shards, and its limit is 8")
+	require.ErrorContains(t, createShards(l, "wide", 16), "would hold 16 shards, but its limit is 8")
 	require.Empty(t, l.Catalog.Tables())
 	require.NoError(t, createShards(l, "a", 8))
 	l.Refuses("shard.split a.0", "cluster settings shards_per_node")
