@@ -159,13 +159,13 @@ func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 		}
 	}
 	for why, spoil := range map[string]func(*nodes){
-		"bad block":           func(n *nodes) { n.failOn("n1", "n2", "n3") },
-		"n2 do not share":     func(n *nodes) { n.apart = "n2" },
-		"it has no leader":    func(n *nodes) { n.scheduler.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
-		"cannot unmarshal":    answer("nonsense"),
-		"no shard had slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
-		"no shard had slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),
-		"is not in the store": answer(backup.Shard{Slots: key.Slots{To: key.SlotCount}, Files: []backup.File{{Name: "f", SHA256: strings.Repeat("ab", 32)}}}),
+		"bad block":              func(n *nodes) { n.failOn("n1", "n2", "n3") },
+		"n2 do not share":        func(n *nodes) { n.apart = "n2" },
+		"it has no leader":       func(n *nodes) { n.scheduler.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
+		"cannot unmarshal":       answer("nonsense"),
+		"no shard covers slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
+		"no shard covers slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),
+		"is not in the store":    answer(backup.Shard{Slots: key.Slots{To: key.SlotCount}, Files: []backup.File{{Name: "f", SHA256: strings.Repeat("ab", 32)}}}),
 	} {
 		withNodes(t, func(t *testing.T, n *nodes) {
 			spoil(n)
@@ -404,7 +404,7 @@ func TestBackupGivesUpOnAChildThatNeverComes(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.must(&catalog.SplitShard{TableID: 1}, &catalog.CutShard{TableID: 1})
 		_, _, err := n.backUp(t.Context(), "a")
-		require.ErrorContains(t, err, "no shard had slot 32768")
+		require.ErrorContains(t, err, "no shard covers slot 32768")
 		require.Empty(t, n.ids())
 	})
 }
@@ -439,6 +439,6 @@ func TestProbeMustBeSeenToDisappear(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.scheduler.o.Caller = boastful{}
 		_, err := n.scheduler.Check(t.Context(), "file:x")
-		require.ErrorContains(t, err, "is still there")
+		require.ErrorContains(t, err, "is still visible")
 	})
 }

@@ -112,7 +112,7 @@ func TestArchiveWithoutABackupIsReported(t *testing.T) {
 		require.Contains(t, why()[0], "or backup.dir is not mounted")
 		_, _, err := n.backUp(t.Context(), "b")
 		require.NoError(t, err)
-		require.Equal(t, []string{"a: no backup there has this table"}, why())
+		require.Equal(t, []string{"a: no backup at this location contains the table"}, why())
 
 		_, _, err = n.backUp(t.Context(), "a")
 		require.NoError(t, err)
