@@ -34,7 +34,7 @@ func TestValuesOutOfRangeAreMalformed(t *testing.T) {
 func TestCommandOfANewerReleaseSaysWhatToDo(t *testing.T) {
 	for _, b := range [][]byte{{commandFormat + 1, byte(kindOf(new(AbandonTable))), 2}, {commandFormat, 255}} {
 		_, err := Decode(b)
-		require.ErrorContains(t, err, "start it with the newer release")
+		require.ErrorContains(t, err, "start the server with the newer release")
 	}
 }
 
