@@ -31,7 +31,7 @@ func TestOnlyWhoMayGrantBacksUpTheUsers(t *testing.T) {
 		tables, want string
 	}{
 		{acl.Control | acl.Read, "a", `^\d+-\d+-p$`},
-		{acl.Control | acl.Read, "", `^error: .*name the tables`},
+		{acl.Control | acl.Read, "", `^error: .*list the tables explicitly`},
 		{acl.Control | acl.Read | acl.Grant, "", `^\d+-\d+-p$`},
 		{acl.Control | acl.Grant, "", `^error: `},
 	} {

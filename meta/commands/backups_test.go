@@ -27,7 +27,7 @@ func TestLifeOfAPlan(t *testing.T) {
 	id := l.Says("backup.create night file:./ every=3600 keep=2 a")
 	want := plan.Plan{Name: "night", To: metatest.Here, Tables: []string{"a"}, Every: 3600, Keep: 2, First: l.Time.Unix(), Next: l.Time.Unix() + 3600, Run: id}
 	require.Equal(t, []plan.Status{{Plan: want}}, metatest.FromJSON[[]plan.Status](t, l.Says("backup.plans")))
-	l.Refuses("backup.create night file:./ every=- keep=-", "is making backup "+id)
+	l.Refuses("backup.create night file:./ every=- keep=-", "is still running backup "+id)
 
 	last := plan.Result{ID: id, UnixSec: l.Time.Unix(), Whole: l.Time.Unix()}
 	l.SetPlan(want.End(last))
@@ -37,7 +37,7 @@ func TestLifeOfAPlan(t *testing.T) {
 
 	l.Says("backup.cancel night")
 	require.Equal(t, "[]", l.Says("backup.plans"))
-	l.Refuses("backup.create ../x file:./ every=- keep=-", "no name for a plan")
+	l.Refuses("backup.create ../x file:./ every=- keep=-", "not a valid plan name")
 	l.Refuses("backup.create x file:///etc every=- keep=-", "backup.dir")
 }
 
@@ -109,13 +109,13 @@ func TestOfTwoPlansWithOneNameTheFirstStays(t *testing.T) {
 	l := newLeader(t, 0)
 	l.BeforeNextProposal(func() { l.Says("backup.create p file:./ every=- keep=1") })
 	_, err := l.Run("backup.create", "p", metatest.Here, "every=-", "keep=2")
-	require.ErrorContains(t, err, "changed meanwhile")
+	require.ErrorContains(t, err, "changed concurrently")
 	require.Equal(t, 1, l.Plan("p").Keep)
 }
 
 func TestBoundsOfAPlan(t *testing.T) {
 	for _, tc := range []struct{ good, bad, why string }{
-		{"every=60 keep=-", "every=59 keep=-", "too often"},
+		{"every=60 keep=-", "every=59 keep=-", "at least 60 s"},
 		{"every=2147483647 keep=-", "every=2147483648 keep=-", "every=N"},
 		{"every=- keep=1", "every=- keep=0", "keep=N"},
 		{"every=90 keep=70", "keep=70 every=90", "every=N"},

@@ -49,14 +49,14 @@ func TestWhoHoldsAnUpgradeUp(t *testing.T) {
 	t.Run("a founder that the catalog has not recorded", func(t *testing.T) {
 		l := metatest.Upgraded(t)
 		l.Group = founders{l}
-		l.Refuses("upgrade.finalize", l.Address(3)+" does not answer")
+		l.Refuses("upgrade.finalize", l.Address(3)+" does not respond")
 	})
 	t.Run("a meta server until it is removed", func(t *testing.T) {
 		l := metatest.Upgraded(t)
 		l.Says("meta.add " + l.Address(2))
-		l.Refuses("upgrade.finalize", l.Address(2)+" does not answer")
+		l.Refuses("upgrade.finalize", l.Address(2)+" does not respond")
 		l.Says("meta.remove 2")
-		l.Refuses("upgrade.finalize", l.Address(2)+" does not answer")
+		l.Refuses("upgrade.finalize", l.Address(2)+" does not respond")
 		l.Must(&catalog.SetMeta{ReplicaID: 2, State: catalog.MetaRemoved})
 		require.Contains(t, l.Says("upgrade.finalize"), "is now 1")
 	})

@@ -103,8 +103,8 @@ func TestAddingAMetaTwiceMakesOnePlace(t *testing.T) {
 	l := newLeader(t, 0)
 	l.Must(&catalog.RecordMeta{ReplicaID: 1, NodeID: 100, Address: l.Address(1)})
 	require.Equal(t, l.Says("meta.add "+l.Address(2)), l.Says("meta.add "+l.Address(2)))
-	l.Refuses("meta.add "+l.Address(1), "is a meta server already")
-	l.Refuses("meta.add "+l.Address(3), "changing already")
+	l.Refuses("meta.add "+l.Address(1), "is already a meta server")
+	l.Refuses("meta.add "+l.Address(3), "another membership change")
 	require.Contains(t, l.Says("meta.list"), "joining -")
 
 	l.Must(&catalog.SetMeta{ReplicaID: 2, State: catalog.MetaVoting})
@@ -112,8 +112,8 @@ func TestAddingAMetaTwiceMakesOnePlace(t *testing.T) {
 	l.Answer = metatest.StatusOf(l.Address(2), 200, 1, &arion.ReplicaReport{State: arion.ReplicaState_CLOSING})
 	require.Contains(t, l.Says("meta.list"), "voting out")
 	l.Says("meta.remove 2")
-	require.Contains(t, l.Says("meta.remove 2"), "leaving already")
-	l.Refuses("meta.add "+l.Address(2), "is a meta server already (leaving); wait until meta.list shows it removed")
+	require.Contains(t, l.Says("meta.remove 2"), "already leaving")
+	l.Refuses("meta.add "+l.Address(2), "is already a meta server (leaving); wait until meta.list shows it as removed")
 	l.Must(&catalog.SetMeta{ReplicaID: 2, State: catalog.MetaRemoved})
 	require.Equal(t, []string{l.Address(1)}, l.MetaServers())
 }
@@ -135,7 +135,7 @@ func TestCommandWithoutALeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, began := newLeader(t, 1), time.Now()
 		l.Leads = false
-		require.Equal(t, "error: no meta server leads", l.Commands.Call("node.drain", []string{metatest.Address(1)}))
+		require.Equal(t, "error: no meta server is the leader", l.Commands.Call("node.drain", []string{metatest.Address(1)}))
 		require.Equal(t, dispatch.WriteTimeout, time.Since(began))
 		require.Empty(t, l.Calls)
 	})

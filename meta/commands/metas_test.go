@@ -20,7 +20,7 @@ func TestNewMetaDoesNotGetTheIDOfAFounder(t *testing.T) {
 	l := newLeader(t, 0)
 	l.Group = founders{l.Fake}
 	l.Must(&catalog.RecordMeta{ReplicaID: 1, NodeID: 100, Address: l.Address(1)})
-	l.Refuses("meta.add new:1", l.Address(3)+" has not been seen")
+	l.Refuses("meta.add new:1", l.Address(3)+" has not appeared in gossip")
 	l.Must(&catalog.RecordMeta{ReplicaID: 3, NodeID: 300, Address: l.Address(3)})
 	require.Contains(t, l.Says("meta.add new:1"), "replica 4")
 }

@@ -34,7 +34,7 @@ func TestOperations(t *testing.T) {
 		{command: "node.drain 10.0.0.9:9001", refuses: "no node has the address or id"},
 		{command: "node.drain", refuses: "wrong arguments"},
 		{command: "node.forget 10.0.0.3:9001", refuses: "is alive: stop it first"},
-		{command: "node.replace 10.0.0.3:9001", refuses: "does not wait for the disk"},
+		{command: "node.replace 10.0.0.3:9001", refuses: "is not waiting for the disk"},
 		{command: "node.refused", says: "no replica server is refused"},
 		{command: "setting replica_repair_delay 2h", says: "2h", then: []catalog.Command{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(2 * time.Hour)}}},
 		{command: "setting replica_repair_delay soon", refuses: "soon"},
@@ -43,12 +43,13 @@ func TestOperations(t *testing.T) {
 		{command: "shard.list a", says: "10.0.0.1:9001  10.0.0.2:9001  serves"},
 		{command: "shard.list b", refuses: `table "b" does not exist`},
 		{command: "shard.split a.0 8000", says: "a.0 will split at slot 8000", then: []catalog.Command{&catalog.SplitShard{TableID: 1, At: 0x8000}}},
-		{command: "shard.split a.0 cancel", says: "stays as it is", then: []catalog.Command{&catalog.CancelSplit{TableID: 1}}},
-		{command: "shard.split a.0 10000", refuses: "is no slot"},
-		{command: "shard.split a.1", refuses: "is no shard"},
+		{command: "shard.split a.0 cancel", says: "will not be split",
+			then: []catalog.Command{&catalog.CancelSplit{TableID: 1}}},
+		{command: "shard.split a.0 10000", refuses: "is not a valid slot"},
+		{command: "shard.split a.1", refuses: "is not a shard"},
 		{command: "meta.add nowhere", refuses: "is not host:port"},
 		{command: "meta.remove 10.0.1.9:9000", refuses: "no meta server has the address"},
-		{command: "backup.create x file:///x every=9 keep=-", refuses: "too often"},
+		{command: "backup.create x file:///x every=9 keep=-", refuses: "at least 60 s"},
 		{command: "backup.create x file:///x every=0 keep=-", refuses: "is not every=N"},
 		{command: "backup.create x file:///x every=- keep=1 b", refuses: `there is no table "b"`},
 		{command: "backup.cancel x", refuses: `there is no plan "x"`},
@@ -79,11 +80,12 @@ func TestRecover(t *testing.T) {
 		says     string
 		formedBy int64 // replica
 	}{
-		{name: "a leader is at work", dead: []int64{3}, says: "no shard of these is without a leader"},
+		{name: "a leader is at work", dead: []int64{3}, says: "all of these shards have a leader"},
 		{name: "a majority is at work", dead: []int64{1}, says: "a majority of its replicas is running"},
-		{name: "a missing node answers", dead: []int64{1, 2}, answers: 2, says: "answers but does not report"},
-		{name: "one is left", dead: []int64{1, 2}, says: "formed anew from replica 3 on 10.0.0.3:9001 (index 30)", formedBy: 3},
-		{name: "one is left and does not confirm", dead: []int64{1, 2}, silent: true, says: "does not confirm that it holds replica 3"},
+		{name: "a missing node answers", dead: []int64{1, 2}, answers: 2, says: "responds but is not reporting"},
+		{name: "one is left", dead: []int64{1, 2}, says: "rebuilt from replica 3 on 10.0.0.3:9001 (index 30)", formedBy: 3},
+		{name: "one is left and does not confirm", dead: []int64{1, 2}, silent: true,
+			says: "did not confirm that it holds replica 3"},
 		{name: "none is left", dead: []int64{1, 2, 3}, says: "no replica is running"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -174,7 +176,7 @@ func TestEachLostDiskIsGivenUpByItself(t *testing.T) {
 		l.Create(fmt.Sprint("t", id), id)
 	}
 	require.Len(t, ops.Refusals(l.Says("node.refused")), 1, "only the server that runs is waiting")
-	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000001 is given up")
-	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000002 is given up")
-	l.Refuses("node.replace "+metatest.Address(1), "does not wait")
+	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000001 is removed")
+	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000002 is removed")
+	l.Refuses("node.replace "+metatest.Address(1), "is not waiting")
 }

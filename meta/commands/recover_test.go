@@ -41,7 +41,9 @@ func TestDryRunTellsTheAgeOfEachCopy(t *testing.T) {
 		r.State = arion.ReplicaState_LOST
 		l.ReportOf(int64(i+1), r)
 	}
-	require.Regexp(t, `formed anew from replica 2 .*replica 1 .*its log is lost.*replica 2 .*9h0m0s ago.*replica 3 .*never written`, l.Says("shard.recover a"))
+	require.Regexp(t,
+		`rebuilt from replica 2 .*replica 1 .*its log is lost.*replica 2 .*9h0m0s ago.*replica 3 .*never written`,
+		l.Says("shard.recover a"))
 }
 
 func TestRecoverGoesOnAfterAShardThatCannotBeSaved(t *testing.T) {
@@ -52,7 +54,7 @@ func TestRecoverGoesOnAfterAShardThatCannotBeSaved(t *testing.T) {
 	l.Silence(1, 2)
 	l.Answer = metatest.StatusOf(metatest.Address(3), 3, 1, &arion.ReplicaReport{TableID: 2, Group: 7, ReplicaID: 3},
 		&arion.ReplicaReport{TableID: 3, Group: l.Catalog.Shard(3, 0).Group, ReplicaID: 3})
-	require.Regexp(t, `^1.0 refused: .*\n2.0 failed: .*\n3.0 is formed anew`, l.Says("shard.recover all yes"))
+	require.Regexp(t, `^1.0 refused: .*\n2.0 failed: .*\n3.0 is being rebuilt`, l.Says("shard.recover all yes"))
 	l.Refuses("shard.recover all yes", "wait for it") // sent again, it leaves the new group alone
 }
 

@@ -47,7 +47,7 @@ func TestCheckFailsAsRestoreWould(t *testing.T) {
 		"x a new until=- replicas=-":    "-px",
 		" holed new until=- replicas=-": "000007.sst",
 		" a new until=- replicas=3":     "not enough nodes",
-		" a new until=5999 replicas=-":  "choose an older one",
+		" a new until=5999 replicas=-":  "choose an older backup",
 		" a new until=7000 replicas=-":  "archived",
 		" a new until=noon replicas=-":  "until=N",
 	} {
@@ -130,7 +130,7 @@ func TestPartitionCountOfPegasusIsBounded(t *testing.T) {
 func TestCheckKnowsWhatTheCatalogWouldRefuse(t *testing.T) {
 	l := newLeader(t, 2)
 	check := "backup.check file:./ " + l.Save(backup.Manifest{Plan: "p", Tables: metatest.SavedTable("a", 1)}) + " a %s until=- replicas=-"
-	l.Refuses(fmt.Sprintf(check, strings.Repeat("x", 256)), "no name for a table")
+	l.Refuses(fmt.Sprintf(check, strings.Repeat("x", 256)), "not a valid table name")
 	l.Must(&catalog.SetLevel{Level: catalog.LevelFreezed})
 	l.Refuses(fmt.Sprintf(check, "b"), "freezed")
 }
@@ -140,7 +140,7 @@ func TestRestoreSaysThatTheTableExistsIfAModuleIsRefused(t *testing.T) {
 	tables[0].Envs[setting.ModelName] = "bins"
 	id := l.Save(backup.Manifest{Plan: "p", Tables: tables, Modules: map[string]string{"bad\nname": "x"}})
 	_, err := l.Run("backup.restore", metatest.Here, id, "a", "a", "until=-", "replicas=-")
-	require.ErrorContains(t, err, "the table is being restored, but not the Lua module")
+	require.ErrorContains(t, err, "the table is being restored, but the Lua module")
 	require.NotNil(t, l.Catalog.TableNamed("a"))
 }
 

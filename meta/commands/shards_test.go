@@ -18,10 +18,10 @@ func TestShardListFollowsASplit(t *testing.T) {
 		want    string
 	}{
 		{func() { l.Silence(1) }, "is to split, but it has no leader\n$"},
-		{func() { l.Silence(3) }, "is to split, but a replica is not at work\n$"},
+		{func() { l.Silence(3) }, "is to split, but a replica is down or has not caught up\n$"},
 		{func() { l.Report() }, "is to split\n$"},
 		{func() { l.Must(&catalog.CutShard{TableID: 1}) }, "splits\n$"},
-		{func() { l.Refuses("shard.split a.0 cancel", "no way back") }, "splits\n$"},
+		{func() { l.Refuses("shard.split a.0 cancel", "can no longer be cancelled") }, "splits\n$"},
 		{func() { l.Must(&catalog.SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{1, 2}}) }, "splits\n1.1 .* begins\n$"},
 		{func() { l.Must(&catalog.ChildReady{TableID: 1}); l.Report() }, `1.0 \S+ 1 .* serves\n1.1 \S+ 3 .* serves\n$`},
 	} {
