@@ -35,10 +35,11 @@ func TestJudge(t *testing.T) {
 		{"is empty and comes from another catalog", "c", place(id+1, 5, 9), nil, "", false},
 		{"is of another cluster", "d", place(id, now.Era, now.Version), own, `belongs to cluster "d"`, false},
 		{"has seen more than this catalog", "c", place(id, now.Era, now.Version+1), own, "this catalog is an older copy", true},
-		{"has seen a later era", "c", place(id, now.Era+1, 1), own, "does not know the era", true},
-		{"holds tables of a cluster of the same name", "c", place(id+1, now.Era, now.Version), own, "of another one with that name", false},
+		{"has seen a later era", "c", place(id, now.Era+1, 1), own, "does not contain the era", true},
+		{"holds tables of a cluster of the same name", "c", place(id+1, now.Era, now.Version), own,
+			"a different cluster with the same name", false},
 		{"never obeyed, and holds a table of ours", "c", nil, own, "", false},
-		{"never obeyed, and holds one that nobody knows", "c", nil, metatest.Held(table.ID), "does not know table", true},
+		{"never obeyed, and holds one that nobody knows", "c", nil, metatest.Held(table.ID), "does not contain table", true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			q := metatest.SyncOf(1, tc.cluster, tc.obeyed)

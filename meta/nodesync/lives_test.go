@@ -23,7 +23,7 @@ func TestCertificateBelongsToOneNode(t *testing.T) {
 	}{
 		"the same":                           {node: 1, at: 1, cert: "one"},
 		"none, while the cluster moves over": {node: 1, at: 1},
-		"another":                            {node: 1, at: 1, cert: "two", refusal: "give it the right one"},
+		"another":                            {node: 1, at: 1, cert: "two", refusal: "install its original certificate"},
 		"a second node with its own":         {node: 2, at: 2, cert: "two"},
 		"a second node with the same":        {node: 2, at: 2, cert: "one", refusal: "belongs to the server at"},
 		"a new disk at its address":          {node: 2, at: 1, cert: "one"},

@@ -60,7 +60,7 @@ func (g *contended) Propose(ctx context.Context, c catalog.Command) (catalog.Res
 
 func TestMergeLosesNoCommandThatCameBetween(t *testing.T) {
 	l, _ := withLostTable(t)
-	require.Contains(t, l.Says("catalog.merge "+metatest.Address(1)), "the catalog knew 0 of them, now 1")
+	require.Contains(t, l.Says("catalog.merge "+metatest.Address(1)), "0 were in the catalog before the merge, 1 after it")
 	l.Group = &contended{l.Fake, 5 + 2}
 	_, err := l.Run("catalog.merge", metatest.Address(1), "yes")
 	require.ErrorContains(t, err, "try again")
@@ -73,11 +73,11 @@ func TestMergeLosesNoCommandThatCameBetween(t *testing.T) {
 
 func TestMergeRefusesWhatMakesNoSense(t *testing.T) {
 	for why, spoil := range map[string]func(*arion.HoldingsResponse){
-		"no replica server":         func(h *arion.HoldingsResponse) { h.Node = nil },
-		`cluster "other"`:           func(h *arion.HoldingsResponse) { h.ClusterName = "other" },
-		"id 0000000000000007":       func(h *arion.HoldingsResponse) { h.Obeyed.ClusterID = 7 },
-		"malformed":                 func(h *arion.HoldingsResponse) { h.Tables[0].PartitionCount = 3 },
-		"cannot tell what it holds": func(h *arion.HoldingsResponse) { h.Err = base.ErrorCodeOf(code.Corruption) },
+		"not a replica server":     func(h *arion.HoldingsResponse) { h.Node = nil },
+		`cluster "other"`:          func(h *arion.HoldingsResponse) { h.ClusterName = "other" },
+		"id 0000000000000007":      func(h *arion.HoldingsResponse) { h.Obeyed.ClusterID = 7 },
+		"malformed":                func(h *arion.HoldingsResponse) { h.Tables[0].PartitionCount = 3 },
+		"cannot list its replicas": func(h *arion.HoldingsResponse) { h.Err = base.ErrorCodeOf(code.Corruption) },
 	} {
 		l, h := withLostTable(t)
 		spoil(h)
@@ -123,14 +123,14 @@ func TestLateServerIsAskedAgainAfterAFailure(t *testing.T) {
 func TestMergeAsksThoseThatKnowMoreAndNoStrangers(t *testing.T) {
 	l, h := withLostTable(t)
 	l.Sync(l.Context(), metatest.SyncOf(9, "another cluster", nil), l.Time, "")
-	require.Contains(t, l.Says("catalog.merge"), "nothing to take in")
+	require.Contains(t, l.Says("catalog.merge"), "nothing to merge")
 	l.Sync(l.Context(), syncHolding(h), l.Time, "")
-	require.Contains(t, l.Says("catalog.merge yes"), "table 1 lost comes back, 4 partitions, available")
+	require.Contains(t, l.Says("catalog.merge yes"), "table 1 lost is restored, 4 partitions, available")
 	require.Equal(t, []string{metatest.Address(1) + " " + frame.RPCArionHoldings}, l.Calls)
 	require.False(t, l.Tracker.Disobeyed(), "tables can be made again")
 }
 
-// A leader that has not heard the nodes yet would say that there is nothing to take in.
+// A leader that has not heard the nodes yet would say that there is nothing to merge.
 func TestYoungLeaderDoesNotMerge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := withLostTable(t)
@@ -166,7 +166,8 @@ func TestSecondMergeFindsEverythingKnown(t *testing.T) {
 	l.Says("catalog.merge " + metatest.Address(1) + " yes")
 	before := l.Catalog.Tables()
 	l.Silence()
-	require.Regexp(t, "^server .* knew 1 of them, now 1\ndone$", l.Says("catalog.merge "+metatest.Address(1)+" yes"))
+	require.Regexp(t, "^server .* 1 were in the catalog before the merge, 1 after it\ndone$",
+		l.Says("catalog.merge "+metatest.Address(1)+" yes"))
 	require.Equal(t, before, l.Catalog.Tables())
 }
 

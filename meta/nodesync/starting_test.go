@@ -50,7 +50,8 @@ func TestNobodyCountsOnAReplicaThatIsBehind(t *testing.T) {
 	require.JSONEq(t, `[{"group":"a.0","node":"10.0.0.2:9001","why":"`+trouble+`","always":false}]`, l.Says("node.needed "+metatest.Address(2)))
 	require.Equal(t, "[]", l.Says("node.needed "+metatest.Address(3)))
 	table := l.Catalog.Table(1)
-	require.ErrorContains(t, l.MoveShard(l.Context(), l.Catalog, table, 0, api.Move{From: &table.Shards[0].Replicas[1]}), "not at work")
+	require.ErrorContains(t, l.MoveShard(l.Context(), l.Catalog, table, 0, api.Move{From: &table.Shards[0].Replicas[1]}),
+		"not running")
 
 	l.Says("node.drain " + metatest.Address(2) + " leaders")
 	require.Contains(t, l.Says("node.drain-status"), "needed=1 moving")

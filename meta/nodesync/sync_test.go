@@ -69,19 +69,21 @@ func TestUpgradeIsFinalOnlyWhenAllKnowIt(t *testing.T) {
 	}
 	require.Contains(t, l.Says("upgrade.finalize"), "nothing to finalize")
 	upgrade(1)
-	l.Refuses("upgrade.finalize", metatest.Address(2)+" knows only level 0")
+	l.Refuses("upgrade.finalize", metatest.Address(2)+" only supports level 0")
 	upgrade(2)
-	l.Refuses("upgrade.finalize", l.Address(1)+" knows only level 0")
+	l.Refuses("upgrade.finalize", l.Address(1)+" only supports level 0")
 	metas[l.Address(1)] = 2
-	l.Refuses("upgrade.finalize", l.Address(2)+" does not answer")
+	l.Refuses("upgrade.finalize", l.Address(2)+" does not respond")
 	require.Contains(t, l.Says("upgrade.status"), l.Address(2)+" meta false - - 0")
 	metas[l.Address(2)] = 2
 	l.Silence(2)
-	l.Refuses("upgrade.finalize", metatest.Address(2)+" does not answer") // it may be on its way back to the older release
+	// it may be on its way back to the older release
+	l.Refuses("upgrade.finalize", metatest.Address(2)+" does not respond")
 	l.Report()
 	l.Says("upgrade.finalize")
 	require.EqualValues(t, 2, l.Catalog.Settings.ReleaseLevel)
-	require.Contains(t, l.Sync(l.Context(), metatest.SyncOf(9, "c", nil), l.Time, "").Hint, "start it with the newer release")
+	require.Contains(t, l.Sync(l.Context(), metatest.SyncOf(9, "c", nil), l.Time, "").Hint,
+		"start the server with the newer release")
 }
 
 // createOn creates a table with so many replicas.
