@@ -20,7 +20,8 @@ func TestNoteOfAMissingMajorityCountsVotersOnly(t *testing.T) {
 		for reached := 0; reached <= voters; reached++ {
 			notes := rebuild(w.all(w.s)[:1+reached]).Notes
 			require.Equal(t, reached < voters/2+1, slices.Contains(kinds(notes), NoMajority), "%d of %d", reached, voters)
-			require.Equal(t, voters-reached, strings.Count(fmt.Sprint(Texts(notes)), "was not reached"), "empty servers are not missed")
+			require.Equal(t, voters-reached, strings.Count(fmt.Sprint(Texts(notes)), "could not be reached"),
+				"empty servers are not missed")
 		}
 	}
 }
@@ -28,7 +29,7 @@ func TestNoteOfAMissingMajorityCountsVotersOnly(t *testing.T) {
 func TestNotesOfALargeTableStayShort(t *testing.T) {
 	w := newWorld(t, 2)
 	w.create("t", 16, 1, 2)
-	require.Regexp(t, `of 16 shards .* 9 \(1 of 2\) and 6 more`, rebuild(w.all(nil)[:1]).Notes[1].Text)
+	require.Regexp(t, `: 16 shards have too few .* 9 \(1 of 2\) and 6 more`, rebuild(w.all(nil)[:1]).Notes[1].Text)
 }
 
 func TestShardThatNobodyKnowsIsNamedAndNotStartedEmpty(t *testing.T) {
