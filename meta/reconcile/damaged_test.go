@@ -114,9 +114,9 @@ func TestRepairInPlaceWaitsAndSaysForWhat(t *testing.T) {
 		says    string
 		prepare func(*fleet)
 	}{
-		{"the leader has read all", func(f *fleet) { f.checksum = `[{"error": "Input/output error"}]` }},
+		{"the leader has verified", func(f *fleet) { f.checksum = `[{"error": "Input/output error"}]` }},
 		{"add a replica server", func(f *fleet) { f.checksum = unfinishedRead }},
-		{"a replica without damage", also(func(r *arion.ReplicaReport) { r.Error = "damaged" })},
+		{"an undamaged replica", also(func(r *arion.ReplicaReport) { r.Error = "damaged" })},
 		{"too few other replicas", also(func(r *arion.ReplicaReport) { r.Lagging = lagging })},
 		{"no other node", func(f *fleet) { f.setAlive(3, false) }},
 		{"a second copy", func(f *fleet) { f.setFree(2, 10); f.setFree(3, 10) }},

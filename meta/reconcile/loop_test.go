@@ -316,13 +316,21 @@ func TestTroublesSayWhatIsWaitedFor(t *testing.T) {
 		}
 	}
 	for want, happens := range map[string]func(*fleet){
-		`replica 2 .* away with its node, replaced after 1m0s \(\d+s to go\)`: func(f *fleet) { f.join(); dead(10, 2)(f) },
-		"away with its node, and no other node can":                           dead(10, 2),
-		"no other node can take its place":                                    dead(100, 2),
-		"1 of 3 voting .* when 2 are back, or by `shard recover`":             dead(10, 1, 2),
-		"3 replicas, 4 wanted: no node can take":                              func(f *fleet) { f.w.must(&catalog.SetReplicaCount{Name: "t", Count: 4}) },
-		"replica 3 .* is being removed":                                       func(f *fleet) { f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 3}) },
-		`being added .* \(repair\): serving, index 0 of 100`:                  func(f *fleet) { f.join(); dead(68, 2)(f) },
+		`replica 2 .* its node is down, and will be replaced after 1m0s \(\d+s left\)`: func(f *fleet) {
+			f.join()
+			dead(10,
+				2)(f)
+		},
+		"its node is down, and no other node can":                       dead(10, 2),
+		"no other node can take its place":                              dead(100, 2),
+		"1 of 3 voting .* once 2 are running, or after `shard recover`": dead(10, 1, 2),
+		"3 replicas, 4 wanted: no node can take":                        func(f *fleet) { f.w.must(&catalog.SetReplicaCount{Name: "t", Count: 4}) },
+		"replica 3 .* is being removed":                                 func(f *fleet) { f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 3}) },
+		`being added .* \(repair\): serving, index 0 of 100`: func(f *fleet) {
+			f.join()
+			dead(68,
+				2)(f)
+		},
 		"an election is under way": func(f *fleet) {
 			f.rewrite(func(r *arion.ReplicaReport) { r.LeaderReplicaID = 0 })
 			f.run(1)

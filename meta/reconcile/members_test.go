@@ -189,7 +189,7 @@ func TestDroppedTable(t *testing.T) {
 			w.must(&catalog.DropTable{Name: "t"})
 			trouble(w)
 			if name != "drained" {
-				require.Contains(t, w.troubles(), `of the dropped table "t"`)
+				require.Contains(t, w.troubles(), `in the dropped table "t"`)
 			}
 			w.settle(500, 0)
 			for _, p := range w.s.Table(1).Shards {

@@ -42,8 +42,8 @@ func TestWhyAReplicaIsNotAtWork(t *testing.T) {
 		"not reported yet":                       third(func(r *track.Replica) { r.Heard = false }),
 		"opening":                                third(func(r *track.Replica) { r.State = arion.ReplicaState_OPENING }),
 		"closed after a failure; .* for 1m0s .*": third(func(r *track.Replica) { r.State = arion.ReplicaState_FAILED }),
-		`missing .*disk mounted.* \(1s to go\)`:  emptyFor(59),
-		"gone with its node's disk":              emptyFor(60),
+		`missing .*disk mounted.* \(1s left\)`:   emptyFor(59),
+		"lost together with its node's disk":     emptyFor(60),
 	} {
 		require.Regexp(t, "^replica 3 on node3 is "+want+"$", troubleAfter(t, happens))
 	}
@@ -59,10 +59,10 @@ func TestAdviceForAShardWithoutALeader(t *testing.T) {
 	add := commits(&catalog.AddReplica{TableID: 1, NodeID: 4})
 	promote := commits(&catalog.PromoteReplica{TableID: 1, ReplicaID: 4})
 	for _, r := range []rule{
-		{"a learner does not count", []event{add, dead(1), dead(2)}, "1 of 3 .* when 2 are back"},
-		{"half is no majority", []event{add, raftHas(4, true), promote, dead(1), dead(2)}, "2 of 4 .* when 3 are back"},
-		{"one older copy", []event{putBack(1), dead(2)}, "when 2 are back"},
-		{"two older copies", []event{putBack(1), putBack(2)}, "first bring the latest directories back"},
+		{"a learner does not count", []event{add, dead(1), dead(2)}, "1 of 3 .* once 2 are running"},
+		{"half is no majority", []event{add, raftHas(4, true), promote, dead(1), dead(2)}, "2 of 4 .* once 3 are running"},
+		{"one older copy", []event{putBack(1), dead(2)}, "once 2 are running"},
+		{"two older copies", []event{putBack(1), putBack(2)}, "first restore the most recent directories"},
 	} {
 		require.Regexp(t, r.want, troubleAfter(t, append(r.events, noLeader)...), r.name)
 	}

@@ -19,7 +19,8 @@ func TestSlotsOfAStuckSplitAreReported(t *testing.T) {
 	require.Empty(t, unserved(splitting(t), behind, behind, behind))
 	require.Empty(t, unserved(splitting(t, cut), done, behind, behind), "the usual pause")
 	require.Empty(t, unserved(splitting(t, cut), done, done, bare), "a majority is enough")
-	require.Equal(t, "nobody serves slots 4000-7fff: 1 of 3 replicas have made the checkpoint for the new shard, in attempt 1",
+	require.Equal(t,
+		"no shard serves slots 4000-7fff: 1 of 3 replicas have created the checkpoint for the new shard, in attempt 1",
 		unserved(splitting(t, cut), done, bare, bare))
 	require.Contains(t, unserved(splitting(t, cut, &catalog.RetryCut{TableID: 1, Attempt: 1}), bare, bare, bare), "attempt 2")
 }
