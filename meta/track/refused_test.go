@@ -27,7 +27,7 @@ func TestRefused(t *testing.T) {
 
 	refused, err := tr.ForgetRefusal("a:1")
 	require.True(t, refused)
-	require.ErrorContains(t, err, "a:1 runs: stop it first")
+	require.ErrorContains(t, err, "a:1 is running: stop it first")
 	clk.pass(syncWindow)
 	refused, err = tr.ForgetRefusal("a:1")
 	require.True(t, refused)
