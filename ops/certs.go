@@ -62,6 +62,6 @@ func (d *doctor) unproven() {
 	if len(clients) > 0 {
 		d.find(Note, "cluster", "some clients are served without authentication",
 			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "),
-			"give these clients certificates or tokens, then revoke the rights for unauthenticated access; user list")
+			"give these clients certificates or tokens, then revoke the rights that they no longer need; user list")
 	}
 }
