@@ -19,13 +19,14 @@ func grown() *Cluster {
 }
 
 func TestImbalanceIsNamedWithItsRemedy(t *testing.T) {
-	for level, next := range map[string]string{"steady": "cluster level lively", "lively": "goes on by itself"} {
+	for level, next := range map[string]string{"steady": "cluster level lively", "lively": "resumes automatically"} {
 		d := &doctor{now: grown()}
 		d.now.Imbalance = ParseImbalance("2 replicas and 1 leaders would move; the meta level is " + level + "\nreplica 1.0 a -> c")
 		d.balance()
 		require.Len(t, d.found, 1)
 		require.Equal(t, Note, d.found[0].Severity)
-		require.Equal(t, "a node has 0 to 4 replicas and 0 to 4 leaders; moves to make: 2 of replicas, 1 of leaders", d.found[0].Evidence)
+		require.Equal(t, "each node has 0 to 4 replicas and 0 to 4 leaders; planned moves: 2 for replicas, 1 for leaders",
+			d.found[0].Evidence)
 		require.Contains(t, d.found[0].Next, next)
 	}
 }

@@ -43,7 +43,7 @@ func TestSumLoad(t *testing.T) {
 		"staged staged silent":             {trouble: "node 2"},
 		"staged full silent":               {trouble: "no space (node 1)"},
 		"reads damaged full":               {fatal: true, trouble: "bad file"},
-		"staged staged differs":            {fatal: true, trouble: "other records"},
+		"staged staged differs":            {fatal: true, trouble: "different records"},
 		"staged ingested ingested":         {},
 		"ingested staged damaged":          {ingested: true},
 	} {

@@ -14,7 +14,7 @@ func TestWhoIsBlamedForAClock(t *testing.T) {
 		want  []string
 	}{
 		"one of three":                  {"9 0 0", []string{"warning|node 0|its clock is wrong|9s ahead"}},
-		"one of two":                    {"0 -9", []string{"warning|node 1|two cannot tell|9s behind"}},
+		"one of two":                    {"0 -9", []string{"warning|node 1|two clocks are too few|9s behind"}},
 		"exactly half":                  {"9 0 9 0", []string{"warning|node 0|is wrong", "warning|node 2|is wrong"}},
 		"two of three":                  {"0 9 9", []string{"warning|cluster|most clocks|2 of 3 clocks, node 1"}},
 		"the only one":                  {"9", []string{"warning|cluster|most clocks|1 of 1"}},

@@ -20,7 +20,7 @@ func TestDoctorSaysWhatTakesTheSpace(t *testing.T) {
 	require.Len(t, found, 2)
 	require.Contains(t, found[0].Evidence,
 		"used by the dropped table old 400 MB, the trash 200 MB, other files 150 MB, table temp 100 MB, the raft log 50 MB")
-	require.Contains(t, found[1].What, "compactions lack disk space")
+	require.Contains(t, found[1].What, "compactions do not have enough disk space")
 }
 
 func TestDoctorNamesTheFeedsAndIndexesThatTakeTheSpace(t *testing.T) {
@@ -51,7 +51,8 @@ func TestOnlyWaitingCompactionsOfTheTableCount(t *testing.T) {
 	shards := []Shard{{Name: "1.0"}}
 	require.Empty(t, WaitingCompaction("no compaction waits for disk space", shards))
 	require.Empty(t, WaitingCompaction("11.0: full", shards))
-	require.Contains(t, WaitingCompaction("11.0: other\n1.0: full: very", shards), "shard 1.0 waits for disk space and tries again by itself: full: very")
+	require.Contains(t, WaitingCompaction("11.0: other\n1.0: full: very", shards),
+		"shard 1.0 is waiting for disk space and will retry automatically: full: very")
 }
 
 func TestOneFullDiskOfSeveralIsOneFinding(t *testing.T) {
@@ -70,7 +71,7 @@ func TestOneFullDiskOfSeveralIsOneFinding(t *testing.T) {
 	told(t, &n.Server, "arion_replica_disk_full 1")
 	found := Findings(c, c)
 	require.Len(t, found, 3)
-	require.Equal(t, "it refuses writes for lack of disk space", found[2].What)
+	require.Equal(t, "it rejects writes because it is out of disk space", found[2].What)
 }
 
 func TestFailedDiskIsOneFindingWithItsConsequences(t *testing.T) {

@@ -52,16 +52,20 @@ func TestFindings(t *testing.T) {
 	}{
 		{"nothing", func(*Cluster) {}, nil},
 		{"one meta server of three", func(c *Cluster) { c.Metas[2].Err = silent }, []string{
-			"warning|meta m3|it does not answer|no answer. 2 of 3 meta servers are at work, 2 are needed, so the loss of one more meta server"}},
+			"warning|meta m3|it does not respond|no answer. 2 of 3 meta servers are running, and 2 are needed, so the loss " +
+				"of one more meta server"}},
 		{"a whole machine", func(c *Cluster) {
 			c.Metas[2].Addr, c.Metas[2].Err = "n2:34601", fmt.Errorf("dial: %w", syscall.ECONNREFUSED)
 			c.Nodes[1].Alive = false
 		}, []string{
-			"critical|node n2|it is not alive", "warning|meta n2:34601|it does not answer|nothing listens at its address. The whole machine may be down, since n2 is not alive either"}},
+			"critical|node n2|it is not alive", "warning|meta n2:34601|it does not respond|nothing is listening at its " +
+				"address. The whole machine may be down, since n2 is not alive either"}},
 		{"two meta servers of three", func(c *Cluster) { c.Metas[1].Err, c.Metas[2].Err = silent, silent }, []string{
-			"critical|cluster|the meta servers have no majority|1 of 3", "warning|meta m2|it does not answer", "warning|meta m3|it does not answer"}},
+			"critical|cluster|the meta servers have lost their quorum|1 of 3", "warning|meta m2|it does not respond",
+			"warning|meta m3|it does not respond"}},
 		{"a meta server that is out", func(c *Cluster) { c.Metas[1].Idle = "an older copy" }, []string{
-			"warning|meta m2|it runs, but takes no part in the group|an older copy. 2 of 3 meta servers are at work"}},
+			"warning|meta m2|it is running, but does not take part in the meta group|an older copy. 2 of 3 meta servers " +
+				"are running"}},
 		{"replicas differ", func(c *Cluster) { tell(c, 3, "arion_meta_shards_differing 2\n") }, []string{
 			"critical|cluster|replicas of the same shard do not hold the same records|2 shards"}},
 		{"backups", func(c *Cluster) {
@@ -71,19 +75,23 @@ func TestFindings(t *testing.T) {
 			failed.Name, failed.Last = "failed", plan.Result{Whole: c.At.Unix() - 90000, ID: "x", Error: "no space"}
 			overdue.Name = "overdue"
 			c.Backups = []plan.Status{{Plan: good}, {Plan: failed}, {Plan: overdue}}
-		}, []string{"critical|backups overdue|the planned backup is overdue|none was ever made", "warning|backups failed|the last backup failed|no space",
-			"note|backups good|tables of the plan are gone|old"}},
+		}, []string{"critical|backups overdue|the planned backup is overdue|no backup has succeeded yet",
+			"warning|backups failed|the last backup failed|no space",
+			"note|backups good|some tables in the plan no longer exist|old"}},
 		{"changes", func(c *Cluster) {
 			tell(c, 0, "arion_replica_archive_behind_seconds 90\n")
 			tell(c, 1, "arion_replica_changes_cut_short 2\n")
-		}, []string{"warning|node n1|changes are not archived|has waited for 90 s", "warning|node n2|changes are deleted before their time|2 shards"}},
+		}, []string{"warning|node n1|changes are not being archived|has waited for 90 s",
+			"warning|node n2|changes are deleted before changes.keep has passed|2 shards"}},
 		{"changes of named tables", func(c *Cluster) {
 			tell(c, 1, `arion_replica_changes_cut_short 3
 arion_replica_table_changes_cut_short{table="users"} 2
 arion_replica_table_changes_cut_short{table="orders"} 1
 `)
-		}, []string{"warning|node n2|changes are deleted before their time|3 shards of table orders, table users"}},
-		{"level", func(c *Cluster) { c.NoRepair = "freezed" }, []string{"warning|cluster|the meta level forbids repair|level freezed"}},
+		}, []string{"warning|node n2|changes are deleted before changes.keep has passed|3 shards of table orders, table " +
+			"users"}},
+		{"level", func(c *Cluster) { c.NoRepair = "freezed" },
+			[]string{"warning|cluster|the meta level disables repair|level freezed"}},
 		{"refused", func(c *Cluster) {
 			c.Refusals = []Refusal{{"n2", "refused, keeps 8 replicas", "an older copy"}}
 			c.Nodes[1].Alive = false
@@ -91,42 +99,49 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 			"critical|node n2|it is refused, keeps 8 replicas|an older copy",
 			"note|cluster|could not examine the shards"}},
 		{"waits for its disk", func(c *Cluster) { c.Refusals = []Refusal{{"n2", "waits", "it is empty"}} }, []string{
-			"warning|node n2|it has started with an empty directory, and is given no replicas yet|it is empty"}},
+			"warning|node n2|it started with an empty directory, so no replicas are assigned to it yet|it is empty"}},
 		{"unreported", func(c *Cluster) { c.Unreported = "just begun"; c.Nodes[1].Alive = false }, []string{
 			"warning|cluster|the state of nodes and shards is not known yet|just begun"}},
 		{"dead node", func(c *Cluster) { c.Nodes[1].Alive = false }, []string{"critical|node n2|it is not alive"}},
-		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent }, []string{"warning|node n2|it does not answer status requests|no answer"}},
+		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent },
+			[]string{"warning|node n2|it does not respond to status requests|no answer"}},
 		{"two nodes", func(c *Cluster) { c.Nodes = c.Nodes[:2] }, []string{"warning|cluster|there are too few nodes to survive the loss of one|2 replica servers"}},
 		{"drain", func(c *Cluster) { c.Drains = Drains("n2 relieved leaders=0 replicas=8 relieved") }, []string{
 			"note|node n2|it is out of service|drain:n2: relieved, left: 8 replicas"}},
 		{"stuck drain", func(c *Cluster) { c.Drains = Drains("n2 draining leaders=0 stuck=8 stuck") }, []string{"warning|node n2|it is out of service"}},
 		{"disk room", func(c *Cluster) { c.Nodes[0].Free = 14 << 30 }, []string{"warning|node n1|the disk is filling up|14.0 of 100.0 GB free, 14 %"}},
 		{"no disk room", func(c *Cluster) { c.Nodes[0].Free = 4 << 30 }, []string{"critical|node n1|the disk is filling up"}},
-		{"writes refused", func(c *Cluster) { tell(c, 0, "arion_replica_disk_full 1\n") }, []string{"critical|node n1|it refuses writes for lack of disk space"}},
+		{"writes refused", func(c *Cluster) { tell(c, 0, "arion_replica_disk_full 1\n") },
+			[]string{"critical|node n1|it rejects writes because it is out of disk space"}},
 		{"open files", func(c *Cluster) { tell(c, 4, "process_open_fds 17000\n") }, []string{"warning|meta m2|it is running out of file descriptors|17098 of 20000 open"}},
-		{"limit of open files", func(c *Cluster) { tell(c, 1, "process_max_fds -18976\n") }, []string{"note|node n2|the limit of open files is low|1024"}},
+		{"limit of open files", func(c *Cluster) { tell(c, 1, "process_max_fds -18976\n") },
+			[]string{"note|node n2|the limit on open files is low|1024"}},
 		{"certificate", func(c *Cluster) {
 			tell(c, 1, fmt.Sprintf("arion_certificate_end_timestamp_seconds %d\n", end.Add(48*time.Hour).Unix()))
-		}, []string{"warning|node n2|its certificate expires soon, after which all connections to it fail|it ends at"}},
+		}, []string{"warning|node n2|its certificate expires soon, after which all connections to it will fail|the " +
+			"expiry time is"}},
 		{"server without a certificate", func(c *Cluster) {
 			for meta := 3; meta < 5; meta++ {
 				tell(c, meta, `arion_refused_servers{address="10.1.2.3"} 1`+"\n")
 			}
-		}, []string{"warning|machine 10.1.2.3|its replica server is refused, because it shows no server's certificate"}},
+		}, []string{"warning|machine 10.1.2.3|its replica server is refused, because it does not present a server " +
+			"certificate"}},
 		{"unproven clients", func(c *Cluster) {
 			tell(c, 1, `arion_unproven_connections{address="10.1.2.3",user="anonymous"} 2`+"\n")
 		}, []string{"note|cluster|some clients are served without authentication|in the last hour: 10.1.2.3 as anonymous"}},
 		{"clock", clocks(0, 0, -3600), []string{"warning|node n3|its clock is wrong|59m59.999s behind"}},
 		{"clock of a meta server", clocks(0, 0, 0, 0, 60), []string{"warning|meta m2|its clock is wrong|1m0.001s ahead"}},
 		{"most clocks", clocks(60, 60, 60, 60), []string{"warning|cluster|most clocks differ|4 of 6 clocks, node n1: 1m0.001s ahead"}},
-		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN(), math.NaN(), math.NaN()), []string{"warning|node n3|its clock and another one differ"}},
+		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN(), math.NaN(), math.NaN()),
+			[]string{"warning|node n3|its clock differs from another server's"}},
 		{"clock of a shard", func(c *Cluster) { tell(c, 1, "arion_replica_shard_clock_ahead_seconds 3600\n") }, []string{
 			"critical|node n2|a shard's clock is ahead|1h0m0s ahead"}},
 		{"slow meta servers", func(c *Cluster) { tell(c, 1, calls(3, 9)) }, []string{
-			"warning|node n2|it reaches the meta servers slowly|of its calls 6 of 9 took longer than 100ms while watched; 6 since its start"}},
+			"warning|node n2|its calls to the meta servers are slow|calls during the check: 6 of 9 took longer than 100ms; " +
+				"6 were slow since it started"}},
 		{"one slow call, at start-up", func(c *Cluster) { tell(c, 1, calls(0, 1)) }, nil},
 		{"slow disk", func(c *Cluster) { tell(c, 3, syncs(6, 9)) }, []string{
-			"warning|meta m1|its disk syncs slowly|of its syncs 3 of 9 took longer than 51.2ms while watched"}},
+			"warning|meta m1|its disk syncs are slow|syncs during the check: 3 of 9 took longer than 51.2ms"}},
 		{"two slow syncs", func(c *Cluster) { tell(c, 3, syncs(0, 2)) }, nil},
 		{"one slow sync in a hundred", func(c *Cluster) { tell(c, 3, syncs(396, 400)) }, nil},
 		{"disk not measured", func(c *Cluster) { c.Nodes[1].Metrics = measured(t, end, "process_open_fds 1\n", 0) }, []string{
@@ -135,21 +150,22 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 		{"stuck shard", func(c *Cluster) {
 			c.Stuck = []Stuck{{1, 2, "nobody is left"}}
 			c.Nodes[0].Replicas[2].State = arion.ReplicaState_FAILED // a part of the same
-		}, []string{"critical|shard temp.2|it has no leader, so its records can be neither read nor written|nobody is left"}},
+		}, []string{"critical|shard temp.2|it has no leader, so its records cannot be read or written|nobody is left"}},
 		{"table with another name", func(c *Cluster) {
 			other := c.Tables[0]
 			other.ID, other.Name = 9, c.Tables[0].Name+"-9"
 			c.Tables = append(c.Tables, other)
-		}, []string{`warning|table temp-9|since there is a newer table "temp"|table 9 had the name`}},
+		}, []string{`warning|table temp-9|because a newer table is named "temp"|table 9 had the name`}},
 		{"stuck shard of a dropped table", func(c *Cluster) {
 			c.DroppedTables, c.Stuck = map[int32]string{7: "old"}, []Stuck{{7, 2, "nobody is left"}}
-		}, []string{`critical|shard 7.2|it has no leader: the dropped table "old" cannot be recalled`}},
+		}, []string{`critical|shard 7.2|it has no leader, so the dropped table "old" cannot be recalled`}},
 		{"many stuck shards", func(c *Cluster) { c.Stuck = make([]Stuck, 9) }, []string{
 			"critical|shard 0.0|", "critical|shard 0.0|", "critical|shard 0.0|", "critical|shard 0.0|", "critical|shard 0.0|",
-			"critical|cluster|more shards have no leader|9 in all"}},
-		{"stuck shards not known", func(c *Cluster) { c.StuckErr = silent }, []string{"warning|cluster|the meta servers do not say which shards are stuck|no answer"}},
+			"critical|cluster|more shards have no leader|9 in total"}},
+		{"stuck shards not known", func(c *Cluster) { c.StuckErr = silent },
+			[]string{"warning|cluster|cannot get the list of stuck shards|no answer"}},
 		{"places not known", func(c *Cluster) { c.Tables[0].Places, c.Tables[0].PlacesErr = nil, silent }, []string{
-			"critical|table temp|its shards cannot be found|no answer"}},
+			"critical|table temp|its shards cannot be located|no answer"}},
 		{"as many shards as partitions", func(c *Cluster) { c.Shards, c.Tables[0].Partitions = make([]Shard, 4), 4 }, []string{"note|table temp|its shards cannot be split|4 shards, 4 partitions"}},
 		{"no leader", func(c *Cluster) { c.Tables[0].Places[3].Leader = "" }, []string{"critical|table temp|shards have no leader|1 of 4: temp.3"}},
 		{"missing replicas", func(c *Cluster) {
@@ -161,19 +177,21 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 		{"failed replicas", func(c *Cluster) {
 			c.Nodes[1].Replicas[0].Error, c.Nodes[1].Replicas[3].Error = "block 7 is damaged", "block 7 is damaged"
 			c.Nodes[1].Replicas[2].State = arion.ReplicaState_LOST
-		}, []string{"warning|node n2|replicas on it do not work: temp.0, temp.3; the others serve|block 7 is damaged", "warning|node n2|replicas on it do not work: temp.2|lost"}},
+		}, []string{"warning|node n2|some of its replicas have failed: temp.0, temp.3; the other replicas are still " +
+			"serving|block 7 is damaged", "warning|node n2|some of its replicas have failed: temp.2|lost"}},
 		{"the only replica is damaged", func(c *Cluster) {
 			c.Tables[0].Replicas, c.Nodes[1].Replicas[0].Error = 1, "block 7 is damaged"
-		}, []string{"critical|node n2|replicas that are their shards' only ones have failed: temp.0|block 7 is damaged", "note|table temp|it would not survive the loss of a node"}},
+		}, []string{"critical|node n2|the only replicas of these shards have failed: temp.0|block 7 is damaged",
+			"note|table temp|it would not survive the loss of a node"}},
 		{"all replicas are damaged", func(c *Cluster) {
 			c.Tables[0].Places[0].Followers = nil
 			for _, n := range c.Nodes {
 				n.Replicas[0].Error = "block 7 is damaged"
 			}
 		}, []string{
-			"critical|node n1|temp.0; no other can take over|block 7 is damaged",
-			"critical|node n2|temp.0; no other can take over|block 7 is damaged",
-			"critical|node n3|temp.0; no other can take over|block 7 is damaged",
+			"critical|node n1|temp.0; no other replica can take over|block 7 is damaged",
+			"critical|node n2|temp.0; no other replica can take over|block 7 is damaged",
+			"critical|node n3|temp.0; no other replica can take over|block 7 is damaged",
 			"warning|table temp|shards are missing replicas",
 		}},
 		{"all replicas but the leader are damaged", func(c *Cluster) {
@@ -183,8 +201,8 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 			}
 		}, []string{
 			"warning|table temp|shards are missing replicas",
-			"warning|node n2|temp.0; the others serve",
-			"warning|node n3|temp.0; the others serve",
+			"warning|node n2|temp.0; the other replicas are still serving",
+			"warning|node n3|temp.0; the other replicas are still serving",
 		}},
 		{"follower behind", func(c *Cluster) {
 			for _, n := range c.Nodes[:2] { // n3 follows
@@ -215,7 +233,8 @@ func requireFindings(t *testing.T, want []string, found []Finding) {
 // Without nodes only the meta servers can be judged.
 func TestFindingsOfMetasAlone(t *testing.T) {
 	c := &Cluster{Metas: []*Server{{Addr: "m1"}, {Addr: "m2", Err: errors.New("no answer")}}}
-	requireFindings(t, []string{"critical|cluster|the meta servers have no majority", "warning|meta m2|it does not answer"}, Findings(c, c))
+	requireFindings(t, []string{"critical|cluster|the meta servers have lost their quorum",
+		"warning|meta m2|it does not respond"}, Findings(c, c))
 	require.False(t, (&Cluster{}).QuorumLost(), "nobody was asked")
 }
 
@@ -235,7 +254,8 @@ func TestOldCopies(t *testing.T) {
 	now.Stuck = []Stuck{{1, 2, "closed"}}
 	require.Contains(t, Findings(before, now)[0].Next, "bring the nodes back;")
 	now.Nodes[1].Replicas[2].State, now.Nodes[1].Replicas[2].AppliedIndex = arion.ReplicaState_LOST, 7
-	require.Contains(t, Findings(before, now)[0].Next, "latest directories back first, if there are any; then: shard recover temp.2")
+	require.Contains(t, Findings(before, now)[0].Next,
+		"first restore the most recent directories, if they exist; then: shard recover temp.2")
 }
 
 func TestHotShardIsFound(t *testing.T) {
@@ -244,8 +264,9 @@ func TestHotShardIsFound(t *testing.T) {
 		text := quiet + `arion_replica_shard_requests_total{kind="` + kind + `",shard="3",table="temp"} %d` + "\n"
 		before.Nodes[0].Metrics, now.Nodes[0].Metrics = measured(t, begin, text, 0), measured(t, end, text, 600)
 		found := Findings(before, now)
-		requireFindings(t, []string{"warning|shard temp.3|it takes far more " + kind + "s than the others of table temp|300 " + kind + "s/s, the others 0 on average"}, found)
-		require.Equal(t, "hot_keys temp.3; if there are many, shard split temp.3", found[0].Next)
+		requireFindings(t, []string{"warning|shard temp.3|it receives far more " + kind +
+			"s than the other shards of table temp|300 " + kind + "s/s, against an average of 0 for the others"}, found)
+		require.Equal(t, "hot_keys temp.3; if the load is spread over many keys, shard split temp.3", found[0].Next)
 	}
 }
 
@@ -301,12 +322,13 @@ func TestClusterOfWhichNothingIsKnownIsNotWell(t *testing.T) {
 func TestDeletingAMetaDirectoryIsAdvisedOnlyWithAMajority(t *testing.T) {
 	now := healthy(t, end)
 	now.Metas[0].Err = io.EOF
-	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1; once cluster metas shows it removed, delete the directory, then: cluster add_meta m1;")
+	require.Contains(t, Findings(now, now)[0].Next,
+		"cluster remove_meta m1; when cluster metas shows it as removed, delete the directory, then: cluster add_meta m1;")
 
 	now.Metas[1].Idle = "an older copy"
 	found := Findings(now, now)
 	require.NotContains(t, fmt.Sprint(found), "delete")
-	require.Contains(t, found[0].Next, "start m1, m2 with their latest directories")
+	require.Contains(t, found[0].Next, "start m1, m2 with their most recent directories")
 }
 
 // During an incident a list of consequences would bury the cause.
@@ -338,11 +360,11 @@ func TestOneCauseIsOneFinding(t *testing.T) {
 				c.Nodes[0].Free = 0
 				told(t, &c.Nodes[0].Server, "arion_replica_disk_full 1")
 			},
-			[]string{"critical|node n1|refuses writes"},
+			[]string{"critical|node n1|rejects writes"},
 		},
 		"without a majority nodes cannot be listed": {
 			func(c *Cluster) { *c = Cluster{Metas: []*Server{{Addr: "m1", Err: io.EOF}}, Err: io.EOF} },
-			[]string{"critical|cluster|no majority", "warning|meta m1|does not answer"},
+			[]string{"critical|cluster|lost their quorum", "warning|meta m1|does not respond"},
 		},
 		"shards look lost until the nodes have reported": {
 			func(c *Cluster) {
@@ -388,7 +410,8 @@ func TestOneFaultDoesNotHideAnother(t *testing.T) {
 		now := healthy(t, end)
 		now.Stuck = []Stuck{{Table: 1, Shard: 3}, {Table: 2, Shard: 0}}
 		now.Nodes[1].Replicas[0].State = arion.ReplicaState_FAILED
-		requireFindings(t, []string{"critical|shard temp.3", "critical|shard 2.0", "warning|node n2|do not work: temp.0|failed"}, Findings(now, now))
+		requireFindings(t, []string{"critical|shard temp.3", "critical|shard 2.0",
+			"warning|node n2|have failed: temp.0|failed"}, Findings(now, now))
 	})
 }
 

@@ -70,7 +70,8 @@ func TestLateNode(t *testing.T) {
 	require.Empty(t, found(look(200, 200, 300), look(200, 200, 300)), "all are far away")
 	all := found(look(1, 2, 150), look(1, 2, 300))
 	require.Len(t, all, 1)
-	require.Equal(t, []string{"node 2", "two status calls took 150 and 300 ms, to other nodes 2ms"}, []string{all[0].Subject, all[0].Evidence})
+	require.Equal(t, []string{"node 2", "two status calls took 150 and 300 ms, compared with 2ms on other nodes"},
+		[]string{all[0].Subject, all[0].Evidence})
 }
 
 func TestLimitsOfASlowNode(t *testing.T) {

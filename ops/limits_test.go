@@ -29,12 +29,12 @@ func TestLimitsOfFindings(t *testing.T) {
 		{"warning node n1 the disk", free, 15 << 30, 15<<30 - 1},
 		{"critical node n1 the disk", free, 5 << 30, 5<<30 - 1},
 		{"running out of file descriptors", gauge("process_open_fds"), 16000, 16001},
-		{"limit of open files is low", gauge("process_max_fds"), 4096, 4095},
+		{"limit on open files is low", gauge("process_max_fds"), 4096, 4095},
 		{"its clock is wrong", gauge("arion_clock_ahead_seconds"), 0.5, 0.501},
 		{"its clock is wrong", gauge("arion_clock_ahead_seconds"), -0.5, -0.501},
 		{"a shard's clock is ahead", gauge("arion_replica_shard_clock_ahead_seconds"), 10, 10.001},
-		{"changes are not archived", gauge("arion_replica_archive_behind_seconds"), 60, 61},
-		{"a duplication is behind", gauge("arion_replica_duplication_behind_seconds"), 60, 61},
+		{"changes are not being archived", gauge("arion_replica_archive_behind_seconds"), 60, 61},
+		{"a duplication is lagging", gauge("arion_replica_duplication_behind_seconds"), 60, 61},
 		{"far behind its leader", func(n *Node, lag float64) { n.Replicas[0].AppliedIndex += int64(lag) }, 10000, 10001},
 	} {
 		now := healthy(t, end)

@@ -20,6 +20,6 @@ func TestFailedLookupIsNotTakenForALostQuorum(t *testing.T) {
 	}
 	require.Contains(t, worst(lookup), "cannot resolve their names")
 	require.Contains(t, worst(nil, lookup, down), "cannot resolve their names")
-	require.Contains(t, worst(lookup, down, down), "have no majority")
-	require.Contains(t, worst(nil, nil, lookup), "does not answer")
+	require.Contains(t, worst(lookup, down, down), "have lost their quorum")
+	require.Contains(t, worst(nil, nil, lookup), "does not respond")
 }

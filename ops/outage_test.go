@@ -17,8 +17,10 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	}
 	found := Findings(now, now)
 	require.Len(t, found, 1)
-	require.Equal(t, "the meta servers do not hear from it. All data can be read and written without it. Replicas are missing in users, orders. "+
-		"Repair waits for a node to return or join: 3 replicas need 3 nodes, and the cluster has 2 alive", found[0].Evidence)
+	require.Equal(t, "the meta servers receive no reports from it. All data can be read and written without it. "+
+		"Replicas are missing in users, orders. "+
+		"Repair is waiting for a node to return or join: 3 replicas need 3 nodes, and the cluster has 2 alive",
+		found[0].Evidence)
 	require.Contains(t, found[0].Next, "node replace c")
 
 	now.Nodes = append(now.Nodes, &Node{Server: Server{Addr: "d"}, Alive: true})
@@ -28,7 +30,7 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	now.Tables[0].Places = []Placement{{Replicas: 3}}
 	now.Tables[1].Places = []Placement{{Leader: "a", Followers: []string{"b", "d"}, Replicas: 5}}
 	found = Findings(now, now)
-	require.Contains(t, found[0].Evidence, "Some records can be neither read nor written, in users")
+	require.Contains(t, found[0].Evidence, "Some records cannot be read or written in users")
 	require.Contains(t, Summary(now, found), "Some records are unavailable.")
 	require.Len(t, found, 3, "one dead node does not explain two missing replicas")
 }
@@ -51,6 +53,6 @@ func TestSilenceIsExplainedByItsCause(t *testing.T) {
 		return fmt.Errorf("command: %w: %w", errors.New("partition unavailable"), cause)
 	}
 	require.Equal(t, "connection refused", causeOf(wrap(wrap(errors.New("connection refused")))))
-	require.Equal(t, "no answer came in time", causeOf(wrap(context.DeadlineExceeded)))
+	require.Equal(t, "the request timed out", causeOf(wrap(context.DeadlineExceeded)))
 	require.Equal(t, "denied: no right", causeOf(fmt.Errorf("%w: no right", errors.New("denied"))))
 }

@@ -26,8 +26,9 @@ func TestLackOfProgressIsNamed(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, []string{"warning|node n3|replicas on it are catching up, and do not count towards a majority yet: temp.0|" +
-		"the slowest: 1000 log entries behind, 25 % of a snapshot of 20.0 MB sent, about 15s left|"},
+	require.Equal(t,
+		[]string{"warning|node n3|some of its replicas are catching up, and do not count towards a quorum yet: temp.0|" +
+			"the slowest: 1000 log entries behind, 25 % of a snapshot of 20.0 MB sent, about 15s left|"},
 		diagnosis(t, lags(Lag{Snapshot: true, SentBytes: 5 << 20, TotalBytes: 20 << 20, LeftSec: 15})))
 	require.Empty(t, diagnosis(t, lags(Lag{New: true})))
 	for _, isNew := range []bool{false, true} {
@@ -36,9 +37,11 @@ func TestLackOfProgressIsNamed(t *testing.T) {
 	}
 
 	stalls := func(c *Cluster) { c.Progress = []Progress{{Table: 1, Shard: 2, Leader: "n3", StalledSec: 9}} }
-	require.Equal(t, []string{"critical|shard temp.2|it does not commit, so its records cannot be written|no write has been completed for 9 s; its latest leader is on n3|"},
+	require.Equal(t, []string{"critical|shard temp.2|it cannot commit, so its records cannot be written|no write has " +
+		"completed for 9 s; its most recent leader is on n3|"},
 		diagnosis(t, stalls))
-	require.Contains(t, diagnosis(t, func(c *Cluster) { stalls(c); c.Nodes[1].Alive = false })[0], "Some records can be neither read nor written, in temp")
+	require.Contains(t, diagnosis(t, func(c *Cluster) { stalls(c); c.Nodes[1].Alive = false })[0],
+		"Some records cannot be read or written in temp")
 }
 
 func TestUnequalSettingsAreNamed(t *testing.T) {
@@ -53,7 +56,8 @@ func TestUnequalSettingsAreNamed(t *testing.T) {
 		}
 	})
 	require.Len(t, found, 1)
-	require.Contains(t, found[0], "warning|cluster|the replica servers differ in the setting raft.election_ticks|10 on n1, n3; 50 on n2.")
+	require.Contains(t, found[0], "warning|cluster|the replica servers have different values for the setting "+
+		"raft.election_ticks|10 on n1, n3; 50 on n2.")
 }
 
 func TestOverloadNamesTheTableAndItsHotKey(t *testing.T) {
@@ -66,7 +70,8 @@ func TestOverloadNamesTheTableAndItsHotKey(t *testing.T) {
 		})
 	}
 	const begins = "warning|table temp|it is overloaded|550 requests/s are rejected as busy; most are reads of temp.1 on n2"
-	require.Equal(t, []string{begins + "; one hash key takes 90 % of that shard's reads|ada"}, overloaded(500, 0.9, "ada"))
+	require.Equal(t, []string{begins + "; one hash key receives 90 % of that shard's reads|ada"},
+		overloaded(500, 0.9, "ada"))
 	require.Equal(t, []string{begins + "|"}, overloaded(500, 0.01, ""))
 	require.Empty(t, overloaded(0.5, 0.9, ""), "a short burst")
 	require.Len(t, diagnosis(t, func(c *Cluster) {

@@ -50,8 +50,8 @@ func TestFindingsOnQueries(t *testing.T) {
 	d.now.Queries = append(d.now.Queries, scan)
 	d.queries()
 	requireFindings(t, []string{
-		"note|table t|examines|wasteful", "note|table t|examines|by the index read", "note|table t|examines|in a scan",
+		"note|table t|examines|wasteful", "note|table t|examines|using the index read", "note|table t|examines|in a scan",
 		"note|table t|index old", "note|table t|index passed",
-		"note|table t|small|16 shards",
+		"note|table t|many shards|16 shards",
 	}, d.found)
 }

@@ -14,8 +14,8 @@ func TestFailuresOfRedisClientsAreAddedUpByTable(t *testing.T) {
 	told(t, &now.Nodes[0].Server, failures(table, "transaction"), failures("dropped", "script"))
 	told(t, &now.Nodes[1].Server, failures(table, "transaction"), failures(table, "script"))
 	requireFindings(t, []string{
-		"warning|table " + table + "|transactions of Redis's clients|4 so far",
-		"warning|table " + table + "|scripts of Redis's clients|2 so far",
+		"warning|table " + table + "|Redis transactions|4 so far",
+		"warning|table " + table + "|Redis scripts|2 so far",
 	}, Findings(now, now))
 }
 

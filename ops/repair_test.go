@@ -30,7 +30,8 @@ func TestDoctorSaysHowToMakeRoomForARepair(t *testing.T) {
 		c.Tables[0].Places[0].Followers = test.followers
 		c.Troubles = map[string]string{"1.0": "2 replicas, 3 wanted: " + NoNode}
 		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
-		requireFindings(t, []string{"warning|node n3|repair waits for disk space on it: temp.0|8 % is free"}, found)
+		requireFindings(t, []string{"warning|node n3|repair is waiting for disk space on this node: temp.0|8 % is free"},
+			found)
 		require.Contains(t, found[0].Next, test.advice, name)
 		require.Regexp(t, "^node disk named; ", found[0].Next, name)
 		require.Contains(t, found[0].Evidence, "named needs at least 2048 MB more", name)
@@ -47,7 +48,7 @@ func TestWaitingRepairWarnsOfTheLastSoundReplica(t *testing.T) {
 		}
 		c.Troubles = map[string]string{"1.0": NoSpareNode}
 		found := slices.DeleteFunc(Findings(c, c), func(f Finding) bool { return !strings.Contains(f.What, "repair") })
-		requireFindings(t, []string{"warning|node n3|repair waits for disk space|at least 1024 MB more"}, found)
-		require.Equal(t, warns, strings.Contains(found[0].Evidence, "Only one replica of temp.0 is sound"))
+		requireFindings(t, []string{"warning|node n3|repair is waiting for disk space|at least 1024 MB more"}, found)
+		require.Equal(t, warns, strings.Contains(found[0].Evidence, "Only one replica of temp.0 is healthy"))
 	}
 }

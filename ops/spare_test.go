@@ -62,7 +62,8 @@ func TestGroupsAreJudgedFromTwoRoundsOfReports(t *testing.T) {
 	behind := needs(round(100, 100, 10), round(200, 200, 20))
 	require.Len(t, behind, 2)
 	require.Equal(t, "the meta group cannot spare m2: the replica on m3 is catching up: 80 log entries behind", behind[1].String())
-	require.Equal(t, Need{Group: MetaGroup, Node: "m1", Why: "a server does not answer"}, *Blocking(needs(round(1, 1), round(1, 1))))
+	require.Equal(t, Need{Group: MetaGroup, Node: "m1", Why: "a server does not respond"},
+		*Blocking(needs(round(1, 1), round(1, 1))))
 
 	learning := round(100, 100, 100, 0)
 	learning[0].Replicas[0].Members = []*arion.ReplicaMember{{ReplicaID: 1, Voting: true}, {ReplicaID: 2, Voting: true}, {ReplicaID: 3, Voting: true}, {ReplicaID: 4}}
