@@ -37,13 +37,15 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 				s.host.Each(func(_, _ int32, r *host.Replica) { most = max(most, r.ClockAhead()) })
 				return most.Seconds()
 			}),
-		gauge("archive_behind_seconds", "Age of the oldest change of a shard led here that is not archived yet; 0 if none are to be.", func() float64 {
-			until := s.host.ArchivedUntilMS()
-			if until == 0 {
-				return 0
-			}
-			return max(0, s.clock.Now().Sub(time.UnixMilli(int64(until))).Seconds())
-		}),
+		gauge("archive_behind_seconds",
+			"Age of the oldest change not yet archived, among the shards led by this server; 0 if there is nothing to "+
+				"archive.", func() float64 {
+				until := s.host.ArchivedUntilMS()
+				if until == 0 {
+					return 0
+				}
+				return max(0, s.clock.Now().Sub(time.UnixMilli(int64(until))).Seconds())
+			}),
 		gauge("duplication_behind_seconds",
 			"Age of the oldest change not yet applied by a destination cluster, among the shards led by this server.",
 			func() float64 {
