@@ -61,8 +61,8 @@ type tableCall struct {
 
 // errRemoteChange applies the console's rule to programs. It protects a cluster whose records are open to callers
 // who reach no meta server.
-var errRemoteChange = errors.New("this cluster has no logins, so HTTP changes tables and indexes only for callers " +
-	"on the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
+var errRemoteChange = errors.New("this cluster has no logins, so tables and indexes can be changed over HTTP only " +
+	"from the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
 
 func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (_ any, err error) {
 	call := &tableCall{http: r, table: r.PathValue("table"), index: r.PathValue("index")}
@@ -75,7 +75,7 @@ func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (_ any, err
 		}
 	}()
 	if errors.Is(err, errNoLogin) {
-		return nil, fmt.Errorf("%w, with a password or a token: this request takes no client certificate", err)
+		return nil, fmt.Errorf("%w, with a password or a token: client certificates are not accepted for this request", err)
 	}
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (c *tableCall) decode(into any) error {
 		err = fmt.Errorf("the member %q is unknown or has the wrong type; see %sopenapi.yaml", wrong.JSONPointer, API)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: the body: %w", client.ErrInvalidArgument, err)
+		return fmt.Errorf("%w: request body: %w", client.ErrInvalidArgument, err)
 	}
 	return nil
 }

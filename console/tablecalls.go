@@ -76,7 +76,7 @@ func (c *tableCall) dropTable(ctx context.Context) (any, error) {
 	if query := c.http.URL.Query(); query.Has("reserve") {
 		reserve, ok := duration.TTL(query.Get("reserve"))
 		if !ok || reserve == 0 {
-			return nil, fmt.Errorf("%w: reserve must be at least a second, such as 1 or 2d", client.ErrInvalidArgument)
+			return nil, fmt.Errorf("%w: reserve must be at least one second, for example 1 or 2d", client.ErrInvalidArgument)
 		}
 		options.Reserve = reserve
 	}

@@ -270,7 +270,7 @@ func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 		Password *string `json:"password"`
 		Token    *string `json:"token"`
 	}{&proof.User, &proof.Password, &proof.Token}); err != nil || proof.User == "" && proof.Token == "" {
-		refuse(w, http.StatusBadRequest, errors.New("give user and password, or token"))
+		refuse(w, http.StatusBadRequest, errors.New("a user and a password, or a token, are required"))
 		return
 	}
 	if l.authority == "" {
