@@ -9,14 +9,15 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// settingView describes a table setting, and the form in which the console edits it.
+// settingView describes a table setting and the input control that the console uses to edit it.
 type settingView struct {
 	Name    string `json:"name"`
 	Form    string `json:"form"`
 	Default string `json:"default"`
 	Meaning string `json:"meaning"`
-	// Input is text, choice, seconds, milliseconds, bytes, request_limit or byte_limit. It is fixed for a
-	// setting that is chosen when the table is created, or that a command maintains.
+	// Input is the kind of input control: text, choice, seconds, milliseconds, bytes, request_limit or
+	// byte_limit. It is "fixed" for a read-only setting, which is chosen at table creation or maintained by a
+	// command.
 	Input   string   `json:"input"`
 	Choices []string `json:"choices,omitempty"`
 }
@@ -26,11 +27,12 @@ var (
 		setting.ModelName, setting.KeyOrderName, setting.PythonShardsName, setting.Shards, setting.RestoredFrom,
 		setting.BulkLoadName, setting.DuplicateTo, setting.IndexesName,
 	}
-	// choiceForm matches a form such as "none, writes or all".
+	// choiceForm matches a Form that lists choices, such as "none, writes or all".
 	choiceForm = regexp.MustCompile(`^\w+(, \w+)* or \w+$`)
 )
 
-// viewOfSetting derives the input from the setting's form, so that a new setting needs no entry here.
+// viewOfSetting builds a setting's view. It derives the input control from Setting.Form, so new settings need
+// no change here.
 func viewOfSetting(s setting.Setting) settingView {
 	v := settingView{Name: s.Name, Form: s.Form, Default: s.Default, Meaning: s.Meaning, Input: "text"}
 	switch {
@@ -52,7 +54,7 @@ func viewOfSetting(s setting.Setting) settingView {
 	return v
 }
 
-// settings answers with what can be set for a table.
+// settings serves the list of all table settings.
 func settings(w http.ResponseWriter, _ *http.Request) {
 	var all []settingView
 	for _, s := range setting.All {

@@ -2,13 +2,13 @@ package console
 
 import "github.com/arionkv/arion/ops"
 
-// addStrain notes in the views of nodes and tables what holds them back: replicas that are catching
-// up, overload, and writes that the storage engine slows.
+// addStrain adds signs of load problems to the node and table views: replicas that are catching up, overload,
+// and writes that the storage engine is slowing down.
 func addStrain(v *clusterView, now *ops.Cluster) {
 	onNode, ofTable, overload := map[string]int{}, map[int32]int{}, map[string]float64{}
 	for _, p := range now.Progress {
 		for _, l := range p.Lags {
-			if !l.New { // a new replica is behind by design
+			if !l.New { // a new replica is expected to lag
 				onNode[l.Node]++
 				ofTable[p.Table]++
 			}

@@ -14,9 +14,9 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// TableAPI returns the handler of the requests that create, list and drop tables and indexes. They
-// belong to the HTTP interface for records, which must have checked the URL and refused web pages. They are served here
-// because they need a client that is logged in as the caller.
+// TableAPI returns the handler for the HTTP API requests that create, list and drop tables and indexes. The
+// records API calls it, and must already have validated the URL and rejected requests from web pages. The
+// handler lives in this package because it needs a client that is logged in as the caller.
 func (c *Console) TableAPI() http.Handler {
 	const table = API + "tables/{table}"
 	mux := http.NewServeMux()
@@ -47,20 +47,22 @@ func (c *Console) TableAPI() http.Handler {
 	return mux
 }
 
-// tableEndpoint returns what is to be sent as JSON, or nil.
+// A tableEndpoint handles one TableAPI request. It returns the value to send as JSON, or nil for an empty
+// response.
 type tableEndpoint func(*tableCall, context.Context) (any, error)
 
-// tableCall is a request of the TableAPI.
+// tableCall holds the state of one TableAPI request.
 type tableCall struct {
 	http         *http.Request
 	admin        *admin.Admin
 	client       *client.Client
 	table, index string
-	settings     []string // that it changes
+	settings     []string // the settings that the request changes, for the audit log
 }
 
-// errRemoteChange applies the console's rule to programs. It protects a cluster whose records are open to callers
-// who reach no meta server.
+// errRemoteChange rejects remote changes through the HTTP API in a cluster without logins, as the console
+// does for browsers. This protects a cluster whose replica servers are reachable by callers that cannot reach
+// its meta servers.
 var errRemoteChange = errors.New("this cluster has no logins, so tables and indexes can be changed over HTTP only " +
 	"from the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
 
@@ -91,16 +93,16 @@ func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (_ any, err
 	return serve(call, r.Context())
 }
 
-// maxDefinition bounds the body that describes a table or an index.
+// maxDefinition is the maximum size of a request body that defines a table or an index.
 const maxDefinition = 1 << 20
 
-// decode reads the body, which may be empty.
+// decode parses the JSON request body into the given value. An empty body is allowed.
 func (c *tableCall) decode(into any) error {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, c.http.Body, maxDefinition))
 	if err == nil && len(body) > 0 {
 		err = jsonv2.Unmarshal(body, into, jsonv2.RejectUnknownMembers(true))
 	}
-	if wrong, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // its own text names Go's types
+	if wrong, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // the original message mentions Go types
 		err = fmt.Errorf("the member %q is unknown or has the wrong type; see %sopenapi.yaml", wrong.JSONPointer, API)
 	}
 	if err != nil {
@@ -128,7 +130,7 @@ var tableFailures = []struct {
 	{client.ErrDiskFull, http.StatusInsufficientStorage, "no_space"},
 }
 
-// classify returns the status and the code that the HTTP interface has for an error.
+// classify maps an error to the HTTP API's status and error code.
 func classify(err error) (status int, code string) {
 	if admin.IsUnknownOutcome(err) || client.IsUnknownOutcome(err) {
 		return http.StatusGatewayTimeout, "outcome_unknown"

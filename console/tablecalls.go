@@ -62,7 +62,8 @@ func (c *tableCall) createTable(ctx context.Context) (any, error) {
 	return nil, err
 }
 
-// dropTable wants the name twice, since the URL of a record can become the URL of its table: clients resolve "..".
+// dropTable requires the table's name to be repeated in the confirm parameter. HTTP clients resolve ".." in
+// paths, so a DELETE meant for a record could otherwise turn into a DELETE of its table.
 func (c *tableCall) dropTable(ctx context.Context) (any, error) {
 	name := c.table
 	if c.http.URL.Query().Get("confirm") != name {
@@ -97,7 +98,7 @@ type indexJSON struct {
 
 func (c *tableCall) describeIndex(ctx context.Context, x admin.Index) (indexJSON, error) {
 	percent, err := c.client.Table(c.table).IndexProgress(ctx, x.Name)
-	if errors.Is(err, client.ErrNoIndex) { // a shard has not heard of it yet
+	if errors.Is(err, client.ErrNoIndex) { // some shard has not received the new index yet
 		percent, err = 0, nil
 	}
 	d := indexDefinition{Paths: x.Paths, SortKeyPrefix: x.SortKeyPrefix}

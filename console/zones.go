@@ -8,10 +8,10 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// zoneView is what the page cannot add up from the nodes of a zone.
+// zoneView contains the information about a zone that the page cannot compute from the zone's nodes.
 type zoneView struct {
 	Name string `json:"name"`
-	// Indispensable counts the shards that would have no majority without the zone.
+	// Indispensable is the number of shards that would lose their quorum if the zone were lost.
 	Indispensable int        `json:"indispensable"`
 	Links         []linkView `json:"links"`
 }
