@@ -9,7 +9,7 @@ async function call(path, body, parse = JSON.parse) {
   try {
     response = await fetch('../api/v1/' + path, request);
   } catch {
-    throw new Error('this server does not answer any more');
+    throw new Error('this server is not responding');
   }
   const text = await response.text();
   let answer;

@@ -9,7 +9,7 @@ const kept = 200;
 
 export function Changes({cluster, place: [name]}) {
   const table = cluster.tables.find(t => !name || t.name === name);
-  return html`<h1>Changes</h1>${table ? html`<${Feed} key=${table.id} table=${table} cluster=${cluster} />` : html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
+  return html`<h1>Changes</h1>${table ? html`<${Feed} key=${table.id} table=${table} cluster=${cluster} />` : html`<p>Table not found. <a href="#/create">Create one</a></p>`}`;
 }
 
 function Feed({table, cluster}) {
@@ -20,9 +20,9 @@ function Feed({table, cluster}) {
   return html`
     <div class="choices"><${TableChoice} page="changes" tables=${cluster.tables} name=${table.name} />
       ${!error && html`<button onClick=${() => setPaused(!paused)}>${paused ? 'Resume' : 'Pause'}</button>
-        <span class="quiet" role="status">${feed.gaps && 'More changes than a page can show: this is a sample.'}</span>`}</div>
+        <span class="quiet" role="status">${feed.gaps && 'Changes are arriving too fast to show them all, so this is a sample.'}</span>`}</div>
     <${Groups} table=${table} />
-    ${status === 409 ? html`<div class="card"><p>This table keeps no changes. Keeping them costs disk space and a little of each write.</p>
+    ${status === 409 ? html`<div class="card"><p>This table has no change feed. Keeping changes uses disk space and makes writes slightly slower.</p>
         <p><button class="main" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${keep}>Keep changes for an hour …</button></p></div>` :
       !data && !feed.seen ? html`<${Loading} error=${error} />` : html`<${Problem} text=${error} />
       <${Grid} caption="Changes" fixed live search="name" empty="Waiting for the next change." rows=${feed.rows} columns=${[

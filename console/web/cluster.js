@@ -40,7 +40,7 @@ export const TableList = ({cluster}) => (cluster.state === 'limited' ? html`<${O
 
 const TableActions = () => html`<p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p>`;
 
-const Tables = ({tables}) => html`<${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables.map(t => ({...t, mark: strainOf(t).length > 0 ? 'troubled' : ''}))} columns=${[
+const Tables = ({tables}) => html`<${Grid} caption="Tables" search="name" fixed order="whole" empty="There are no tables yet." rows=${tables.map(t => ({...t, mark: strainOf(t).length > 0 ? 'troubled' : ''}))} columns=${[
   {name: 'name', label: 'Table', width: '18%', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a><${Strains} of=${{...t, catching_up: 0}} />`},
   {name: 'model', label: 'Model'},
   {name: 'reads_per_sec', label: 'Reads/s', number: true, show: t => count(t.reads_per_sec)},
@@ -57,7 +57,7 @@ const Metas = ({metas}) => metas.length > 0 && html`<section><h2>Meta servers</h
 
 // OwnTables is the first page of a user with rights on single tables.
 const OwnTables = ({summary, tables}) => html`<h1>Your tables</h1><p>${summary}</p>
-  <${Grid} caption="Tables" search="name" empty="Nobody has granted you a table yet." rows=${tables} columns=${[
+  <${Grid} caption="Tables" search="name" empty="You have not been granted access to any table yet." rows=${tables} columns=${[
     {name: 'name', label: 'Table', show: t => html`<a href=${'#/data/' + encodeURIComponent(t.name)}>${t.name}</a>`},
     {name: 'model', label: 'Model'},
   ]} />`;
@@ -137,7 +137,7 @@ function Nodes({nodes, findings}) {
 function Jobs({tables}) {
   const {data, error, refresh} = usePoll(() => run(['job', 'list']), 10);
   if (!data) return html`<p class="quiet">${error || ' '}</p>`;
-  if (data.rows.length === 0) return html`<p class="quiet">No job is running. Splits, compactions, backups and drains appear here.</p>`;
+  if (data.rows.length === 0) return html`<p class="quiet">No jobs are running. Splits, compactions, backups and drains appear here.</p>`;
   return html`<ul class="jobs">${data.rows.map(j => html`<li key=${j.job}>
     <strong>${j.job.replace(/(?<=^split:).*/, shard => shardName(tables, shard))}</strong> ${stateInWords(j.state)} ${j.percent !== null && html`<progress max="100" value=${j.percent}></progress> ${j.percent} %`}
     ${j.left && html`<span class="quiet">left: ${j.left}</span>`}

@@ -14,23 +14,23 @@ export function Copies({cluster: {tables}}) {
   return html`<h1>Backups and duplications</h1>
     <${Problem} text=${error} />
     <section><h2>If this cluster were lost now</h2>
-      <${Grid} caption="What would be lost" search="name" empty="There is no table yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
+      <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
         {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : html`<strong class="critical">everything</strong>`)},
         {name: 'by', label: 'Protected by', wide: true, show: t => t.by || 'neither a backup nor a duplication'},
       ]} />
-      <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that have finished their first copy. It assumes that they are kept outside the cluster.</p></section>
+      <p class="quiet">This takes into account the last complete backup of each plan, change archives, and duplications that have finished their initial copy. It assumes that they are stored outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
-      <${Grid} caption="Backup plans" empty="There is no plan. Make one in the shell, with backup create." rows=${plans.rows} columns=${[
+      <${Grid} caption="Backup plans" empty="There are no backup plans. To add one, run backup create in the shell." rows=${plans.rows} columns=${[
         {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
         {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
         {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true, show: p => stateInWords(p.state)},
       ]} /></section>
     <section><h2>Duplications</h2><${Problem} text=${duplications.refused} />
-      <${Grid} caption="Duplications" empty="No table is duplicated. Start a duplication in the shell, with dup add." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
-        {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Name there'}, {name: 'state', label: 'State', show: d => stateInWords(d.state)},
+      <${Grid} caption="Duplications" empty="No tables are duplicated. To start a duplication, run dup add in the shell." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
+        {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Remote table'}, {name: 'state', label: 'State', show: d => stateInWords(d.state)},
         {name: 'behind_seconds', label: 'Behind', number: true, show: d => (d.behind_seconds === null ? '–' : duration(d.behind_seconds))},
-        {name: 'trouble', label: 'Trouble', wide: true},
+        {name: 'trouble', label: 'Problem', wide: true},
       ]} /></section>`;
 }
 
@@ -41,7 +41,7 @@ function lossOf(table, duplications) {
   const copies = duplications.filter(d => d.table === table.name && d.state === 'follows' && !d.trouble && d.behind_seconds !== null)
     .map(d => ({seconds: Math.max(1, d.behind_seconds), by: 'the cluster at ' + d.to}));
   const {backup} = table;
-  if (backup) copies.push({seconds: backup.age_seconds, by: `the backups of plan ${backup.plan}${backup.archived ? ', and the archive of changes' : ''}`});
+  if (backup) copies.push({seconds: backup.age_seconds, by: `the backups of plan ${backup.plan}${backup.archived ? ' and its change archive' : ''}`});
   const best = copies.sort((a, b) => a.seconds - b.seconds)[0] ?? {seconds: Infinity, mark: 'troubled'};
   return {name: table.name, ...best};
 }

@@ -13,7 +13,7 @@ const page = 50;
 export function Data({cluster, place: [name], query}) {
   const table = cluster.tables.find(t => !name || t.name === name);
   return html`<h1>Data ${table?.estimated_records > 0 && html`<small>records in ${table.name}: ${estimate(table.estimated_records, table.model)}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} query=${query} />` :
-    html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
+    html`<p>Table not found. <a href="#/create">Create one</a></p>`}`;
 }
 
 // find gives a page more than was found before: from the cursor where the model has one, else by a longer scan.
@@ -103,12 +103,12 @@ function Records({table, model, keyOrder, cluster, query}) {
         ${documents && html`<div class="choices"><${Tabs} label="Show documents as" names=${['Columns', 'List']} chosen=${layout} choose=${setLayout} /></div>`}
         <${inColumns ? Documents : List} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
-        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}${byIndex && found.rows.length > 0 && `, in the order of ${byIndex}`}</span>
+        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No records found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}${byIndex && found.rows.length > 0 && `, in the order of ${byIndex}`}</span>
       </div>
       <div class="side">
         ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}
         ${done && html`<${Code} action=${done} table=${table} model=${model} cluster=${cluster} />`}
-        ${!chosen && !done && !inColumns && found.rows.length > 0 && html`<p class="hint">Choose a record to see and edit it.</p>`}
+        ${!chosen && !done && !inColumns && found.rows.length > 0 && html`<p class="hint">Select a record to view and edit it.</p>`}
       </div></div>`}`;
 }
 
@@ -140,16 +140,16 @@ function Editor({table, model, old, refusal, written}) {
   const left = () => (old?.expires ? String(Math.max(1, Math.round((new Date(old.expires) - Date.now()) / 1000))) : '');
   const key = old ? old.key : typed.map(bytesOf), name = (old ? old.name : typed).join(' : ');
 
-  const write = (plan, action) => agree({...plan, detail: old && html`<p>Only if nobody else has changed it since you opened it.</p>`}, async () => {
+  const write = (plan, action) => agree({...plan, detail: old && html`<p>The change is applied only if nobody else has changed the record since you opened it.</p>`}, async () => {
     if ((await runLine(action.Shell, table)).ok) return true;
-    throw new Error(old ? 'Somebody else has changed the record since you opened it: open it again.' : 'There is a record with this key already: search for it.');
+    throw new Error(old ? 'Somebody else has changed the record since you opened it: open it again.' : 'A record with this key already exists: search for it to edit it.');
   }).then(ok => ok && written(action));
   const save = () => {
     setProblem('');
     try {
-      if (!/^\d*$/.test(life ?? '')) throw new Error('The TTL is a whole number of seconds.');
+      if (!/^\d*$/.test(life ?? '')) throw new Error('The TTL must be a whole number of seconds.');
       const ttl = Number(life ?? left());
-      const radius = old && model.caution || (ttl ? `It will be gone after ${ttl} seconds.` : 'It gets no TTL of its own.');
+      const radius = old && model.caution || (ttl ? `The record will expire after ${ttl} seconds.` : 'The record will have no TTL of its own.');
       write({would: `${old ? 'replace the value of' : 'write a new record'} ${name}`, radius}, model.put(key, old, edited === null ? raw : read(edited, form), ttl));
     } catch (e) {
       setProblem(e.message);
@@ -159,7 +159,7 @@ function Editor({table, model, old, refusal, written}) {
 
   return html`
     ${old ? html`<h2><code>${name}</code></h2>
-      <p class="quiet">${model.version} ${JSON.stringify(old.version)} · ${plural(raw.length, 'byte')}${old.written && ` · written ${day(old.written)}, ${clock(old.written)}`}${old.ephemeral && ' · ends with its session'}</p>` :
+      <p class="quiet">${model.version} ${JSON.stringify(old.version)} · ${plural(raw.length, 'byte')}${old.written && ` · written ${day(old.written)}, ${clock(old.written)}`}${old.ephemeral && ' · deleted when its session ends'}</p>` :
       html`<${Fields} labels=${model.keys} values=${typed} set=${setTyped} />`}
     <${Tabs} label="Show the value as" names=${forms} chosen=${form} choose=${setForm} disabled=${old && edited !== null} />
     <textarea aria-label="Value" rows="10" spellcheck="false" readOnly=${!!refusal} value=${edited ?? (old ? show(raw, form) : '')} onInput=${e => setEdited(e.target.value)}></textarea>
@@ -191,7 +191,7 @@ function read(text, form) {
     return bytesOf(JSON.stringify(parseExactly(text)));
   }
   const digits = text.replace(/\s/g, '');
-  if (digits.length % 2 || /[^0-9a-f]/i.test(digits)) throw new Error('Hex has two digits, 0 to f, for each byte.');
+  if (digits.length % 2 || /[^0-9a-f]/i.test(digits)) throw new Error('Hex values need two digits (0 to f) for each byte.');
   return Uint8Array.from(digits.match(/../g) || [], d => parseInt(d, 16));
 }
 
@@ -203,6 +203,6 @@ function Code({action, table, model, cluster}) {
   const node = cluster.nodes.find(n => n.state === 'alive')?.address ?? 'HOST:PORT';
   const opening = {Shell: `use ${name}`, ...model.open(name, metas, node)};
   return html`<section class="card code">
-    <div class="heading"><h2>The same in code</h2><${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
+    <div class="heading"><h2>Equivalent code</h2><${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
     <pre tabindex="0">${opening[language] + '\n' + action[language]}</pre></section>`;
 }

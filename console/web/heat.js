@@ -25,13 +25,13 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
     <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${nameOf(table, shard)}` : table}` : 'Heat map'}</h1>
     <div class="choices">
       <${TableChoice} page="heat" tables=${cluster.tables} name=${table}><option value="">all tables</option><//>
-      <${Tabs} label="Time shown" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} />
+      <${Tabs} label="Time range" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} />
       <${Tabs} label="Requests" names=${['all', 'reads', 'writes']} chosen=${kind} choose=${setKind} />
     </div>
     <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
-      <div class="card">${rows.list.length === 0 ? html`<p class="quiet">${gap ? 'No requests among those that are still counted.' : 'No requests in this time.'}</p>` :
-        html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots, to which hash keys are hashed.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gap} /></div>
+      <div class="card">${rows.list.length === 0 ? html`<p class="quiet">${gap ? 'No requests in the data that is still available.' : 'No requests in this period.'}</p>` :
+        html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots. Every hash key maps to one slot.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gap} /></div>
       <${Parts} tables=${cluster.tables} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
 }
 
@@ -39,7 +39,7 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
 // own memory, so the counts of a node that is away or has restarted are missing, and those of a replica that has moved.
 function gapOf(nodes, moved, minutes) {
   const away = nodes.filter(n => n.state !== 'alive');
-  if (away.length) return `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing. The charts on the first page include them.`;
+  if (away.length) return `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing. The charts on the Cluster page include them.`;
   const newest = nodes.reduce((a, b) => (b.started > a.started ? b : a), {started: 0});
   const [since, why] = moved > newest.started ? [moved, 'a shard left the node that had counted its requests'] : [newest.started, `${newest.address} started counting`];
   return since >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(since * 1000)}, when ${why}.`;
@@ -104,7 +104,7 @@ function skewOf({list, lost, first, step}, table) {
   if (list.length === 1) return `Only ${hot.name} had requests${period}.`;
   const even = Math.round(100 / list.length);
   return table && share < 3 * even ? `The requests${period} are spread evenly over the keys.` :
-    html`${table && 'The slots '}<strong>${hot.name}</strong> took ${share} % of the requests${period}${table && `; an even share would be ${even} %`}.`;
+    html`${table && 'The slots '}<strong>${hot.name}</strong> received ${share} % of the requests${period}${table && `; an even share would be ${even} %`}.`;
 }
 
 const left = 84, bottom = 22;
@@ -139,9 +139,9 @@ function Map({list, first, step, lost, most, choose}) {
   };
   const cell = at && list[at[1]];
   return html`<figure class="heat">
-    <canvas ref=${canvas} tabindex="0" role="img" aria-label="Requests by time and place; arrow keys read single cells" style=${{height: height * list.length + bottom + 'px'}}
+    <canvas ref=${canvas} tabindex="0" role="img" aria-label="Heat map of requests over time; use the arrow keys to read individual cells" style=${{height: height * list.length + bottom + 'px'}}
       onMouseMove=${point} onMouseLeave=${() => setAt(null)} onKeyDown=${key} onClick=${() => cell && choose && choose(cell)}></canvas>
-    <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${at[0] < lost && !cell.cells[at[0]] ? 'not known' :
+    <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${at[0] < lost && !cell.cells[at[0]] ? 'unknown' :
       `${at[0] < lost ? 'at least ' : ''}${plural(Math.round(cell.cells[at[0]]), 'request')} a minute`}` :
       `Brighter cells are busier; the busiest had ${plural(Math.round(most), 'request')} a minute.${lost > 0 ? ' Hatched minutes are incomplete.' : ''}${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
   </figure>`;
@@ -218,9 +218,9 @@ function Parts({tables, table, shard, shards}) {
   const load = [{name: 'shard', label: 'Shard', show: k => shardName(tables, k.shard)}, {name: 'share_percent', label: 'Share', number: true, show: k => k.share_percent + ' %'},
     {name: 'requests', label: 'Requests', number: true, show: k => count(k.requests)}];
   return html`<div class="pair">
-      <section><h2>Hottest keys right now</h2><${Grid} caption="Hot keys" order="-requests" empty="No requests in the last seconds." rows=${keys.slice(0, 8)}
+      <section><h2>Hottest keys right now</h2><${Grid} caption="Hot keys" order="-requests" empty="No requests in the last few seconds." rows=${keys.slice(0, 8)}
         columns=${[{name: 'hash_key', label: 'Hash key', show: k => html`<code>${k.hash_key}</code>`}, {name: 'kind', label: 'Kind'}, ...load]} /></section>
-      <section><h2>Busiest clients right now</h2><${Grid} caption="Clients" order="-requests" empty="Too few requests in the last seconds." rows=${clients.slice(0, 8)}
+      <section><h2>Busiest clients right now</h2><${Grid} caption="Clients" order="-requests" empty="Too few requests in the last few seconds." rows=${clients.slice(0, 8)}
         columns=${[{name: 'client', label: 'Client'}, ...load]} /></section>
     </div>
     ${table && html`<section><h2>Shards</h2><${Shards} table=${table} shards=${shards} wanted=${replicas} troubles=${troubles} /></section>
@@ -239,6 +239,6 @@ export const Shards = ({table, shards, wanted = 0, troubles = [], more = []}) =>
   {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${nameOf(table, s.shard)}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} ${s.trouble?.includes('is catching up') ? 'not at work' : 'missing'}</strong>`}
+  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} ${s.trouble?.includes('is catching up') ? 'not ready' : 'missing'}</strong>`}
     ${s.trouble && html`<span class="block trouble">${s.trouble}</span>`}`},
   {name: 'state', label: 'State', show: s => stateInWords(s.state)}, ...more]} />`;

@@ -27,13 +27,13 @@ export function History({table = '', node = '', children}) {
   const {data, error} = usePoll(() => get('history?' + new URLSearchParams({minutes: spans[span], table, node})), 10, [span]);
   const shown = table ? charts.slice(0, 2) : charts; // the others are not counted by table
   return html`<section class="history">
-    <div class="heading"><h2>History</h2><${Tabs} label="Time shown" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} /></div>
+    <div class="heading"><h2>History</h2><${Tabs} label="Time range" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} /></div>
     <${Problem} text=${error} />
     <div class="charts">${shown.map(chart => html`<div class="card" key=${chart.title}><h3>${!node && chart.ofAll || chart.title}</h3>
       <div class="window chart">${!data ? !error && html`<${Loading} />` :
-        data.points.length ? html`<${Chart} chart=${chart} history=${data} />` : html`<p class="quiet">No figures for this time.</p>`}</div></div>`)}
+        data.points.length ? html`<${Chart} chart=${chart} history=${data} />` : html`<p class="quiet">No data for this period.</p>`}</div></div>`)}
       ${children}</div>
-    ${data && html`<${Since} ...${data} /><${Gap} why=${missingIn(data.points)} /><${Gap} why=${emptyColumns(data).length > 0 && 'Hatched, without a line: there are no figures at all for this time.'} />`}
+    ${data && html`<${Since} ...${data} /><${Gap} why=${missingIn(data.points)} /><${Gap} why=${emptyColumns(data).length > 0 && 'Hatched, without a line: no node has data for this period.'} />`}
   </section>`;
 }
 
@@ -41,8 +41,8 @@ export function History({table = '', node = '', children}) {
 function Since({first, points: [oldest]}) {
   if (!oldest || oldest.time === first) return null;
   const date = day(oldest.time * 1000);
-  return html`<p class="since quiet">There are figures only since ${date === day(Date.now()) ? '' : date + ', '}${minute(oldest.time)}.
-    The history is kept in memory, and begins again when all replica servers have been stopped at once.</p>`;
+  return html`<p class="since quiet">Data is available only since ${date === day(Date.now()) ? '' : date + ', '}${minute(oldest.time)}.
+    The history is kept in memory, so it is lost if all replica servers are stopped at the same time.</p>`;
 }
 
 // emptyColumns gives the times, after the first figures, for which no node has any.
@@ -56,7 +56,7 @@ function emptyColumns({last, step, points}) {
 function missingIn(points) {
   const nodes = [...new Set(points.flatMap(p => p.missing))];
   const named = nodes.slice(0, 5).join(', ') + (nodes.length > 5 ? ` and ${nodes.length - 5} more nodes` : '');
-  return nodes.length > 0 && `Hatched: no figures from ${named} for this time. The lines show the other nodes.`;
+  return nodes.length > 0 && `Hatched: no data from ${named} for this period. The lines show the other nodes.`;
 }
 
 export const Gap = ({why}) => why && html`<p class="gap">${why}</p>`;

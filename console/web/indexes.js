@@ -10,7 +10,7 @@ export function Indexes({table, refusal}) {
   if (!data) return html`<${Loading} error=${error} />`;
   const drop = x => change(['index', 'drop', table, x.index]).then(refresh);
   return html`<${Problem} text=${error} />
-    <${Grid} caption="Indexes" empty="The table has no index." rows=${data.rows} columns=${[
+    <${Grid} caption="Indexes" empty="The table has no indexes." rows=${data.rows} columns=${[
       {name: 'index', label: 'Index', show: x => html`<a href=${addressOf(['data', table], [['index', x.index]])}>${x.index}</a>`},
       {name: 'paths', label: 'Fields', show: x => html`<code>${x.paths}</code>`},
       {name: 'prefix', label: 'Sort keys', show: x => (x.prefix ? html`<code>${x.prefix}…</code>` : 'all')},

@@ -50,6 +50,6 @@ function Branch({rows, prefix, depth, ...rest}) {
   return [
     ...[...folders].map(([path, members]) => html`<${Folder} key=${path} name=${nameOf(path)} count=${members.length} label="List its keys" only=${() => narrow(rangeOf(path))}>
       <${Branch} ...${rest} rows=${members} prefix=${path} depth=${depth + 1} /><//>`),
-    ...leaves.map(r => html`<${Row} record=${r} name=${nameOf(r.name[0])} life=${r.ephemeral && 'ends with its session'} chosen=${chosen} choose=${choose} />`),
+    ...leaves.map(r => html`<${Row} record=${r} name=${nameOf(r.name[0])} life=${r.ephemeral && 'ephemeral'} chosen=${chosen} choose=${choose} />`),
   ];
 }

@@ -27,7 +27,7 @@ export function Login({done}) {
             <label>Password <input name="password" type="password" autocomplete="current-password" required /></label>`}
         <${Problem} text=${problem} />
         <button class="main" disabled=${busy}>Log in</button>
-        <button type="button" class="link" onClick=${() => setByToken(!byToken)}>${byToken ? 'With a password' : 'With a token'}</button>
+        <button type="button" class="link" onClick=${() => setByToken(!byToken)}>${byToken ? 'Use a password' : 'Use a token'}</button>
       </form>
       <p class="quiet">An administrator can give you a password with <code>arion user passwd</code>, or a token with <code>arion token create</code>.</p>
     </main>`;

@@ -36,7 +36,7 @@ const records = {
   scan: ([is, contains, prefix, value, from, below, reverse, where, index]) => {
     const range = flag('--prefix', prefix) + flag('--from', from) + flag('--below', below) + (reverse ? ' --reverse' : '');
     if (index) return 'query --detailed' + flag('--index', index) + flag('--hash_key', is) + range + whereWith(where, {$hash_key: !is && contains, $value: value});
-    if (!is && (from || below || reverse)) throw new Error('Only the records of one hash key are in order: fill in "Hash key is", or choose an index.');
+    if (!is && (from || below || reverse)) throw new Error('Records are sorted only within a hash key: fill in "Hash key is", or choose an index.');
     return 'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--value_contains', value) + range + flag('--where', where);
   },
   indexOf: filter => filter.at(-1),
@@ -66,7 +66,7 @@ const ordered = {
   keys: ['Key'],
   filters: ['From key', 'Below key', 'By index'],
   forms: ['text', 'json', 'hex'], version: 'Version',
-  caution: 'This write names no index and no session, so the record leaves those that it is in.',
+  caution: 'This write removes the record from its secondary indexes and detaches it from its session, if it has any.',
   scan: ([from, to, index]) => `scan ${word(from)} ${word(to)}` + flag('--index', index),
   record: r => ({...r, key: [bytesOf(r.key)], name: [r.key]}),
   open: (table, metas, node) => ({Go: openInGo(table, metas), Python: `client = oxia.Client("${node}", namespace=${table})`}),
@@ -117,7 +117,7 @@ const operation = ([name, value]) => (value === null ? 'remove ' + word(name) : 
 
 // editedBins gives name and new value of the bins that differ: a write touches no others.
 function editedBins(oldText, newText) {
-  if (!newText.startsWith('{')) throw new Error('Write an object with a member for each bin, such as {"name": "Ada"}.');
+  if (!newText.startsWith('{')) throw new Error('Enter a JSON object with one field per bin, such as {"name": "Ada"}.');
   const [before, after] = [oldText, newText].map(text => new Map(Object.entries(parseExactly(text))));
   const json = (all, name) => JSON.stringify(all.get(name) ?? null);
   const edited = [...new Set([...before.keys(), ...after.keys()])].filter(name => json(before, name) !== json(after, name));

@@ -9,7 +9,7 @@ import {History} from './history.js';
 
 export function Node({cluster, place: [address]}) {
   const node = cluster.nodes.find(n => n.name === address || n.address === address);
-  if (!node) return html`<h1>${address}</h1><p>There is no such node. <a href="#/nodes">All nodes</a></p>`;
+  if (!node) return html`<h1>${address}</h1><p>Node not found. <a href="#/nodes">All nodes</a></p>`;
   const findings = cluster.findings.filter(f => subjectsOf(node).includes(f.subject));
   const about = [node.name !== node.address && node.address, node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(Date.now() / 1000 - node.started)];
   return html`
@@ -27,7 +27,7 @@ export function Node({cluster, place: [address]}) {
 function Disks({node}) {
   const disks = node.disks?.length ? node.disks : node.capacity_bytes ? [node] : [];
   return html`<section class="disks"><h2>Disks</h2>
-    ${disks.length === 0 && html`<p class="quiet">Not known while the node does not answer.</p>`}
+    ${disks.length === 0 && html`<p class="quiet">Unavailable while the node is not responding.</p>`}
     ${disks.map(d => html`<p><code>${d.directory}</code> ${d.trouble && html`<strong class="critical">failed: ${d.trouble}</strong>`}
       <${Meter} used=${d.capacity_bytes - d.free_bytes} of=${d.capacity_bytes} text=${`${bytes(d.free_bytes)} free of ${bytes(d.capacity_bytes)}`} /></p>`)}
   </section>`;
@@ -39,8 +39,8 @@ function Replicas({address, tables}) {
   const names = new Map(tables.map(t => [t.id, t.name]));
   const rows = data.rows.filter(s => s.leader === address || s.followers.includes(address))
     .map(s => ({...s, key: s.shard, table: names.get(parseInt(s.shard)), role: s.leader === address ? 'leader' : 'follower'}));
-  return html`<${Grid} caption="Replicas" search="table" order="table" empty="It holds no replica." rows=${rows} columns=${[
-    {name: 'table', label: 'Shard', show: s => (s.table ? html`<a href=${'#/table/' + encodeURIComponent(s.table)}>${shardName(tables, s.shard)}</a>` : `${s.shard}, of a dropped table`)},
+  return html`<${Grid} caption="Replicas" search="table" order="table" empty="This node has no replicas." rows=${rows} columns=${[
+    {name: 'table', label: 'Shard', show: s => (s.table ? html`<a href=${'#/table/' + encodeURIComponent(s.table)}>${shardName(tables, s.shard)}</a>` : `${s.shard} (dropped table)`)},
     {name: 'role', label: 'Role'}, {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)}, {name: 'state', label: 'State', show: s => stateInWords(s.state)},
   ]} />`;
 }

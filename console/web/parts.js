@@ -21,7 +21,7 @@ export function Grid({caption, columns, rows, search, order, empty, fixed, live,
   const cut = all || shown.length <= first + 5 ? shown : shown.slice(0, first);
   const turn = c => setBy(by === c.name ? '-' + c.name : by === '-' + c.name ? c.name : (c.number ? '-' : '') + c.name);
   return html`
-    ${search && (live || rows.length > 10) && html`<input class="search" type="search" placeholder=${'Search among ' + rows.length} aria-label=${'Search ' + caption}
+    ${search && (live || rows.length > 10) && html`<input class="search" type="search" placeholder=${`Search ${rows.length} rows`} aria-label=${'Search ' + caption}
         value=${wanted} onInput=${e => setWanted(e.target.value)} />`}
     <div class="scroll"><table class=${fixed ? 'grid fixed' : 'grid'}>
       <caption class="unseen">${caption}</caption>
@@ -30,7 +30,7 @@ export function Grid({caption, columns, rows, search, order, empty, fixed, live,
             html`<button onClick=${() => turn(c)}>${c.label}</button>` : html`<span class="unseen">Action</span>`}</th>`)}</tr></thead>
       <tbody>${cut.map(r => html`<tr key=${r.key || r[columns[0].name]} class=${r.mark || ''}>${columns.map(c => html`
           <td class=${c.number ? 'number' : c.wide ? 'wide' : ''} data-label=${c.label}>${c.show ? c.show(r) : r[c.name]}</td>`)}</tr>`)}
-      ${shown.length === 0 && html`<tr><td colspan=${columns.length} class="quiet">${wanted ? 'Nothing matches.' : empty || 'There is nothing.'}</td></tr>`}</tbody>
+      ${shown.length === 0 && html`<tr><td colspan=${columns.length} class="quiet">${wanted ? 'Nothing matches.' : empty || 'Nothing to show.'}</td></tr>`}</tbody>
     </table></div>
     ${cut.length < shown.length && html`<button class="link" onClick=${() => setAll(true)}>Show all ${shown.length}</button>`}`;
 }
@@ -47,7 +47,7 @@ export const Facts = ({of}) => html`<dl class="facts">${Object.entries(of).map((
 
 export const Problem = ({text}) => text && html`<p class="problem" role="alert">${text}</p>`;
 
-export const Loading = ({error}) => (error ? html`<${Problem} text=${error} />` : html`<p class="quiet" role="status">Asking the servers …</p>`);
+export const Loading = ({error}) => (error ? html`<${Problem} text=${error} />` : html`<p class="quiet" role="status">Loading …</p>`);
 
 // Meter shows how much of something is used.
 export function Meter({used, of, text}) {

@@ -21,9 +21,9 @@ const columns = [
 export function Queries() {
   const {data, error} = usePoll(() => run(['hot_queries']), 5);
   return html`<h1>Queries</h1>
-    <p class="quiet">The estimated processor time of each kind of query since the nodes started.
+    <p class="quiet">The estimated CPU time used by each kind of query since the nodes started.
       A query that examines far more records than it returns needs an index on the fields of its filter.</p>
     <${Problem} text=${data && error} />
-    ${data ? html`<${Grid} caption="Queries" search="filter" order="-cost_ms" empty="No query has run."
+    ${data ? html`<${Grid} caption="Queries" search="filter" order="-cost_ms" empty="No queries have run yet."
       rows=${data.rows.map((r, i) => ({...r, key: i + 1}))} columns=${columns} />` : html`<${Loading} error=${error} />`}`;
 }

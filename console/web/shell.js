@@ -32,7 +32,7 @@ export function Shell({cluster, place: [command = '']}) {
       do {
         const request = {line, at, table, text: true, width};
         let answer = await execute(request);
-        const declined = {text: at ? 'The remaining commands did not run.' : 'Left as it was.', table};
+        const declined = {text: at ? 'The remaining commands did not run.' : 'Cancelled. Nothing was changed.', table};
         if (answer.plan) answer = await agree(answer.plan, confirm => execute({...request, confirm})) || declined;
         entry.text += answer.text || '';
         table = answer.table;
@@ -68,8 +68,8 @@ export function Shell({cluster, place: [command = '']}) {
   };
 
   return html`<h1>Shell</h1>
-    <p class="quiet">The commands of <code>arion shell</code>; Tab completes, Shift+Enter adds a line, <code>help</code> lists them.
-      ${cluster.may_change && html` Here they only read: ${cluster.may_change}.`}</p>
+    <p class="quiet">Run <code>arion shell</code> commands here. Tab completes, Shift+Enter adds a line, and <code>help</code> lists the commands.
+      ${cluster.may_change && html` This shell is read-only: ${cluster.may_change}.`}</p>
     <form class="terminal" onClick=${() => String(getSelection()) || input.current.focus()}>
       <div role="log">${log.map(x => html`<pre tabindex="0"><b>${x.prompt}> ${x.line}</b>${'\n' + x.text.trimEnd()}</pre>`)}</div>
       ${fitting.length > 0 && html`<p class="fitting">${fitting.join('  ')}</p>`}

@@ -18,12 +18,12 @@ export const Strains = ({of}) => strainOf(of).map(text => html`<strong class="wa
 export function Vitals({nodes, tables}) {
   const lagging = sum(tables, 'catching_up'), lacking = sum(tables, 'shards') - sum(tables, 'whole');
   const overloaded = tables.filter(t => t.overload_per_sec > 0), slowed = nodes.filter(n => n.slowed_replicas > 0);
-  const where = nodes.every(n => n.state === 'alive') ? '' : ' on the nodes that answer';
+  const where = nodes.every(n => n.state === 'alive') ? '' : ' on the responding nodes';
   const vitals = [
-    ['#/tables', 'All replicas have caught up', lagging > 0 ? `${plural(lagging, 'replica')} catching up` : lacking > 0 && `${plural(lacking, 'shard')} without all replicas`],
+    ['#/tables', 'All replicas have caught up', lagging > 0 ? `${plural(lagging, 'replica')} catching up` : lacking > 0 && `${plural(lacking, 'shard')} with missing replicas`],
     ['#/tables', 'No overload' + where, overloaded.length > 0 &&
       `Overload: ${count(sum(overloaded, 'overload_per_sec'))} requests/s rejected in ${overloaded.length === 1 ? overloaded[0].name : plural(overloaded.length, 'table')}`],
-    ['#/nodes', 'Compactions keep up' + where, slowed.length > 0 && `Writes are slowed on ${plural(slowed.length, 'node')}`],
+    ['#/nodes', 'Compactions are keeping up' + where, slowed.length > 0 && `Writes are slowed on ${plural(slowed.length, 'node')}`],
   ];
   return html`<ul class="vitals" aria-label="Strain">${vitals.map(([page, well, trouble]) => html`<li class=${trouble ? 'warning' : ''}>
     <span class="sign" aria-hidden="true">${trouble ? '!' : '✓'}</span>${trouble ? html`<a href=${page}>${trouble}</a>` : well}</li>`)}</ul>`;

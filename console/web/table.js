@@ -18,7 +18,7 @@ export function Table({cluster, place: [name]}) {
   }, 10, [!table]);
   // The cluster's list is a few seconds old, and lacks a table that was just created or recalled.
   if (!table && !error) return html`<h1>${name}</h1><${Loading} />`;
-  if (!table) return html`<h1>${name}</h1><p>There is no such table. <a href="#/tables">All tables</a></p>`;
+  if (!table) return html`<h1>${name}</h1><p>Table not found. <a href="#/tables">All tables</a></p>`;
   const path = encodeURIComponent(name), refusal = cluster.may_change;
   const findings = cluster.findings.filter(f => f.subject === 'table ' + name || f.subject.replace(/\.\d+$/, '') === 'shard ' + name ||
     table.whole < table.shards && f.severity === 'critical');
@@ -31,20 +31,20 @@ export function Table({cluster, place: [name]}) {
     <${Facts} of=${{
       'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
       'Throttled/s': html`<span title=${`${count(table.delayed_per_sec)} delayed, ${count(table.rejected_per_sec)} rejected`}>${count(table.delayed_per_sec === null ? null : table.delayed_per_sec + table.rejected_per_sec)}</span>`,
-      'Records': html`<span title=${bytes(table.bytes) + ' for each replica'}>${estimate(table.estimated_records, table.model)}</span>`,
+      'Records': html`<span title=${bytes(table.bytes) + ' per replica'}>${estimate(table.estimated_records, table.model)}</span>`,
     }} />
     <${Overload} ...${table} />
     <${History} table=${name}><${Latest} subject=${name} /><//>
     <${Problem} text=${data && error} />
     ${!data ? html`<${Loading} error=${error} />` : html`
-      <section><h2>Shards</h2><p class="quiet">A shard holds a share of the table's hash keys, and is replicated, moved and split as one.</p>
+      <section><h2>Shards</h2><p class="quiet">A shard holds a subset of the table's hash keys, and is replicated, moved and split as a unit.</p>
         <${Shards} table=${name} shards=${data.shards} wanted=${table.replicas} troubles=${table.troubles} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
       ${table.model === 'records' && html`<section><h2>Indexes</h2><${Indexes} table=${name} refusal=${refusal} /></section>`}
       <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
       <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
 }
 
-const causes = {overload: 'Rejected/s: overload', deadline: 'Dropped/s: caller has left', throttle: 'Rejected/s: throttle', quota: 'Rejected/s: quota', other: 'Rejected/s: other'};
+const causes = {overload: 'Rejected/s: overload', deadline: 'Dropped/s: deadline passed', throttle: 'Rejected/s: throttle', quota: 'Rejected/s: quota', other: 'Rejected/s: other'};
 
 // Overload appears only while requests are rejected, or wait for long.
 const Overload = ({queue_p99_ms: wait, busy_per_sec: busy}) => (busy || wait >= 50) && html`<${Facts} of=${{
@@ -64,11 +64,11 @@ export function Create({cluster}) {
   return html`<h1>New table</h1>
     ${cluster.may_change ? html`<p>${cluster.may_change}</p>` : html`<form class="fields" onSubmit=${make}>
       <label>Name <input required autofocus autocomplete="off" value=${name} onInput=${e => setName(e.target.value)} /></label>
-      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records: bytes under a hash key and a sort key</option><option value="ordered">ordered: keys in order, locks and sessions</option><option value="bins">bins: records of named, typed fields</option></select><small>It cannot be changed later.</small></label>
-      <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table survives the loss of a node.</small></label>
-      <${Problem} text=${replicas > alive && `Each replica needs a node of its own, and the cluster has ${plural(alive, 'node')} alive.`} />
+      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records: bytes under a hash key and a sort key</option><option value="ordered">ordered: keys in order, locks and sessions</option><option value="bins">bins: records of named, typed fields</option></select><small>The model cannot be changed later.</small></label>
+      <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three replicas, the table survives the loss of one node.</small></label>
+      <${Problem} text=${replicas > alive && `Each replica needs its own node, but the cluster has only ${plural(alive, 'live node')}.`} />
       <p><button class="main">Create …</button></p></form>`}
-    ${dropped.data && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" empty="No table can be recalled." rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
+    ${dropped.data && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" empty="There are no dropped tables to recall." rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
       {name: 'table', label: 'Table', show: t => t.table}, {name: 'table_id', label: 'Id'},
       {name: 'act', label: '', show: t => !cluster.may_change && html`<button onClick=${() => change(['table', 'recall', t.table_id]).then(dropped.refresh)}>Recall …</button>`}]} /></section>`}`;
 }

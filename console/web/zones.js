@@ -3,7 +3,7 @@ import {html} from './lib/preact.js';
 import {Grid} from './parts.js';
 import {count, milliseconds, plural} from './format.js';
 
-const link = l => html`<span class="block">${l.to}: ${l.cut ? html`<strong class="critical">cut</strong>` : milliseconds(l.trip_ms)}</span>`;
+const link = l => html`<span class="block">${l.to}: ${l.cut ? html`<strong class="critical">unreachable</strong>` : milliseconds(l.trip_ms)}</span>`;
 
 function rowOf(zone, nodes) {
   const own = nodes.filter(n => n.zone === zone.name);
@@ -19,7 +19,7 @@ function rowOf(zone, nodes) {
 export const Zones = ({zones = [], nodes}) => zones.length > 1 && html`<section><h2>Zones</h2>
   <${Grid} caption="Zones" rows=${zones.map(z => rowOf(z, nodes))} columns=${[
     {name: 'name', label: 'Zone'},
-    {name: 'links', label: 'Round trips', sort: z => Math.max(0, ...z.links.map(l => l.trip_ms)), show: z => z.links.map(link)},
+    {name: 'links', label: 'Round-trip times', sort: z => Math.max(0, ...z.links.map(l => l.trip_ms)), show: z => z.links.map(link)},
     {name: 'indispensable', label: 'Holds the majority of', show: z => (z.indispensable > 0 ? html`<strong class="warning">${plural(z.indispensable, 'shard')}</strong>` : '–')},
     {name: 'alive', label: 'Nodes alive', number: true, show: z => `${z.alive} of ${z.nodes}`},
     {name: 'reads', label: 'Reads/s', number: true, show: z => count(z.reads)},
