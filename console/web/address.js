@@ -1,4 +1,5 @@
-// The address says what is shown: #/data/users?hash_key_is=ada has the page, its place and a query.
+// URL handling. The URL fragment selects what is shown: #/data/users?hash_key_is=ada consists of the page,
+// its path arguments and a query.
 import {bytesOf, hex, textOf} from './format.js';
 
 export function addressNow() {
@@ -6,20 +7,21 @@ export function addressNow() {
   return {place: path.split('/').map(decodeURIComponent), query: new URLSearchParams(query.join('?'))};
 }
 
-// addressOf takes the query as a list of names and values.
+// addressOf builds a URL fragment from path segments and a query, given as a list of [name, value] pairs.
 export const addressOf = (place, query = []) => `#/${place.map(encodeURIComponent).join('/')}${query.length ? '?' + new URLSearchParams(query) : ''}`;
 
-// remember makes an address that of the page as it stands, without loading the page anew.
+// remember adds the address to the browser's history without reloading the page.
 export function remember(address) {
   if (address !== location.hash) history.pushState(null, '', address);
 }
 
-// keyToText writes a part of a key for an address: as it is if it is text, and otherwise as hex:00ff.
+// keyToText encodes a hash key or sort key for a URL: unchanged if it is text, and otherwise in the form
+// hex:00ff.
 export function keyToText(raw) {
   try {
     if (!textOf(raw).startsWith('hex:')) return textOf(raw);
   } catch {
-    // it is not UTF-8
+    // not valid UTF-8
   }
   return 'hex:' + hex(raw, '');
 }

@@ -1,4 +1,5 @@
-// Backups and duplications: how much of each table would be lost if this cluster were lost now?
+// The page for backups and duplications. It shows how much of each table would be lost if the cluster were
+// lost now.
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Grid, Loading, Problem} from './parts.js';
@@ -36,7 +37,8 @@ export function Copies({cluster: {tables}}) {
 
 const refused = error => ({rows: [], refused: error.message});
 
-// lossOf gives the most recent copy of a table: its age in seconds, and where it is.
+// lossOf finds the most recent backup or duplicate of a table, and returns its age in seconds and a
+// description.
 function lossOf(table, duplications) {
   const copies = duplications.filter(d => d.table === table.name && d.state === 'follows' && !d.trouble && d.behind_seconds !== null)
     .map(d => ({seconds: Math.max(1, d.behind_seconds), by: 'the cluster at ' + d.to}));

@@ -1,11 +1,11 @@
-// Records whose values are JSON objects, as a table with a column for each field.
+// Shows records whose values are JSON objects as a table with one column per field.
 import {html} from './lib/preact.js';
 import {parseExactly, preview, readable} from './format.js';
 import {lifeOf, sameKey} from './listing.js';
 
 const mostColumns = 40, longestCell = 200;
 
-// fieldsOf gives the members of a record's value, or null if that is no JSON object.
+// fieldsOf returns the fields of a record's value, or null if the value is not a JSON object.
 function fieldsOf({value}) {
   if (!value || value.b64 !== undefined || !value.utf8.trimStart().startsWith('{')) return null;
   try {
@@ -19,7 +19,7 @@ export const mostlyDocuments = rows => rows.filter(fieldsOf).length > rows.lengt
 
 const isNumber = value => typeof value === 'number' || !!JSON.isRawJSON?.(value);
 
-// A text that would pass for another type keeps its quotes, since filters tell "7" from 7.
+// Strings that look like another type are shown in quotes, because filters distinguish "7" from 7.
 const needsQuotes = text => /^(|true|false|null|-?[\d.]+(e[-+]?\d+)?|[[{].*)$/is.test(text);
 
 function Cell({value}) {
@@ -28,7 +28,7 @@ function Cell({value}) {
   return html`<td class=${isNumber(value) ? 'number' : ''} title=${text}>${text}</td>`;
 }
 
-// Documents keeps the order in which the records have come.
+// Documents shows the records as a table, in the order in which the server returned them.
 export function Documents({rows, chosen, choose}) {
   const documents = rows.map(fieldsOf);
   const all = [...new Set(documents.flatMap(fields => [...fields?.keys() ?? []]))];

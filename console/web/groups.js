@@ -1,4 +1,4 @@
-// The consumer groups of a table's change feed.
+// Lists the consumer groups of a table's change feed.
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Grid, Problem} from './parts.js';

@@ -1,4 +1,5 @@
-// Charts of the last day: requests, latency, errors, processor and disk, of the cluster, a table or a node.
+// Charts of requests, latency, errors, CPU and disk usage over up to a day, for the cluster, a table or a
+// node.
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {get, usePoll} from './api.js';
 import {Loading, Problem, Tabs} from './parts.js';
@@ -8,11 +9,13 @@ export const spans = {'15 min': 15, '1 h': 60, '6 h': 360, '24 h': 1440};
 
 const minute = seconds => clock(seconds * 1000).slice(0, 5);
 
-// These colours stand out on the light and the dark ground alike, and differ without hue by their dashes.
+// These colours are visible on both light and dark backgrounds. The dashes distinguish the lines without
+// colour.
 const styles = [{stroke: '#17998b', fill: '#17998b22'}, {stroke: '#c9741a', dash: [6, 3]}];
 
-// In a chart, lines maps each label to a member of the points, and top is the least height of its axis.
-// ofAll is its title for the whole cluster. With sparse, 0 means that there was nothing to measure.
+// Chart definitions. lines maps each label to a field of the data points, top is the minimum upper end of the
+// y axis, and ofAll is the title to use for the whole cluster. If sparse is set, 0 means that there was
+// nothing to measure.
 const charts = [
   {title: 'Requests per second', lines: {Reads: 'reads_per_sec', Writes: 'writes_per_sec'}, show: count, top: 1},
   {title: 'Latency in ms, 99th percentile', lines: {Reads: 'read_p99_ms', Writes: 'write_p99_ms'}, show: milliseconds, top: 1, sparse: true},
@@ -21,11 +24,11 @@ const charts = [
   {title: 'Disk in use, %', ofAll: 'Disk in use, fullest node, %', lines: {Disk: 'disk_percent'}, show: n => n.toFixed(1) + ' %', top: 100},
 ];
 
-// History shows the charts, and its children in the next free place.
+// History shows the charts, followed by its children in the same grid.
 export function History({table = '', node = '', children}) {
   const [span, setSpan] = useState('15 min');
   const {data, error} = usePoll(() => get('history?' + new URLSearchParams({minutes: spans[span], table, node})), 10, [span]);
-  const shown = table ? charts.slice(0, 2) : charts; // the others are not counted by table
+  const shown = table ? charts.slice(0, 2) : charts; // only these two are recorded per table
   return html`<section class="history">
     <div class="heading"><h2>History</h2><${Tabs} label="Time range" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} /></div>
     <${Problem} text=${error} />
@@ -37,7 +40,8 @@ export function History({table = '', node = '', children}) {
   </section>`;
 }
 
-// Since says when the figures begin, if that is later than the chart does. An empty start must not pass for a time without requests.
+// Since shows when the data starts, if that is after the start of the chart. Otherwise the empty part could
+// be mistaken for a period without requests.
 function Since({first, points: [oldest]}) {
   if (!oldest || oldest.time === first) return null;
   const date = day(oldest.time * 1000);
@@ -45,14 +49,14 @@ function Since({first, points: [oldest]}) {
     The history is kept in memory, so it is lost if all replica servers are stopped at the same time.</p>`;
 }
 
-// emptyColumns gives the times, after the first figures, for which no node has any.
+// emptyColumns returns the times after the first data point for which no node has data.
 function emptyColumns({last, step, points}) {
   const known = new Set(points.map(p => p.time)), empty = [];
   for (let time = points[0]?.time ?? last; time < last; time += step) if (!known.has(time)) empty.push(time);
   return empty;
 }
 
-// missingIn explains the hatched columns.
+// missingIn returns a note that names the nodes whose data is missing from the hatched columns.
 function missingIn(points) {
   const nodes = [...new Set(points.flatMap(p => p.missing))];
   const named = nodes.slice(0, 5).join(', ') + (nodes.length > 5 ? ` and ${nodes.length - 5} more nodes` : '');
@@ -61,7 +65,7 @@ function missingIn(points) {
 
 export const Gap = ({why}) => why && html`<p class="gap">${why}</p>`;
 
-// hatch marks the columns that lack the figures of a node.
+// hatch draws hatching over the columns in which some node's data is missing.
 function hatch(plot, history) {
   const {points, step} = history;
   const times = [...points.filter(p => p.missing.length).map(p => p.time), ...emptyColumns(history)];
@@ -82,14 +86,15 @@ function hatch(plot, history) {
   ctx.restore();
 }
 
-// seriesOf gives the times of all columns, then the values of each line. null interrupts a line.
+// seriesOf returns the data for uPlot: an array of times, followed by one array of values per line. null
+// makes a gap.
 function seriesOf({lines, sparse}, {first, last, step, points}) {
   const at = new Map(points.map(p => [p.time, p]));
   const times = Array.from({length: (last - first) / step + 1}, (_, i) => first + i * step);
   return [times, ...Object.values(lines).map(member => times.map(t => at.get(t)?.[member] ?? null).map(n => (sparse && n === 0 ? null : n)))];
 }
 
-// lonely gives the indexes of the values that have no neighbour, and would be invisible in a line.
+// lonely returns the indexes of isolated values, which are drawn as dots because a line would not show them.
 const lonely = values => values.flatMap((n, i) => (n !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? [i] : []));
 
 const legendHeight = 30;
@@ -109,7 +114,7 @@ function Chart({chart, history}) {
       hooks: {draw: [drawn => hatch(drawn, history)]},
       scales: {y: {range: (_, least, most) => [0, chart.top === 100 ? 100 : Math.max(chart.top, most * 1.1)]}},
       axes: [{...axis, size: 26, space: 70, values: (_, all) => all.map(minute)}, {...axis, size: 40, space: 24, values: (_, all) => all.map(compact)}],
-      // Without a cursor the legend shows the last column.
+      // The legend shows the latest values unless the pointer is over the chart.
       series: [{value: (_, t) => minute(t ?? history.last)}, ...labels.map((label, i) => ({
         ...styles[i], label, width: 2, points: {show: false, filter: () => lonely(series[i + 1]), fill: styles[i].stroke},
         value: (_, n, line, column) => show(series[line][column ?? series[0].length - 1]),

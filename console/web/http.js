@@ -1,15 +1,17 @@
-// Code that reaches a record over plain HTTP, with Arion's Python client, curl and Node's fetch. Unlike Redis's clients, these
-// work on every table and can write on the condition of a version. A key is a hash key and a sort key.
+// Generates sample code that accesses a record over HTTP with Arion's Python client, curl and Node's fetch.
+// Unlike Redis clients, these work with every table and support writes conditional on a version. A key is a
+// [hash key, sort key] pair.
 import {hex, quote, textOf} from './format.js';
 
 const plain = c => /[\w.~-]/.test(String.fromCharCode(c));
 const escaped = raw => Array.from(raw, c => (plain(c) ? String.fromCharCode(c) : '%' + hex([c]))).join('');
 const query = ([hash, sort], ttl) => `?hash_key=${escaped(hash)}&sort_key=${escaped(sort)}${ttl ? '&ttl=' + ttl : ''}`;
 
-// The version is that of the record as it was read, or "0" for a new one.
+// condition returns the precondition header for a write. version is the version that was read, or "0" for a
+// new record.
 const condition = version => (version === '0' ? ['If-None-Match', '*'] : ['If-Match', `"${version}"`]);
 
-// forPrintf writes any bytes as a format between single quotes.
+// forPrintf escapes arbitrary bytes for use as a single-quoted printf format.
 const forPrintf = raw => Array.from(raw, (c, i) => {
   const char = String.fromCharCode(c);
   return c >= 0x20 && c < 0x7f && !`'%\\`.includes(char) && (i > 0 || char !== '-') ? char : '\\' + c.toString(8).padStart(3, '0');

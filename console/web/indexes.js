@@ -1,4 +1,4 @@
-// The secondary indexes of a table of model records.
+// Lists, creates and drops the secondary indexes of a table with the records model.
 import {html, useState} from './lib/preact.js';
 import {addressOf} from './address.js';
 import {run, usePoll} from './api.js';
@@ -22,7 +22,7 @@ export function Indexes({table, refusal}) {
     ${!refusal && html`<${NewIndex} key=${data.rows.length} table=${table} refresh=${refresh} />`}`;
 }
 
-// pathsOf splits a list at the blanks and commas that are not in quotes.
+// pathsOf splits a list at spaces and commas that are outside quotes.
 const pathsOf = text => text.match(/("(\\.|[^"\\])*"|[^\s,])+/g) ?? [];
 
 function NewIndex({table, refresh}) {

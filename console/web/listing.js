@@ -1,5 +1,5 @@
-// The list of the records that a search has found: grouped by hash key or set, in the order of an index, or as a tree of keys.
-// narrow starts a search with other filters.
+// Components that list search results: grouped by hash key or set, in index order, or as a tree of keys.
+// Their narrow callback starts a new search with different filters.
 import {html} from './lib/preact.js';
 import {duration, hex, plural, preview, readable} from './format.js';
 
@@ -10,12 +10,13 @@ export const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b
 const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${sameKey(record.key, chosen?.key)} onClick=${() => choose(record)}>
   ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? preview(record.value) : ''}</small></button></li>`;
 
-// Folder is a heading that can be folded away. With only, it offers a search for its contents.
+// Folder is a collapsible group of records. If the only callback is given, a button searches for just this
+// group.
 const Folder = ({name, count, only, label, children}) => html`<li><details open>
   <summary><b>${name}</b> <span class="quiet">${plural(count, 'record')} listed</span></summary>
   <ul>${children}</ul></details>${only && html`<button class="link only" aria-label=${`${label}: ${name}`} onClick=${only}>${label}</button>`}</li>`;
 
-// Groups lists records under the first part of their key.
+// Groups lists records grouped by the first part of their key.
 export function Groups({rows, model, narrow, ...rest}) {
   const groups = new Map();
   for (const r of rows) groups.set(r.name[0], [...groups.get(r.name[0]) ?? [], r]);
@@ -26,25 +27,26 @@ export function Groups({rows, model, narrow, ...rest}) {
   })}</ul>`;
 }
 
-// Sequence lists records as they have come, since groups would hide the order of an index.
+// Sequence lists records in the order returned, without grouping, which would hide the order of an index.
 export const Sequence = ({rows, chosen, choose}) => html`<ul class="records" aria-label="Records">${rows.map(r => html`
   <${Row} record=${r} name=${r.name.join(' : ')} life=${lifeOf(r)} chosen=${chosen} choose=${choose} />`)}</ul>`;
 
-// maxDepth bounds the nesting. The rest of a deeper key is shown as one name.
+// maxDepth limits how deeply folders nest. The remainder of a longer path is shown as a single name.
 const maxDepth = 8;
 
-// Tree lists the keys of an ordered table as paths, split at their slashes.
+// Tree shows the keys of an ordered table as a tree, treating slashes as path separators.
 export const Tree = props => html`<ul class="records" aria-label="Records"><${Branch} ...${props} prefix="" depth=${0} /></ul>`;
 
 function Branch({rows, prefix, depth, ...rest}) {
   const {keyOrder, narrow, chosen, choose} = rest;
   const leaves = [], folders = new Map();
   for (const r of rows) {
-    const [key] = r.name, slash = key.indexOf('/', prefix.length || 1); // a leading slash opens no folder of its own
+    const [key] = r.name, slash = key.indexOf('/', prefix.length || 1); // a leading slash does not start a folder
     if (slash < 0 || depth === maxDepth) leaves.push(r);
     else folders.set(key.slice(0, slash + 1), [...folders.get(key.slice(0, slash + 1)) ?? [], r]);
   }
-  // In the hierarchical order a range holds the keys directly in a folder; in the natural one, all below it.
+  // With hierarchical key order, the range covers only a folder's direct children. With natural order, it
+  // covers all descendants.
   const rangeOf = path => [path, keyOrder === 'natural' ? path.slice(0, -1) + '0' : path + '/', ''];
   const nameOf = path => readable({utf8: path.slice(prefix.length)});
   return [

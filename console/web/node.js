@@ -1,4 +1,4 @@
-// One replica server: its state, load, disks and shards.
+// The page for one replica server, showing its state, load, disks and shards.
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Loading, Meter} from './parts.js';

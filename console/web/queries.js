@@ -1,4 +1,4 @@
-// The kinds of query that have cost most.
+// The page that lists the most expensive kinds of query.
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Grid, Loading, Problem} from './parts.js';

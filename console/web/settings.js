@@ -1,13 +1,14 @@
-// The settings of a table, each in a form that fits its kind of value.
+// Shows and edits a table's settings, with an input control suited to each type of value.
 import {html, useState} from './lib/preact.js';
 import {change, Grid} from './parts.js';
 
 const common = ['default_ttl', 'changes.keep', 'replica.read_throttling', 'replica.write_throttling', 'replica.slow_query_threshold', 'replica.max_value_size'];
 
-// withCode sets the commands that a text has between backquotes as code.
+// withCode renders the parts of a text that are between backquotes as code.
 const withCode = text => text.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
 
-// Settings lists those that are set first, then those that are most often wanted. Indexes have a section of their own.
+// Settings lists a table's settings: first those that are set, then the commonly used ones. Indexes are shown
+// in a separate section.
 export function Settings({known, set, name, refusal, refresh}) {
   const rows = known.filter(s => s.name !== 'records.indexes').map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : common.includes(s.name) ? '1' : '2') + s.name}));
   return html`<${Grid} caption="Settings" search="name" order="name" fixed first=${rows.filter(s => s.order < '2').length} rows=${rows} columns=${[
@@ -20,7 +21,8 @@ export function Settings({known, set, name, refusal, refresh}) {
 const Shown = ({setting: {value, input, default: usual}}) => (value === undefined ?
   html`<span class="quiet">${usual ? inWords(usual, input) : 'not set'}</span>` : inWords(value, input));
 
-// Editor keeps the value as the text that the servers take. An empty one deletes the setting.
+// Editor edits one setting. It holds the value in the servers' text format. Saving an empty value deletes the
+// setting.
 function Editor({setting, table, refresh}) {
   const {name, value = '', input, default: usual} = setting;
   const [text, setText] = useState(value);
@@ -34,7 +36,8 @@ function Editor({setting, table, refresh}) {
     ${text !== value && html`<button class="main">Save …</button>`}${hint && html`<span class="quiet block form">${hint}</span>`}</form>`;
 }
 
-// Each input is given the stored text once, and calls set with the text for what has been entered.
+// Each input component receives the stored value as text once, and calls set with the new text after every
+// edit.
 const Text = ({setting, text, set}) => html`<input aria-label=${setting.name} placeholder="not set" defaultValue=${text} onInput=${e => set(e.target.value)} />`;
 
 function Choice({setting: {name, choices, default: usual}, text, set}) {
@@ -44,14 +47,15 @@ function Choice({setting: {name, choices, default: usual}, text, set}) {
     ${[...new Set([...choices, text])].filter(Boolean).map(choice => html`<option value=${choice}>${choice}</option>`)}</select>`;
 }
 
-// The units of each kind of amount, the smallest first, and how many of the smallest they hold.
+// The units for each kind of quantity, from smallest to largest, as multiples of the smallest unit.
 const units = {
   seconds: {seconds: 1, minutes: 60, hours: 3600, days: 86400},
   milliseconds: {ms: 1, seconds: 1000},
   bytes: {bytes: 1, KB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30},
 };
 
-// amountOf gives a stored amount as [number, unit], in the largest unit that divides it, or null if it is no plain amount.
+// amountOf converts a stored value to [number, unit], using the largest unit that divides it evenly. It
+// returns null if the value is not a simple quantity.
 function amountOf(text, kind) {
   const [, digits, suffix] = text.match(/^(\d+)([KMG]B)?$/) ?? [];
   if (!digits || !units[kind]) return null;
@@ -74,14 +78,15 @@ function Amount(props) {
   if (text && !stored) return html`<${Text} ...${props} />`;
   const enter = (number, unit) => {
     setAmount([number, unit]);
-    set(number === '' ? '' : String(Math.ceil(number * units[kind][unit]))); // never down to 0, which means none
+    set(number === '' ? '' : String(Math.ceil(number * units[kind][unit]))); // round up, because 0 would mean none
   };
   return html`<input type="number" min="0" step="any" aria-label=${name} placeholder="not set" value=${number} onInput=${e => enter(e.target.value, unit)} />
     <select aria-label=${'Unit of ' + name} value=${unit} onChange=${e => enter(number, e.target.value)}>
       ${Object.keys(units[kind]).map(choice => html`<option value=${choice}>${choice}</option>`)}</select>`;
 }
 
-// limitsOf reads a text such as 1000*delay*100,2K*reject*0. It gives null for any other form.
+// limitsOf parses a throttling setting such as 1000*delay*100,2K*reject*0. It returns null for any other
+// format.
 function limitsOf(text) {
   const limits = {delay: {rate: '', pause: 100}, reject: {rate: '', pause: 0}};
   for (const part of text ? text.split(',') : []) {

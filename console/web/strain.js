@@ -1,10 +1,11 @@
-// What holds a cluster back while it still serves: lagging replicas, overload and slowed writes.
+// Signs that a cluster is under strain although it is still serving: lagging replicas, overload and slowed
+// writes.
 import {html} from './lib/preact.js';
 import {count, plural} from './format.js';
 
 const sum = (rows, name) => rows.reduce((all, r) => all + (r[name] ?? 0), 0);
 
-// strainOf names what holds a node or a table back, in a few words each.
+// strainOf returns a short label for each load problem of a node or a table.
 export const strainOf = x => [
   x.overload_per_sec > 0 && 'overloaded',
   x.catching_up > 0 && `${plural(x.catching_up, 'replica')} catching up`,
@@ -14,7 +15,8 @@ export const strainOf = x => [
 
 export const Strains = ({of}) => strainOf(of).map(text => html`<strong class="warning block">${text}</strong>`);
 
-// Vitals answers the three questions for the whole cluster. Only the nodes that answer can vouch for being well.
+// Vitals summarises replica lag, overload and slowed writes for the whole cluster. If some nodes are not
+// responding, it says that the results cover only the others.
 export function Vitals({nodes, tables}) {
   const lagging = sum(tables, 'catching_up'), lacking = sum(tables, 'shards') - sum(tables, 'whole');
   const overloaded = tables.filter(t => t.overload_per_sec > 0), slowed = nodes.filter(n => n.slowed_replicas > 0);

@@ -1,4 +1,5 @@
-// The zones of a cluster: what each carries, whether it could be lost, and how far the others are.
+// Lists the cluster's zones with their load, the shards whose quorum depends on each, and the latency between
+// them.
 import {html} from './lib/preact.js';
 import {Grid} from './parts.js';
 import {count, milliseconds, plural} from './format.js';
