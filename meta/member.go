@@ -59,7 +59,7 @@ func readMemberFile(dir string) (memberFile, error) {
 			"%s is damaged (%w): restore the file, or remove this meta server from the group and add it again", path, err)
 	case p.Format > memberFormat:
 		return memberFile{}, fmt.Errorf(
-			"%s has format %d, but this build only supports formats up to %d: start the server with the newer release", path,
+			"%s has format %d, but this build supports formats up to %d: start the server with the newer release", path,
 			p.Format, memberFormat)
 	case p.Format < 1 || p.ReplicaID == 0 || p.Raft != filepath.Base(p.Raft) && p.Raft != "":
 		return memberFile{}, fmt.Errorf("%s has invalid contents: %s", path, raw)

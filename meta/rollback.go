@@ -123,7 +123,7 @@ func (w *rollbackCheck) hear(q *arion.MetaLifeRequest) (refusal string, err erro
 		if len(lives) == 1 && last.Life != q.Node.Life {
 			was = "new"
 		}
-		return fmt.Sprintf("its directory is %s, and %s has already seen a more recent state of it", was,
+		return fmt.Sprintf("its directory is %s, but %s has seen this server run with a more recent directory", was,
 			w.self.RPCAddress), nil
 	case last.Life != q.Node.Life && last.Address != q.Node.RPCAddress && w.runs(last, q.Node.NodeID):
 		return fmt.Sprintf("its directory was copied from %s, which is still running", last.Address), nil
