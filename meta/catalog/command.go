@@ -116,8 +116,8 @@ func Decode(b []byte) (Command, error) {
 	}
 	c := newCommand(kind(b[1]))
 	if b[0] > commandFormat || c == nil {
-		return nil, fmt.Errorf("%w: command has format %d and kind %d, but this build only supports format %d: start "+
-			"the server with the newer release",
+		return nil, fmt.Errorf(
+			"%w: command has format %d and kind %d, but this build supports format %d: start the server with the newer release",
 			ErrMalformed, b[0], b[1], commandFormat)
 	}
 	if err := decode(b[2:], c.fields); err != nil {

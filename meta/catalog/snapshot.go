@@ -31,8 +31,9 @@ func Restore(b []byte) (*State, error) {
 	case len(b) == 0 || b[0] < 1:
 		return nil, fmt.Errorf("%w: not a catalog snapshot", ErrMalformed)
 	case b[0] > snapshotFormat:
-		return nil, fmt.Errorf("%w: snapshot has format %d, but this build only supports formats up to %d: start the "+
-			"server with the newer release", ErrMalformed, b[0], snapshotFormat)
+		return nil, fmt.Errorf(
+			"%w: snapshot has format %d, but this build supports formats up to %d: start the server with the newer release",
+			ErrMalformed, b[0], snapshotFormat)
 	}
 	s, tables := New(), map[int32]*Table{}
 	if err := decode(b[1:], s.fields); err != nil {
