@@ -43,7 +43,7 @@ func (m machine) apply(e *raft.Command) (next *catalog.State, r catalog.Result, 
 // checkRelease stops a server that was taken back to an older build after its cluster's upgrade was finalized.
 func (m machine) checkRelease(s *catalog.State) error {
 	if s.Settings.ReleaseLevel > m.g.releaseLevel {
-		return fmt.Errorf("the cluster is at release level %d, but this build only supports level %d",
+		return fmt.Errorf("the cluster is at release level %d, but this build supports only level %d",
 			s.Settings.ReleaseLevel, m.g.releaseLevel)
 	}
 	return nil
