@@ -108,7 +108,7 @@ var (
 	}
 	Archive = &Kind{
 		name: "archive", grace: time.Minute,
-		effect: "changes are not archived",
+		effect: "changes are not being archived",
 		advice: checkLocation,
 	}
 	Duplication = &Kind{
