@@ -147,7 +147,7 @@ func (h *Host) refusalLocked() error {
 			h.refused)
 	}
 	return fmt.Errorf("rejected by the meta servers, all data is kept: %s. Do one of the following: correct "+
-		"meta.servers or node.cluster, if they refer to another cluster; bring the original meta servers back, with "+
-		"their directories; if they are permanently lost, run `arion meta rebuild --config FILE`; or abandon this "+
-		"node's data: stop the node, move %s away, and start it as a new node", h.refused, h.o.Dir)
+		"meta.servers or node.cluster, if they refer to another cluster; bring the right meta servers back, with their "+
+		"directories; if they are permanently lost, run `arion meta rebuild --config FILE`; or abandon this node's "+
+		"data: stop the node, move %s away, and start it as a new node", h.refused, h.o.Dir)
 }
