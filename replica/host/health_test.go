@@ -29,7 +29,7 @@ func TestHealth(t *testing.T) {
 	disk, delay = nil, slowLog
 	h.judge()
 	require.Equal(t, []bool{true}, told)
-	require.ErrorContains(t, h.trouble(), "waited 3s for its log")
+	require.ErrorContains(t, h.trouble(), "waited 3s for a log write")
 	delay--
 	h.judge()
 	require.Equal(t, []bool{true, false}, told)

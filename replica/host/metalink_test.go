@@ -53,15 +53,17 @@ func TestSyncFindsTheLeader(t *testing.T) {
 		asked   []string
 		leader  string // "" = fails
 	}{
-		"first one leads":      {map[string]func(*arion.SyncResponse) error{"a": leads}, "", []string{"a"}, "a"},
-		"dead, then leads":     {map[string]func(*arion.SyncResponse) error{"b": leads}, "", []string{"a", "b"}, "b"},
-		"known leader first":   {map[string]func(*arion.SyncResponse) error{"b": leads}, "b", []string{"b"}, "b"},
-		"referral":             {map[string]func(*arion.SyncResponse) error{"a": refers("c"), "c": leads}, "", []string{"a", "c"}, "c"},
-		"outside the list":     {map[string]func(*arion.SyncResponse) error{"a": refers("x"), "x": leads}, "", []string{"a", "x"}, "x"},
-		"circle":               {map[string]func(*arion.SyncResponse) error{"a": refers("b"), "b": refers("a")}, "", []string{"a", "b", "b", "a", "c"}, ""},
-		"refers to nobody":     {map[string]func(*arion.SyncResponse) error{"a": refers(""), "b": leads}, "", []string{"a", "b"}, "b"},
-		"reply without a code": {map[string]func(*arion.SyncResponse) error{"a": func(*arion.SyncResponse) error { return nil }, "b": leads}, "", []string{"a", "b"}, "b"},
-		"nobody":               {nil, "b", []string{"b", "a", "c"}, ""},
+		"first one leads":    {map[string]func(*arion.SyncResponse) error{"a": leads}, "", []string{"a"}, "a"},
+		"dead, then leads":   {map[string]func(*arion.SyncResponse) error{"b": leads}, "", []string{"a", "b"}, "b"},
+		"known leader first": {map[string]func(*arion.SyncResponse) error{"b": leads}, "b", []string{"b"}, "b"},
+		"referral":           {map[string]func(*arion.SyncResponse) error{"a": refers("c"), "c": leads}, "", []string{"a", "c"}, "c"},
+		"outside the list":   {map[string]func(*arion.SyncResponse) error{"a": refers("x"), "x": leads}, "", []string{"a", "x"}, "x"},
+		"circle":             {map[string]func(*arion.SyncResponse) error{"a": refers("b"), "b": refers("a")}, "", []string{"a", "b", "b", "a", "c"}, ""},
+		"refers to nobody":   {map[string]func(*arion.SyncResponse) error{"a": refers(""), "b": leads}, "", []string{"a", "b"}, "b"},
+		"the reply has no status " +
+			"code": {map[string]func(*arion.SyncResponse) error{"a": func(*arion.SyncResponse) error { return nil },
+			"b": leads}, "", []string{"a", "b"}, "b"},
+		"nobody": {nil, "b", []string{"b", "a", "c"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &metas{answers: tc.answers}

@@ -30,7 +30,8 @@ func TestObeyedRoundTrip(t *testing.T) {
 }
 
 func TestObeyedRefuses(t *testing.T) {
-	for content, want := range map[string]string{`{"format":1,`: "damaged", `{"format":9}`: "has format 9, this build knows 1", "": "damaged"} {
+	for content, want := range map[string]string{`{"format":1,`: "damaged",
+		`{"format":9}`: "has format 9, but this build supports only format 1", "": "damaged"} {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, obeyedFile), []byte(content), 0o644))
 		_, err := ReadObeyed(dir)

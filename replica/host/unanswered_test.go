@@ -25,8 +25,8 @@ func TestUnansweredNodeNamesTheMistake(t *testing.T) {
 		"do not use TLS":                 unsent(tls.RecordHeaderError{}),
 		"another authority":              unsent(x509.UnknownAuthorityError{}),
 		"check the dates":                unsent(&net.OpError{Op: "remote error", Err: errors.New("tls: expired certificate")}),
-		"is no meta server":              &code.Error{Code: code.HandlerNotFound},
-		"must name RPC ports":            fmt.Errorf("%w: %w", rpc.ErrConnectionLost, io.EOF),
+		"is not a meta server":           &code.Error{Code: code.HandlerNotFound},
+		"must list RPC ports":            fmt.Errorf("%w: %w", rpc.ErrConnectionLost, io.EOF),
 	} {
 		err := unanswered(fmt.Errorf("no meta server took the report: %w", errors.Join(down, &code.Error{Code: code.Timeout}, failure)))
 		require.ErrorContains(t, err, want)
