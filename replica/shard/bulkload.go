@@ -53,7 +53,7 @@ func (p *Shard) Ingest(l command.Load, staged []int64, done func(error)) {
 	case err != nil:
 		done(err)
 	case !p.isMajority(staged):
-		done(fmt.Errorf("%w: replicas %v are no majority of the shard", kv.ErrOutdated, staged))
+		done(fmt.Errorf("%w: replicas %v are not a majority of the shard", kv.ErrOutdated, staged))
 	default:
 		p.propose(command.KindLoad, l.AppendTo(nil), done)
 	}
@@ -130,7 +130,7 @@ func (m *machine) write(h *Handle) error {
 		return err
 	}
 	m.ingesting = nil
-	m.log.WithField("records", l.Records).WithField("duration", time.Since(m.began).String()).Info("bulk load is ingested")
+	m.log.WithField("records", l.Records).WithField("duration", time.Since(m.began).String()).Info("bulk load ingested")
 	return nil
 }
 

@@ -171,13 +171,14 @@ func (p *Shard) readChanges(at feed.Position, maxBytes int, d detail) (Changes, 
 	now := feed.Position{History: k.history, Version: max(p.machine.version.Load()+1, k.from) - 1}
 	switch {
 	case k.from == 0:
-		return Changes{}, fmt.Errorf("%w: the table keeps no changes, see its changes.keep", kv.ErrDenied)
+		return Changes{}, fmt.Errorf("%w: the table has no change feed; see its setting changes.keep", kv.ErrDenied)
 	case at == feed.Position{}:
 		return Changes{At: now, UntilMS: clock}, nil
 	case at.History != now.History:
-		return Changes{}, fmt.Errorf("%w: the shard was formed anew since", kv.ErrOutdated)
+		return Changes{}, fmt.Errorf("%w: the shard has been rebuilt since that position", kv.ErrOutdated)
 	case at.Version+1 < k.from:
-		return Changes{}, fmt.Errorf("%w: changes are kept from version %d on, not from %d", kv.ErrOutdated, k.from, at.Version+1)
+		return Changes{}, fmt.Errorf("%w: changes are retained from version %d onwards, but version %d was requested",
+			kv.ErrOutdated, k.from, at.Version+1)
 	case at.Version >= now.Version:
 		return Changes{At: at, UntilMS: clock}, nil
 	}
@@ -212,9 +213,10 @@ func (p *Shard) CopyFrom(at feed.Position, from []byte, maxBytes int) (Changes, 
 	out := Changes{At: feed.Position{History: k.history, Version: k.base + applied}, UntilMS: p.ClockMS()}
 	switch {
 	case at.History != k.history:
-		return Changes{}, fmt.Errorf("%w: the shard was formed anew since", kv.ErrOutdated)
+		return Changes{}, fmt.Errorf("%w: the shard has been rebuilt since that position", kv.ErrOutdated)
 	case at.Version > out.At.Version:
-		return Changes{}, fmt.Errorf("%w: it leads since a moment ago, and is not there yet", kv.ErrBusy)
+		return Changes{},
+			fmt.Errorf("%w: the replica has just become the leader, and has not reached that position yet", kv.ErrBusy)
 	}
 	drops := p.Drops() // before the engine, from which records vanish before they are forgotten
 	h, err := p.Acquire()
@@ -272,7 +274,7 @@ func (p *Shard) eachChange(from, to uint64, visit func(version uint64, batch []b
 		for i := range page.Len() {
 			version, ok := apply.ChangesVersion(page.Key(i))
 			if !ok {
-				return fmt.Errorf("%w: row %x among changes", engine.ErrCorruption, page.Key(i))
+				return fmt.Errorf("%w: unexpected row %x in the change feed", engine.ErrCorruption, page.Key(i))
 			}
 			if !visit(version, page.Value(i)) {
 				return nil

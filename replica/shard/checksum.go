@@ -69,7 +69,7 @@ var outcomeRows = apply.OutcomeRow.Key(nil)
 
 var indexEntries = kv.Span{Lower: engine.IndexPrefix, Upper: engine.IndexesEnd}
 
-var errGivenUp = errors.New("given up")
+var errGivenUp = errors.New("checksum aborted")
 
 // digest computes the checksum from it, which must iterate over the whole engine in reverse unless sum has its state. goOn
 // is called with the size of each page and may block to limit the rate; false yields errGivenUp.

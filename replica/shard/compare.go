@@ -35,7 +35,8 @@ const (
 	repeatedPart, repeatedBytes = 3, 1 << 30
 )
 
-var errGaveWay = errors.New("it kept too many files that compactions have replaced, and is repeated later")
+var errGaveWay = errors.New(
+	"the digest pinned too many files that compactions have replaced, and will be retried later")
 
 // comparison is what a replica knows of the last marker.
 type comparison struct {
@@ -215,9 +216,10 @@ func (m *machine) endComparison(c *comparison, sum Checksum, err error) {
 		log = log.WithField("piece", c.piece.slots)
 	}
 	if err != nil {
-		log.WithError(err).Info("replica takes no part in a comparison")
+		log.WithError(err).Info("replica is skipping a comparison")
 		m.noteDamage(err)
 		return
 	}
-	log.WithFields(logrus.Fields{"records": sum.Records, "checksum": sum.Sum}).Debug("replica digested for a comparison")
+	log.WithFields(logrus.Fields{"records": sum.Records,
+		"checksum": sum.Sum}).Debug("replica computed its digest for a comparison")
 }

@@ -116,7 +116,7 @@ func (p *Shard) changeGroup(
 	return r, wait.Callback(ctx, func(done func(error)) {
 		p.proposeForOutcome(command.KindGroup, next.AppendTo(nil), func(out kv.Outcome, err error) {
 			if err == nil && out.Status != kv.OK {
-				err = fmt.Errorf("%w: the group has changed meanwhile", kv.ErrBusy)
+				err = fmt.Errorf("%w: the group was modified concurrently", kv.ErrBusy)
 			}
 			done(err)
 		})

@@ -53,7 +53,7 @@ func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 		select {
 		case <-applied:
 		case <-late:
-			return nil, fmt.Errorf("%w: the replica is at entry %d, not at %d", kv.ErrTimeout, p.AppliedIndex(), index)
+			return nil, fmt.Errorf("%w: the replica has only reached entry %d, not %d", kv.ErrTimeout, p.AppliedIndex(), index)
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

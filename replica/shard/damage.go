@@ -39,7 +39,8 @@ func (p *Shard) setDamage(kind *atomic.Pointer[error], err error) {
 	if !kind.CompareAndSwap(nil, &err) {
 		return
 	}
-	p.log.WithError(err).Error("stored data is damaged: another replica is to lead, and this one to be replaced")
+	p.log.WithError(err).Error(
+		"stored data is damaged: leadership will move to another replica, and this replica will be replaced")
 	notify(p.members.wake)
 }
 
@@ -117,5 +118,5 @@ func (p *dataDir) damaged() error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("%w, as %s says: %s", engine.ErrCorruption, p.path(damagedFile), text)
+	return fmt.Errorf("%w, as recorded in %s: %s", engine.ErrCorruption, p.path(damagedFile), text)
 }

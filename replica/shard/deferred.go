@@ -98,7 +98,8 @@ func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool 
 		return false
 	}
 	r.warning.Do(func() {
-		r.p.machine.log.Warn("some large hash keys of this restored table take no writes until the upgrade is finished by cluster finalize")
+		r.p.machine.log.Warn(
+			"some large hash keys of this restored table cannot be written until the upgrade is completed with cluster finalize")
 	})
 	return true
 }

@@ -127,10 +127,12 @@ func readIdentity(dir string) (identity, error) {
 	}
 	switch {
 	case id.Format > identityFormat:
-		return identity{}, fmt.Errorf("%s has format %d, this build knows up to %d: start the node with the newer release",
-			filepath.Join(dir, identityFile), id.Format, identityFormat)
+		return identity{},
+			fmt.Errorf("%s has format %d, but this build supports formats up to %d: start the node with the newer release",
+				filepath.Join(dir, identityFile), id.Format, identityFormat)
 	case id.Format < 1:
-		return identity{}, fmt.Errorf("%s has format %d, the first one is 1", filepath.Join(dir, identityFile), id.Format)
+		return identity{},
+			fmt.Errorf("%s has invalid format %d (the minimum is 1)", filepath.Join(dir, identityFile), id.Format)
 	}
 	return id, nil
 }

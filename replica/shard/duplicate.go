@@ -60,7 +60,7 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 		return Part{}, err
 	}
 	if p.Slots() != slots { // what a split gave away may have been missing already
-		return Part{}, fmt.Errorf("%w: the shard was split meanwhile", kv.ErrBusy)
+		return Part{}, fmt.Errorf("%w: the shard was split during the read", kv.ErrBusy)
 	}
 	return out, nil
 }

@@ -146,7 +146,7 @@ func (s *engines) retire(h *Handle) {
 		}
 		if h.trash {
 			if err := fsys.RemoveAll(h.dir); err != nil {
-				s.log.WithError(err).Warn("replaced engine directory stays until the next start")
+				s.log.WithError(err).Warn("cannot remove the replaced engine directory; it will be removed at the next start")
 			}
 			s.retiring.Delete(h.dir)
 		}
@@ -165,7 +165,7 @@ func (s *engines) waitIdle(h *Handle) {
 	select {
 	case <-h.idle:
 	case <-time.After(closingPatience):
-		s.log.Warn("storage engine is closed while reads are still running")
+		s.log.Warn("closing the storage engine while reads are still running")
 	}
 }
 

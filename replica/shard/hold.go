@@ -21,7 +21,7 @@ const holdLimit = 5 * time.Second
 
 var (
 	errHeld     = fmt.Errorf("%w: commits are held for another backup", kv.ErrBusy)
-	errHoldLost = errors.New("commits were not held throughout: the time ran out, or the leader changed")
+	errHoldLost = errors.New("the hold on commits was interrupted: it timed out, or the leader changed")
 )
 
 // commitHold delays the writes that commit transactions.

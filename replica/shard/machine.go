@@ -203,7 +203,7 @@ func (m *machine) retune(e engine.Engine) {
 		return
 	}
 	if err := tuner.Tune(m.tuned); err != nil {
-		m.log.WithError(err).Warn("engine keeps its default settings")
+		m.log.WithError(err).Warn("cannot tune the engine; it keeps its default settings")
 	}
 }
 
@@ -287,7 +287,7 @@ func (m *machine) update(entries []raft.Command) (err error) {
 	defer h.Release()
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("apply behind entry %d: %v", m.applied.Load(), r)
+			err = fmt.Errorf("apply after entry %d: %v", m.applied.Load(), r)
 		}
 	}()
 	for i := range entries {
@@ -377,7 +377,7 @@ func (m *machine) fail(reason error) error {
 	if errors.Is(reason, engine.ErrCorruption) {
 		m.markOnce.Do(func() {
 			if err := m.dataDir.markDamaged(reason); err != nil {
-				m.log.WithError(err).Error("damage of the replica is not recorded")
+				m.log.WithError(err).Error("cannot record that the replica is damaged")
 			}
 		})
 	}
@@ -462,7 +462,7 @@ func (m *machine) withSpace(write func() error) error {
 		if !errors.Is(err, engine.ErrNoSpace) || m.impatient.Load() {
 			return err
 		}
-		m.log.WithError(err).Error("disk is full, shard waits for space")
+		m.log.WithError(err).Error("disk is full; the shard is waiting for space")
 		select {
 		case <-m.stop:
 			return err

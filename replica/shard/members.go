@@ -144,7 +144,8 @@ func (p *Shard) Report() *arion.ReplicaReport {
 		r.State, r.Error = arion.ReplicaState_FAILED, p.Failure().Error()
 		r.StuckIndex = StuckIndex(p.Failure())
 	case p.group.LogShort():
-		r.State, r.Error = arion.ReplicaState_LOST, ErrLogLost.Error()+": the leader counts on entries beyond its end"
+		r.State, r.Error = arion.ReplicaState_LOST, ErrLogLost.Error()+
+			": the leader expects entries beyond the end of the log"
 	case p.Damage() != nil:
 		r.Error = p.Damage().Error()
 		if !mine {
@@ -214,11 +215,11 @@ func checkChange(now *membership, op arion.MemberOp, replicaID, nodeID, self int
 		return m.Voting, nil
 	case arion.MemberOp_REMOVE:
 		if replicaID == self {
-			return false, fmt.Errorf("%w: replica %d leads, transfer leadership first", kv.ErrInvalid, replicaID)
+			return false, fmt.Errorf("%w: replica %d is the leader; transfer leadership first", kv.ErrInvalid, replicaID)
 		}
 		return m == nil, nil
 	}
-	return false, fmt.Errorf("%w: member operation %d", kv.ErrInvalid, op)
+	return false, fmt.Errorf("%w: unknown member operation %d", kv.ErrInvalid, op)
 }
 
 // changeError translates raft's answer to a change of members.
@@ -227,9 +228,9 @@ func (p *Shard) changeError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrRejected):
-		return fmt.Errorf("%w: the membership of %v has changed meanwhile", kv.ErrOutdated, p.id)
+		return fmt.Errorf("%w: the membership of %v has changed concurrently", kv.ErrOutdated, p.id)
 	case errors.Is(err, raft.ErrBusy):
-		return fmt.Errorf("%w: another membership change is under way", kv.ErrBusy)
+		return fmt.Errorf("%w: another membership change is in progress", kv.ErrBusy)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return kv.ErrNotLeader
 	}
@@ -255,7 +256,7 @@ func (p *Shard) TransferLeader(ctx context.Context, replicaID int64) error {
 	case errors.Is(err, raft.ErrBusy):
 		return fmt.Errorf("%w: the node of replica %d cannot write", kv.ErrBusy, replicaID)
 	case errors.Is(err, raft.ErrRejected):
-		return fmt.Errorf("%w: replica %d is no voting member", kv.ErrOutdated, replicaID)
+		return fmt.Errorf("%w: replica %d is not a voting member", kv.ErrOutdated, replicaID)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return kv.ErrNotLeader
 	}

@@ -38,25 +38,25 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		}),
 		applyTime: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "arion_shard_apply_seconds",
-			Help:    "Time in which a replica applies and stores one batch of log entries, while later writes wait.",
+			Help:    "Time taken to apply and store one batch of log entries, during which later writes wait.",
 			Buckets: []float64{0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5},
 		}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "arion_shard_writes_refused_total",
-			Help: "Writes refused before they were proposed, by reason.",
+			Help: "Writes rejected before they were proposed, by reason.",
 		}, []string{"reason"}),
 		unknown:      counter("writes_unknown_total", "Writes answered with an unknown outcome."),
 		readIndexes:  counter("read_indexes_total", "Quorum round trips made for reads."),
-		leases:       counter("leases_total", "Read leases for which reads had to wait."),
+		leases:       counter("leases_total", "Leader leases that were acquired while reads were waiting for them."),
 		snapshotSent: counter("snapshot_sent_bytes_total", "Snapshot bytes streamed to other replicas."),
-		stalls:       counter("write_stalls_total", "Times the storage engine of a replica stopped writes."),
+		stalls:       counter("write_stalls_total", "Number of times that a replica's storage engine stalled writes."),
 		stalled: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "arion_shard_write_stalled",
-			Help: "Replicas of this node whose storage engine has stopped writes now.",
+			Help: "Replicas on this node whose storage engine is currently stalling writes.",
 		}),
 		slowed: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "arion_shard_write_slowed",
-			Help: "Replicas of this node whose storage engine asks for slower writes until its compactions catch up.",
+			Help: "Replicas on this node whose storage engine is throttling writes until its compactions catch up.",
 		}),
 	}
 	if r == nil {

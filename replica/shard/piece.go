@@ -19,7 +19,7 @@ const (
 	maxDigests = 4
 )
 
-var errMissedPiece = errors.New("it has missed an earlier piece")
+var errMissedPiece = errors.New("the replica missed an earlier piece of the comparison")
 
 // piece is the digest of some slots.
 type piece struct {

@@ -69,8 +69,8 @@ func newQueue(maxOps int, maxStall time.Duration) *queue {
 var (
 	errBusy    = overload.ErrOverloaded
 	errSlow    = fmt.Errorf("%w; its log or its storage engine has stalled", overload.ErrOverloaded)
-	errClosing = fmt.Errorf("%w: it is closing", kv.ErrNotLeader)
-	errRemoved = fmt.Errorf("%w: it was removed", kv.ErrNotLeader)
+	errClosing = fmt.Errorf("%w: the replica is closing", kv.ErrNotLeader)
+	errRemoved = fmt.Errorf("%w: the replica was removed", kv.ErrNotLeader)
 )
 
 // writeCost is the work of a write beside its bytes, as a number of bytes that take as long.

@@ -293,7 +293,7 @@ func (p *Shard) start(ctx context.Context) error {
 func (p *Shard) markStarted() {
 	if err := p.machine.dataDir.markStarted(); err != nil {
 		// It may run: only a later loss of the log would go unnoticed.
-		p.log.WithError(err).Warn("start of the replica is not recorded")
+		p.log.WithError(err).Warn("cannot record that the replica has started")
 	}
 }
 
@@ -303,7 +303,7 @@ func (p *Shard) markStarted() {
 func (p *Shard) checkLogEnd() error {
 	end, known := p.o.Raft.LogEnd(p.shardID, p.replicaID)
 	if applied := p.machine.applied.Load(); known && end < applied {
-		return fmt.Errorf("%w: the log ends with entry %d, the data has all up to %d", ErrLogLost, end, applied)
+		return fmt.Errorf("%w: the log ends at entry %d, but the data includes entries up to %d", ErrLogLost, end, applied)
 	}
 	return nil
 }
@@ -431,7 +431,8 @@ func (p *Shard) Submit(op kv.Write, terms *kv.Terms, ticket overload.Ticket, t *
 // thousand records under the longest hash key.
 const maxRepeatedKeyBytes = 64 << 20
 
-var errLongKeys = fmt.Errorf("%w: its keys take over %d MB when stored; write fewer at once", kv.ErrTooLarge, maxRepeatedKeyBytes>>20)
+var errLongKeys = fmt.Errorf("%w: its keys take over %d MB when stored; write fewer records at a time",
+	kv.ErrTooLarge, maxRepeatedKeyBytes>>20)
 
 // propose puts an entry of its own into the log.
 func (p *Shard) propose(kind command.Kind, body []byte, done func(error)) {
@@ -620,7 +621,7 @@ func (p *Shard) close() error {
 	select {
 	case <-p.group.Done():
 	case <-time.After(closeTimeout):
-		return fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, closeTimeout)
+		return fmt.Errorf("close shard %v: raft did not release the replica within %v", p.id, closeTimeout)
 	}
 	// 5. Nobody calls anymore.
 	p.leadership.resign()
