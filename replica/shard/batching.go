@@ -5,32 +5,35 @@ import (
 	"time"
 )
 
-// batching makes entries fewer and larger while writers come near the rate that the engine admits. Small entries
-// spend all free processor time on syncs and replies. Compactions then lack that time, and the admitted
-// rate falls below a load that larger entries would carry.
+// batching delays proposals to form fewer, larger log entries when the write rate approaches the rate that
+// the engine admits. Small entries spend all spare CPU time on syncs and replies. That starves compactions,
+// and the admitted rate then falls below a load that larger entries could sustain.
 type batching struct {
-	bytesPerSec float64 // that were proposed lately
+	bytesPerSec float64 // recent rate of proposed bytes
 	last        time.Time
-	// until is when the writes for the next entry have been collected.
+	// until is the time until which writes are collected for the next entry.
 	until time.Time
 }
 
 const (
-	// Writes are collected for the time in which batchingWrites or batchingBytes are admitted, and for longestBatching at most.
+	// Writes are collected for as long as the engine needs to admit batchingWrites writes or batchingBytes
+	// bytes, but no longer than longestBatching.
 	batchingWrites, batchingBytes = 512, entryBytes / 2
 	longestBatching               = 25 * time.Millisecond
-	// Below batchingShare of the admitted rate, the time falls with the square of the load. Light writers do not notice it.
+	// When the load is below batchingShare of the admitted rate, the delay decreases with the square of the
+	// load, so it is negligible under light load.
 	batchingShare = 0.6
 )
 
-// proposed books an entry. queued counts the writes that are left, and admitted is the engine's rate, or 0 for any.
+// proposed records a proposed entry, and computes the delay before the next one. queued returns the number of
+// writes still in the queue. admitted is the engine's rate limit, or 0 if there is none.
 func (b *batching) proposed(writes, bytes int, queued func() int, admitted uint64, now time.Time) {
 	if admitted == 0 {
 		*b = batching{}
 		return
 	}
 	b.bytesPerSec, b.last = b.bytesPerSec*math.Exp(-now.Sub(b.last).Seconds())+float64(bytes), now
-	if b.until = now; queued() >= writes { // the next entry is as large without a wait
+	if b.until = now; queued() >= writes { // the next entry is already at least as large
 		return
 	}
 	full := min(float64(min(batchingWrites*bytes/writes, batchingBytes))/float64(admitted), longestBatching.Seconds())

@@ -5,20 +5,21 @@ import (
 	"time"
 )
 
-// maxWaitPause is the longest time for which a proposer does not wait for the callers that it has answered.
+// maxWaitPause is the longest period for which callerWait suspends waiting.
 const maxWaitPause = 256 * time.Millisecond
 
-// callerWait learns whether an entry should wait for the callers just answered. A loader writes again at once,
-// and waiting for it saves syncs. An application mostly goes on to read, so the wait would only delay other writes.
+// callerWait adaptively decides whether to delay the next entry until the callers that were just answered
+// submit their next writes. A bulk writer submits again immediately, so waiting for it saves syncs. An
+// application usually reads next, so waiting would only delay other writes.
 //
-// A wait is in vain if callers stay away, and at least as many reads come instead. Without those reads, the callers
-// are probably writing to other shards, and larger entries still save processor time.
+// A wait counts as wasted if some callers do not return and at least as many reads arrive instead. Without
+// such reads, the callers are probably writing to other shards, and larger entries still save CPU time.
 //
-// All methods but noteRead need proposer.turn.
+// All methods except noteRead require proposer.turn to be held.
 type callerWait struct {
 	waiting atomic.Bool
-	reads   atomic.Int64  // during the present wait
-	pause   time.Duration // for how long the next wait in vain suspends waiting
+	reads   atomic.Int64  // reads during the current wait
+	pause   time.Duration // how long waiting is suspended after the next wasted wait
 	resumes time.Time
 }
 
@@ -37,8 +38,9 @@ func (w *callerWait) begin(now time.Time) bool {
 	return true
 }
 
-// end ends a wait, if there is one, while some of the answered callers are still missing. A single wait in vain
-// suspends nothing. The pause grows as long as more than a third of the waits are in vain.
+// end finishes the current wait, if any. missing is the number of answered callers that have not returned. A
+// single wasted wait does not suspend waiting, but the pause grows as long as more than a third of the waits
+// are wasted.
 func (w *callerWait) end(missing, answered int) {
 	if !w.waiting.Load() {
 		return

@@ -17,19 +17,21 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The shard that has slot 0 stores the consumer groups of its table. Its leader reads a group, lets package group
-// decide, and writes the result on the condition that the group is unchanged.
+// A table's consumer groups are stored in the shard that owns slot 0. That shard's leader reads a group,
+// computes the new state with package group, and writes it on the condition that the group has not changed.
 
-// ConsumerGroups describes the groups as this replica has them. oldest may have the earliest positions of other shards.
+// ConsumerGroups returns the status of the consumer groups stored on this replica. oldest optionally gives
+// the earliest retained positions of other shards.
 func (p *Shard) ConsumerGroups(caller consumers.Caller, oldest []consumers.Range) ([]consumers.Status, error) {
-	own := consumers.Range{At: p.OldestPosition(), Slots: p.Slots()} // before the groups, which only move forwards
+	// read before the groups, whose positions only advance
+	own := consumers.Range{At: p.OldestPosition(), Slots: p.Slots()}
 	stored, err := p.storedGroups()
 	if err != nil {
 		return nil, err
 	}
 	env := consumers.Env{NowMS: p.NowMS(), Caller: caller}
 	groups, err := consumers.Describe(stored, append(slices.Clip(oldest), own), env)
-	if !p.follow.Load() && p.machine.kept.Load().from == 0 { // the feed has been turned off
+	if !p.follow.Load() && p.machine.kept.Load().from == 0 { // the change feed has been disabled
 		for i := range groups {
 			groups[i].Lost = true
 		}
@@ -50,7 +52,7 @@ func (p *Shard) storedGroups() (map[string][]byte, error) {
 func (p *Shard) scanGroups(lower, upper []byte, visit func(k, value []byte, h record.Header) error) error {
 	h, err := p.Acquire()
 	if err != nil {
-		return kv.ErrUnknown // closed a moment ago
+		return kv.ErrUnknown // the replica has just been closed
 	}
 	defer h.Release()
 	err = scanRecords(h, engine.IterOptions{Lower: lower, Upper: upper, Label: "groups"}, visit)
@@ -58,12 +60,12 @@ func (p *Shard) scanGroups(lower, upper []byte, visit func(k, value []byte, h re
 	return err
 }
 
-// Coordinate carries out a checked request about consumer groups.
+// Coordinate executes a consumer group request, which must already have been validated.
 func (p *Shard) Coordinate(
 	ctx context.Context, q *consumers.Request, c consumers.Caller,
 ) (r consumers.Reply, err error) {
 	queue := q.Group
-	if q.Do.Creates() { // each must count the groups that the others have created
+	if q.Do.Creates() { // serialise all creations, so that each sees the current number of groups
 		queue = ""
 	}
 	turn, leave := p.turns.Join(queue)

@@ -12,17 +12,20 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Contents estimates what a replica's files hold beside records. Sizes are bytes. Its maps and slices never change.
+// Contents estimates how much space in a replica's files is used by data other than records. Sizes are in
+// bytes. Its maps and slices are never modified.
 type Contents struct {
-	// Feed includes Forgotten. Bookkeeping is locks, outcomes of writes, timers and the like.
+	// Feed is the size of the change feed, including Forgotten. Bookkeeping covers locks, write outcomes,
+	// timers and similar internal state.
 	Feed, Bookkeeping uint64
-	// Indexes has the entries of each index, by its id.
+	// Indexes holds the size of each index, keyed by index id.
 	Indexes map[uint64]uint64
-	// Forgotten is the changes that have left the feed, and Dropped the indexes and timers that are gone.
+	// Forgotten describes the changes that were trimmed from the feed, and Dropped describes deleted indexes
+	// and timers.
 	Forgotten, Dropped Remains
 }
 
-// Remains is deleted state that awaits a compaction.
+// Remains describes deleted data whose space has not yet been reclaimed by a compaction.
 type Remains struct {
 	Spans []kv.Span
 	Bytes uint64
@@ -35,7 +38,8 @@ func (r *Remains) add(s engine.Sizer, lower, upper []byte) {
 	}
 }
 
-// contentsOf measures an engine that has these indexes, and a feed from a version on, or with 0 none.
+// contentsOf measures the contents of an engine with the given indexes. feedFrom is the first version in the
+// change feed, or 0 if there is no feed.
 func contentsOf(e engine.Engine, indexes *kv.Indexes, feedFrom uint64, hasTimers bool) (c Contents) {
 	s, ok := e.(engine.Sizer)
 	if !ok {
@@ -75,14 +79,15 @@ func contentsOf(e engine.Engine, indexes *kv.Indexes, feedFrom uint64, hasTimers
 	return c
 }
 
-// Contents returns them as of the last report. It does not call the engine.
+// Contents returns the estimates that were cached for the last report. It does not call the engine.
 func (p *Shard) Contents() Contents {
 	p.figures.mu.Lock()
 	defer p.figures.mu.Unlock()
 	return p.figures.contents
 }
 
-// RenewFigures is for the end of a flush or compaction, which the figures of an idle shard would show late.
+// RenewFigures refreshes the cached size statistics. Call it after a flush or compaction, which the
+// statistics of an idle shard would otherwise reflect only after a delay.
 func (p *Shard) RenewFigures() {
 	p.figures.mu.Lock()
 	p.figures.asked = time.Time{}

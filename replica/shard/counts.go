@@ -12,15 +12,17 @@ import (
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// counts keeps the numbers of records in step with the engine. They have a meaning only in model bins.
+// counts keeps the per-set record counts consistent with the engine. The counts are meaningful only for
+// tables of model bins.
 type counts struct {
 	tally setcount.Tally
-	// mu is held while the engine and the tally change together, so that a census can begin between two runs.
+	// mu is held while the engine and the tally are updated together, so that a census (a full recount) can
+	// start between two batches of applied entries.
 	mu    sync.Mutex
-	state apply.State // of the engine
+	state apply.State // the apply state that is stored in the engine
 }
 
-// storeCounted is store, and then adjusts the counts.
+// storeCounted calls store, and then updates the record counts.
 func (m *machine) storeCounted(h *Handle) error {
 	c := &m.counts
 	c.mu.Lock()
@@ -37,7 +39,7 @@ func (m *machine) storeCounted(h *Handle) error {
 	return nil
 }
 
-// replaceEngine makes e, whose state is st, the engine of reads and censuses.
+// replaceEngine makes e, whose state is st, the engine used for reads and recounts.
 func (m *machine) replaceEngine(e engine.Engine, name string, st apply.State) {
 	c := &m.counts
 	c.mu.Lock()
@@ -47,14 +49,14 @@ func (m *machine) replaceEngine(e engine.Engine, name string, st apply.State) {
 	c.tally.Invalidate()
 }
 
-// SetCounts returns the records of each set in a replica of model bins.
+// SetCounts returns the record count of each set, for a table of model bins.
 func (p *Shard) SetCounts() map[string]setcount.Amount { return p.machine.counts.tally.Sets() }
 
-// CountAccuracy says how far SetCounts may be off.
+// CountAccuracy reports how accurate the result of SetCounts is.
 func (p *Shard) CountAccuracy() setcount.Accuracy { return p.machine.counts.tally.Accuracy(p.NowSec()) }
 
-// Recount corrects SetCounts by reading all records. Writes continue meanwhile. It is no error if the replica closes or
-// gets a snapshot first.
+// Recount corrects SetCounts by reading all records, without blocking writes. It returns nil if the replica
+// closes or installs a snapshot before the recount finishes.
 func (p *Shard) Recount(ctx context.Context) error {
 	err := p.takeCensus(ctx)
 	if errors.Is(err, ErrClosed) || errors.Is(err, engine.ErrClosed) {
@@ -97,7 +99,7 @@ func (p *Shard) takeCensus(ctx context.Context) (err error) {
 	return ctx.Err()
 }
 
-// iterateRecords opens an iterator over the shard's own records. The caller holds counts.mu.
+// iterateRecords opens an iterator over the records in the shard's own slots. The caller must hold counts.mu.
 func (m *machine) iterateRecords() (*Handle, engine.Iter, error) {
 	h, err := m.engines.acquire()
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/replica/deferred"
 )
 
-// rewriter is the leader's part in the rules of package deferred. It proposes the steps of their passes, one
-// at a time, so that each takes turns with the entries of clients.
+// rewriter executes the rules of package deferred on the leader. It proposes the steps of their passes one at
+// a time, so that the steps are interleaved with client writes.
 type rewriter struct {
 	p        *Shard
 	stepping atomic.Bool
@@ -19,8 +19,8 @@ type rewriter struct {
 	warning  sync.Once
 }
 
-// push proposes a step if one is due, and does not wait. It is called after the answers of each run, and
-// once a second.
+// push proposes a step if one is due, without blocking. It is called after each batch of applied entries has
+// been answered, and once a second.
 func (r *rewriter) push() {
 	rules := r.p.machine.rules.Load()
 	if rules == nil || !r.p.leadership.get().mine || !r.stepping.CompareAndSwap(false, true) {
@@ -42,13 +42,13 @@ func (r *rewriter) stepOf(rule *deferred.Rule) command.Rewrite {
 	return command.Rewrite{Forget: keeps != nil && !keeps.Owns(rule.Lower), Short: release.ShortRewrites.In(r.p.releaseLevel.Load()), Prefix: rule.Prefix()}
 }
 
-// next chooses among the rules that are due, in turn, or returns nil. Those that are owed get three steps of
-// four, since writes may be waiting for them.
+// next chooses one of the due rules in round-robin order, or returns nil. Rules with Owed set get three out
+// of four steps, because writes may be waiting for them.
 func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 	slots, keeps := r.p.Slots(), r.p.machine.keepsFor.Load()
 	all := slices.DeleteFunc(rules.Due(max(r.p.NowMS(), r.p.ClockMS())), func(rule *deferred.Rule) bool {
 		if !slots.Owns(rule.Lower) {
-			return keeps == nil || keeps.Owns(rule.Lower) // the split may be tried again
+			return keeps == nil || keeps.Owns(rule.Lower) // the split may be retried
 		}
 		return r.awaitsRoll(rules, rule) || r.awaitsLevel(rules, rule) || r.awaitsSpace(rules, rule)
 	})
@@ -62,11 +62,12 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 	return all[r.turn/4%len(all)]
 }
 
-// awaitsSpace reports whether some replica lacks the space for a step. Unless the records of the hash key are gone,
-// a pass stores each of them again.
+// awaitsSpace reports whether a step must wait because some replica is low on disk space. A pass rewrites
+// every record of the hash key, unless the records are being deleted.
 //
-// While a write waits for the pass, the steps are a part of that write. Like any write, they may then use the full
-// disks of a minority. They never take a reserve: a replica without one could not apply the entries that free its disk.
+// While a write is waiting for the pass, the steps count as part of that write. Like any write, they may then
+// proceed even if a minority of the disks is full. They never use the reserved space, without which a replica
+// could not apply the entries that free its disk.
 func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool {
 	frees := rule.Reserves() || slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
 		ends := other.Removes || other.KeyMS != 0 && other.KeyMS < r.p.NowMS()
@@ -79,7 +80,8 @@ func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool 
 	return !awaited || r.p.onlyReserveLeft() || !allowsPass(r.p.group.MajoritySpace(), frees)
 }
 
-// awaitsRoll reports whether a lock has reserved the records of a rule's hash key, so that a step would do nothing.
+// awaitsRoll reports whether a transaction's lock has reserved the records of the rule's hash key, in which
+// case a step would have no effect.
 func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	if !r.p.machine.locks.locked(rule.HashKey()) {
 		return false
@@ -88,8 +90,8 @@ func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	return first.Reserves()
 }
 
-// awaitsLevel reports whether a step would destroy the rule of another hash key, as it does below release.StampedRules.
-// Reads are right without the pass.
+// awaitsLevel reports whether a step must wait for a higher release level. Below release.StampedRules, it
+// would destroy another hash key's rule with the same version. Reads remain correct without the pass.
 func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool {
 	if release.StampedRules.In(r.p.releaseLevel.Load()) {
 		return false
@@ -104,11 +106,11 @@ func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool 
 	return true
 }
 
-// OwesChanges reports whether the feed has yet to be told of all records of some large write.
+// OwesChanges reports whether a deferred large write still has record changes to add to the change feed.
 func (p *Shard) OwesChanges() bool { return p.machine.rules.Load().OwesAny() }
 
-// RenewsVersionsOf reports whether a pass is giving the records of a hash key new versions, as it does for an owed rule
-// without a stamp.
+// RenewsVersionsOf reports whether a pass is assigning new versions to the records of a hash key. This
+// happens for a rule that has Owed set and no stamp.
 func (p *Shard) RenewsVersionsOf(hashKey []byte) bool {
 	rule := p.machine.rules.Load().OwedOf(hashKey)
 	return rule != nil && !rule.Stamped()

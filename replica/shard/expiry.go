@@ -2,18 +2,18 @@ package shard
 
 import "time"
 
-// expiryPause is the least time between an entry and the next that only moves the clock. A table whose
-// records expire one after the other would otherwise never rest.
+// expiryPause is the minimum time between any entry and a later entry whose only purpose is to advance the
+// shard's clock. Without it, a table whose records expire one after another would never become idle.
 const expiryPause = 30 * time.Second
 
-// PushClockForExpiry lets an idle shard give back the space of expired records. Compactions go by the
-// shard clock, which only entries move, so the leader adds one when that would make a compaction due.
-// It also takes up the passes over deferred changes that have become due, or were left by another leader.
-// It is called about once a second, and does not wait.
+// PushClockForExpiry lets an idle shard reclaim the space of expired records. Compactions use the shard
+// clock, which advances only with log entries, so the leader proposes an entry when that would make a
+// compaction due. The method also resumes passes over deferred changes that have become due or were left
+// unfinished by another leader. It is called about once a second, and does not block.
 func (p *Shard) PushClockForExpiry() {
 	p.rewriter.push()
 	due := time.Duration(p.Storage().ExpiresIn) * time.Second
 	if due > 0 && -p.ClockAhead() >= max(due, expiryPause) {
-		p.PushClock(func(error) {}) // the next call tries again
+		p.PushClock(func(error) {}) // on failure, the next call retries
 	}
 }

@@ -1,9 +1,10 @@
 package shard
 
-// The writes of a client's batch arrive one by one, and all but the last are marked as followed. If the first ones were
-// proposed at once, the others would wait for that entry, and then for callers who cannot return before the whole batch
-// is answered. So a batch counts as one caller, and followed writes stay in the queue until a write without the mark
-// comes. The last one may have been refused or lost, so they stay for maxLinger at most.
+// The writes of a client's batch arrive one at a time, and all but the last are marked as Followed. If the
+// first ones were proposed immediately, the rest would wait for that entry, and then for callers that cannot
+// return until the whole batch is answered. A batch therefore counts as one caller, and Followed writes stay
+// in the queue until an unmarked write arrives. They stay for at most maxLinger, because the last write may
+// have been rejected or lost.
 
 func countFollowed(writes []write) (n int) {
 	for i := range writes {

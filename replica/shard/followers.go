@@ -8,28 +8,31 @@ import (
 )
 
 const (
-	// applyAllowance is how far a majority may fall behind in applying before the leader slows down.
+	// applyAllowance is how far a majority may lag in applying entries before the leader throttles writes.
 	applyAllowance = 2 * time.Second
-	// slowestPace, in bytes a second, keeps a shard writable while the apply of its followers hangs.
+	// slowestPace is the minimum write rate, in bytes per second. It keeps a shard writable while apply is
+	// stalled on its followers.
 	slowestPace = 1 << 20
-	// catchUpShare of the followers' speed is admitted, and the rest goes to their backlog.
+	// catchUpShare is the fraction of the followers' apply rate that is granted to new writes. The rest is left
+	// for clearing their backlog.
 	catchUpShare = 0.8
 )
 
-// followerPace finds the rate of writes that a majority can apply. An entry commits once it is in their logs, so
-// followers whose compactions are behind would otherwise fall back without end, and none could take over in time.
+// followerPace estimates the write rate that a majority of replicas can apply. An entry commits as soon as it
+// is in their logs, so followers whose compactions are behind would otherwise lag further and further, and
+// none could take over quickly after a failure.
 type followerPace struct {
 	samples []paceSample // oldest first; only the first is older than applyAllowance
 }
 
-// paceSample is how far a leader and the majority had got at some time.
+// paceSample records the progress of the leader and of the majority at one point in time.
 type paceSample struct {
 	at                 time.Time
 	committed, applied uint64
 	proposedBytes      uint64
 }
 
-// observe returns the bytes a second that the leader should propose, or 0 for any rate.
+// observe adds a sample, and returns the rate limit for proposals in bytes per second, or 0 for no limit.
 func (f *followerPace) observe(now time.Time, p raft.Progress, proposedBytes uint64) uint64 {
 	if len(p.Followers) == 0 {
 		f.samples = nil
@@ -50,8 +53,9 @@ func (f *followerPace) observe(now time.Time, p raft.Progress, proposedBytes uin
 	return max(uint64(catchUpShare*speed), slowestPace)
 }
 
-// appliedByMajority returns the index that a majority of the voters has applied. The leader's own apply holds
-// it back by other means, and followers of earlier releases do not tell theirs, so both count as level.
+// appliedByMajority returns the index that a majority of the voters has applied. The leader and followers of
+// earlier releases are counted as up to date: the leader's own apply is throttled by other means, and those
+// followers do not report their applied index.
 func appliedByMajority(p raft.Progress) uint64 {
 	applied := []uint64{p.Committed}
 	for _, f := range p.Followers {
@@ -67,10 +71,10 @@ func appliedByMajority(p raft.Progress) uint64 {
 	return applied[(len(applied)-1)/2]
 }
 
-// FollowersKeepUp reports whether all followers that answer have applied nearly all entries. Work whose entries are
-// short but take long to apply must ask, since followerPace goes by bytes.
+// FollowersKeepUp reports whether all responsive followers have applied nearly all entries. Work whose
+// entries are small but slow to apply must check it, because followerPace limits only bytes.
 func (p *Shard) FollowersKeepUp() bool {
-	const entries = 64 // followers tell their progress only with each heartbeat
+	const entries = 64 // tolerance, because followers report progress only in heartbeat replies
 	progress := p.group.Progress()
 	return !slices.ContainsFunc(progress.Followers, func(f raft.Follower) bool {
 		return f.Silence < applyAllowance && f.Applied+entries < progress.Committed

@@ -6,25 +6,28 @@ import (
 	"time"
 )
 
-// freshness is a moment before which the replica has applied all acknowledged writes. It is when the replica asked
-// for an index that it has reached since. No other server's clock enters into it.
+// freshness tracks a time before which the replica is known to have applied all acknowledged writes. This is
+// the time at which the replica requested a leader index that it has since reached. It does not depend on any
+// other server's clock.
 type freshness struct {
 	asOf   atomic.Pointer[time.Time]
 	asking atomic.Bool
 }
 
 const (
-	// A tenth is added to an age for a clock that runs slowly.
+	// driftShare reserves a tenth of the maximum age as a margin for a slow clock.
 	driftShare = 10
-	// A replica asks again once it has used a quarter of the age, which leaves the rest for the answer.
+	// renewShare makes a replica refresh after a quarter of the maximum age, which leaves the rest for the
+	// reply to arrive.
 	renewShare = 4
-	// refreshTimeout bounds one question and the wait for its index, and refreshPause is the least time until the next.
+	// refreshTimeout limits one request for the leader's index, including the wait to apply that index.
+	// refreshPause is the minimum delay before the next request.
 	refreshTimeout = 2 * time.Second
 	refreshPause   = 5 * time.Millisecond
 )
 
-// Fresh reports whether the replica has all writes that were acknowledged before maxAge ago, and whether it needs a
-// Refresh to be so soon.
+// Fresh reports whether the replica has applied all writes that were acknowledged more than maxAge ago. renew
+// is true if Refresh should be called to make or keep that true.
 func (p *Shard) Fresh(maxAge time.Duration) (fresh, renew bool) {
 	asOf := p.fresh.asOf.Load()
 	if asOf == nil {
@@ -35,7 +38,8 @@ func (p *Shard) Fresh(maxAge time.Duration) (fresh, renew bool) {
 	return age < maxAge-maxAge/driftShare, age > maxAge/renewShare
 }
 
-// Refresh asks for the leader's index in the background, unless a question is under way.
+// Refresh requests the leader's index in the background, and updates the replica's freshness once that index
+// is applied. It does nothing if a request is already in progress.
 func (p *Shard) Refresh(leadersIndex func(context.Context) (uint64, bool)) {
 	if p.fresh.asking.Load() || !p.fresh.asking.CompareAndSwap(false, true) {
 		return
@@ -51,18 +55,19 @@ func (p *Shard) Refresh(leadersIndex func(context.Context) (uint64, bool)) {
 	}()
 }
 
-// CatchUp waits until the replica has applied the writes that were acknowledged before the call. It gives up when ctx
-// ends, or if the leader does not answer.
+// CatchUp waits until the replica has applied all writes that were acknowledged before the call. It returns
+// early if ctx is done or the leader does not respond.
 func (p *Shard) CatchUp(ctx context.Context, leadersIndex func(context.Context) (uint64, bool)) {
 	if index, ok := leadersIndex(ctx); ok {
 		p.reaches(ctx, index)
 	}
 }
 
-// Announce makes the followers hear at once of all that is committed. Otherwise the news may wait.
+// Announce sends the commit index to the followers immediately. Otherwise the notification may be delayed.
 func (p *Shard) Announce() { p.group.Announce() }
 
-// reaches waits until the replica has applied an index.
+// reaches waits until the replica has applied index. It returns false if ctx is done or the shard closes
+// first.
 func (p *Shard) reaches(ctx context.Context, index uint64) bool {
 	for applied := p.Applied(); p.AppliedIndex() < index; applied = p.Applied() {
 		select {

@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 )
 
-// group is what a shard uses of its raft.Group, where the methods are described. Tests put their own
-// in its place in order to decide what becomes of each request.
+// group is the subset of raft.Group that a shard uses; the methods are documented there. Tests substitute a
+// fake to control the outcome of each request.
 type group interface {
 	Propose(cmd []byte, done func(result any, err error)) error
 	InRounds() bool

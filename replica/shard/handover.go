@@ -2,21 +2,21 @@ package shard
 
 import "sync/atomic"
 
-// Handover counts the writes that a split has to pass from the parent to the child. The gate keeps the counts,
-// and lets no later write reach the child before them.
+// Handover counts the writes that must be passed from the parent shard to the child during a split. The gate
+// maintains the counts, and does not let later writes reach the child before these writes.
 type Handover struct {
-	// Submitted writes were given to the parent while it had the slots, and have no answer yet.
+	// Submitted counts unanswered writes that were submitted to the parent while it still owned the slots.
 	Submitted atomic.Int64
-	// Parked writes wait for the child.
+	// Parked counts writes that are waiting for the child.
 	Parked atomic.Int64
 }
 
-// Pending reports whether any write is on its way. A write that the parent returns is counted as parked
-// before it stops being counted as submitted, so the order of the two loads matters.
+// Pending reports whether any write is submitted or parked. The order of the two loads matters: a write that
+// the parent rejects is added to Parked before it is removed from Submitted.
 func (h *Handover) Pending() bool { return h.Submitted.Load() > 0 || h.Parked.Load() > 0 }
 
-// Handover returns the counts for a slot that the next split may take away, or that the last one has taken.
-// It returns nil for any other slot.
+// Handover returns the counters for a slot that the next split may move, or that the last split has moved. It
+// returns nil for any other slot.
 func (p *Shard) Handover(slot uint16) *Handover {
 	switch o := p.machine.owned.Load(); {
 	case o.slots.Has(slot):

@@ -11,12 +11,12 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// A backup takes the checkpoints of a table's shards while no transaction commits in any of them;
-// see docs/design/0049-transactions-on-records.md. Each leader delays the commits that arrive meanwhile.
-// The hold is in its memory only, so ReleaseCommits has to confirm that it lasted.
+// A backup takes checkpoints of a table's shards while no transaction commits in any of them; see
+// docs/design/0049-transactions-on-records.md. Each leader delays the commits that arrive during that time.
+// This hold exists only in the leader's memory, so ReleaseCommits must confirm that it was not interrupted.
 
-// holdLimit ends a hold that nobody releases. It is half the default timeout of a transaction, so
-// that the delayed ones still commit.
+// holdLimit is the time after which a hold is released automatically. It is half the default transaction
+// timeout, so that the delayed transactions can still commit.
 const holdLimit = 5 * time.Second
 
 var (
@@ -27,18 +27,18 @@ var (
 // commitHold delays the writes that commit transactions.
 type commitHold struct {
 	mu       sync.Mutex
-	id       int64 // of the present hold; 0 = none
+	id       int64 // id of the current hold; 0 if there is none
 	term     uint64
 	limit    *time.Timer
 	delayed  []write
-	underWay int // commits that were let in and are not answered yet
+	underWay int // commits that were admitted and are not yet answered
 }
 
 func commits(op kv.Write) bool {
 	switch step := op.(type) {
 	case *kv.TxnStep:
 		return step.Do == kv.TxnCommit
-	case *kv.KeyStep: // without locks in other shards, it is whole in any checkpoint
+	case *kv.KeyStep: // a commit without locks in other shards is atomic in any checkpoint
 		return step.Do == kv.KeyCommit && len(step.Locked) > 0
 	}
 	return false
@@ -51,7 +51,8 @@ func (h *commitHold) active() bool {
 	return h.id != 0
 }
 
-// enqueueCommit is enqueue for a write that commits a transaction.
+// enqueueCommit is like enqueue, for a write that commits a transaction. It delays the write if commits are
+// being held.
 func (p *Shard) enqueueCommit(w write) {
 	h := &p.hold
 	h.mu.Lock()
@@ -76,9 +77,9 @@ func (p *Shard) enqueueCommit(w write) {
 	}
 }
 
-// HoldCommits delays all further commits of transactions until ReleaseCommits is called with the
-// same id, which must not be 0, or for holdLimit at most. When it returns nil, this replica leads and
-// has applied every earlier commit.
+// HoldCommits delays all further transaction commits until ReleaseCommits is called with the same id, or for
+// at most holdLimit. id must not be 0. If HoldCommits returns nil, this replica is the leader and has applied
+// every earlier commit.
 func (p *Shard) HoldCommits(ctx context.Context, id int64) error {
 	h, l := &p.hold, p.leadership.get()
 	if !l.mine {
@@ -91,14 +92,14 @@ func (p *Shard) HoldCommits(ctx context.Context, id int64) error {
 	}
 	h.id, h.term, h.limit = id, l.term, time.AfterFunc(holdLimit, func() { p.endHold(id) })
 	h.mu.Unlock()
-	// A commit that was answered with a timeout may still be applied, and one that was postponed
-	// goes back into the queue. So the empty entry counts only if all were answered before it. Those that wait
-	// for a lock stay where they are: its transaction may be held in another shard.
+	// A commit that timed out may still be applied, and a postponed commit re-enters the queue. The empty entry
+	// is therefore a sufficient barrier only if all commits were answered before it was proposed. Commits that
+	// are waiting for a lock are excluded, because the lock's transaction may be held in another shard.
 	for {
 		h.mu.Lock()
 		underWay := h.underWay
 		h.mu.Unlock()
-		answered := underWay == p.proposer.waiting.commits() // in this order, since underWay can only fall
+		answered := underWay == p.proposer.waiting.commits() // read in this order, since underWay can only decrease
 		if err := wait.Callback(ctx, p.PushClock); err != nil {
 			p.endHold(id)
 			return err
@@ -120,8 +121,8 @@ func (p *Shard) ReleaseCommits(ctx context.Context, id int64) error {
 	return confirmed
 }
 
-// endHold lets the delayed commits in, if the hold with this id is still in force. With the id 0 it
-// ends any.
+// endHold ends the hold with the given id, if it is still active, and enqueues the delayed commits. An id of
+// 0 ends any hold.
 func (p *Shard) endHold(id int64) (term uint64, held bool) {
 	h := &p.hold
 	h.mu.Lock()
@@ -136,6 +137,6 @@ func (p *Shard) endHold(id int64) (term uint64, held bool) {
 	for _, w := range delayed {
 		p.enqueueCommit(w)
 	}
-	p.proposer.queue.signal() // for those that have waited for a lock
+	p.proposer.queue.signal() // wake the commits that were waiting for a lock
 	return term, true
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// indexesNeedBarrier reports whether nothing may be proposed behind an entry before it is answered. That keeps the
-// order of the writes that apply turns back for their index entries. Whether it may do so depends on the indexes, so a
-// new index must be known first.
+// indexesNeedBarrier reports whether an entry must be answered before anything else is proposed. This
+// preserves the order of writes that apply sends back because the entry has produced too many index entries.
+// Whether that can happen depends on the table's indexes, so an entry that adds an index is also a barrier.
 func (r *proposer) indexesNeedBarrier(writes []write) bool {
 	writeAt := func(i int) kv.Write { return writes[i].op }
 	return apply.MayTurnBack(r.p.Indexes(), len(writes), writeAt) || slices.ContainsFunc(writes, addsIndex)
@@ -30,57 +30,62 @@ func addsIndex(w write) bool {
 }
 
 const (
-	// largeRunMemory is the heap that the largest write needs, with its garbage, while it is applied and stored.
+	// largeRunMemory is the heap memory, including garbage, that is needed to apply and store the largest
+	// write.
 	largeRunMemory = 256 << 20
-	// longestTurn keeps a shard whose disk is full or hangs from holding up the others for long.
+	// longestTurn limits how long a shard may hold a permit for a large run, so that a full or hung disk does
+	// not block other shards for long.
 	longestTurn = 30 * time.Second
 )
 
-// heapLimit is the limit of the process's heap, which follows node.memory.
+// heapLimit returns the process's Go memory limit, which is derived from node.memory.
 var heapLimit = sync.OnceValue(func() int64 {
 	const unchanged = -1
 	return debug.SetMemoryLimit(unchanged)
 })
 
-// allowance returns command.Header.Allowance, which is about a sixth of node.memory. Each byte is held four times:
-// twice in the heap, and twice by the engine.
+// allowance returns the value for command.Header.Allowance, which is about a sixth of node.memory. Each byte
+// is held four times: twice in the Go heap, and twice in the engine.
 func allowance() uint32 {
 	return uint32(min(max(heapLimit()/8*3, command.MinAllowance), math.MaxUint32))
 }
 
-// largeRuns has the turns of the process.
+// largeRuns returns the process-wide semaphore that limits the number of concurrent large runs.
 var largeRuns = sync.OnceValue(func() *semaphore.Weighted {
 	return semaphore.NewWeighted(max(1, min(heapLimit()/largeRunMemory, int64(runtime.GOMAXPROCS(0)))))
 })
 
-// hugeRuns has the one turn of the runs that exceed command.MinAllowance, each of which may fill the heap.
+// hugeRuns admits one run at a time that exceeds command.MinAllowance, because each such run may fill the
+// heap.
 var hugeRuns = semaphore.NewWeighted(1)
 
-// largeRun is a shard's turn at a run that takes a lot of memory. Apply bounds one run, but a transaction
-// or a restart can give such a run to every shard of a server at once.
+// largeRun holds a shard's permits for a run (a batch of applied entries) that needs a lot of memory. Apply
+// limits the memory of a single run, but a transaction or a restart can start such a run on every shard of a
+// server at once.
 type largeRun struct{ large, huge runTurn }
 
-// begin waits for a turn. If the run grows further, beginHuge waits until no other is as large.
+// begin waits for a permit for a large run. If the run grows further, beginHuge also waits until no other
+// huge run is in progress.
 func (l *largeRun) begin()     { l.large.take(largeRuns()) }
 func (l *largeRun) beginHuge() { l.huge.take(hugeRuns) }
 
-// end gives back the turns that the shard has.
+// end releases any permits that the shard holds.
 func (l *largeRun) end() {
 	l.huge.giveBack()
 	l.large.giveBack()
 }
 
-// runTurn is one unit of a semaphore, held for at most longestTurn.
+// runTurn is one permit of a semaphore, which is released automatically after longestTurn.
 type runTurn struct {
 	of     *semaphore.Weighted
-	expiry *time.Timer // nil without a turn
+	expiry *time.Timer // nil if no permit is held
 }
 
 func (t *runTurn) take(turns *semaphore.Weighted) {
 	if t.expiry != nil {
 		return
 	}
-	_ = turns.Acquire(context.Background(), 1) // fails only with its context
+	_ = turns.Acquire(context.Background(), 1) // fails only if the context is done
 	t.of, t.expiry = turns, time.AfterFunc(longestTurn, func() { turns.Release(1) })
 }
 

@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// checkUpdate asserts what must hold after entries have been applied to the state before.
+// checkUpdate asserts the invariants that must hold after entries have been applied. before is the state
+// before those entries.
 func (m *machine) checkUpdate(before apply.State, entries []raft.Command) {
 	after, group := m.applier.State(), m.dataDir.id.Group
 	last := before.AppliedIndex

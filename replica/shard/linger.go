@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// lingers reports whether the queued writes are to stay there for now, because they are only rolls (see rolls.go), or
-// wait for the rest of their batch (see followed.go). If so, it arranges for run to be woken.
+// lingers reports whether the queued writes should stay in the queue for now, because they are all rolls (see
+// rolls.go) or are waiting for the rest of their batch (see followed.go). If so, it sets a timer to wake run.
 func (r *proposer) lingers() bool {
 	rollsMayStay := r.queue.rolls.Load() > 0 && !r.readWaits.Load() && r.waiting.count.Load() == 0
 	if !rollsMayStay && r.queue.followed.Load() == 0 {
@@ -19,7 +19,8 @@ func (r *proposer) lingers() bool {
 	return left > 0
 }
 
-// mayStay returns for how much longer the queued writes may wait, and sets which write wakes the proposer before that.
+// mayStay returns how much longer the queued writes may wait, and configures which new write will wake the
+// proposer earlier.
 func (q *queue) mayStay(rollsMayStay bool) time.Duration {
 	now := q.now()
 	q.mu.Lock()
@@ -28,9 +29,9 @@ func (q *queue) mayStay(rollsMayStay bool) time.Duration {
 	case n == 0:
 		return 0
 	case rollsMayStay && n < worthwhile && n <= int(q.rolls.Load()):
-		q.wanted = n + 1 // the next write
+		q.wanted = n + 1 // wake on the next write
 	case n <= int(q.followed.Load()):
-		q.wanted = math.MaxInt // only a write that is not followed
+		q.wanted = math.MaxInt // wake only on a write that is not marked Followed
 	default:
 		return 0
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Get implements engine.Engine, with the times of bulk loads filled in.
+// Get implements engine.Engine. It fills in the write time of a bulk-loaded record.
 func (h *Handle) Get(key, dst []byte) ([]byte, bool, error) { return h.get(h.Engine, key, dst) }
 
 func (h *Handle) get(r engine.Reader, key, dst []byte) ([]byte, bool, error) {
@@ -16,7 +16,7 @@ func (h *Handle) get(r engine.Reader, key, dst []byte) ([]byte, bool, error) {
 	return value, found, err
 }
 
-// MultiGet implements engine.Engine, with the times of bulk loads filled in.
+// MultiGet implements engine.Engine. It fills in the write times of bulk-loaded records.
 func (h *Handle) MultiGet(keys [][]byte, p *engine.Page) error { return h.multiGet(h.Engine, keys, p) }
 
 func (h *Handle) multiGet(r engine.Reader, keys [][]byte, p *engine.Page) error {
@@ -29,7 +29,7 @@ func (h *Handle) multiGet(r engine.Reader, keys [][]byte, p *engine.Page) error 
 	return err
 }
 
-// NewIter implements engine.Engine, with the times of bulk loads filled in.
+// NewIter implements engine.Engine. The iterator fills in the write times of bulk-loaded records.
 func (h *Handle) NewIter(o engine.IterOptions) (engine.Iter, error) { return h.newIter(h.Engine, o) }
 
 func (h *Handle) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, error) {
@@ -53,7 +53,7 @@ func (it *loadedIter) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return err
 }
 
-// NewSnapshot implements engine.Engine, with the times of bulk loads filled in.
+// NewSnapshot implements engine.Engine. The snapshot fills in the write times of bulk-loaded records.
 func (h *Handle) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
 	s, err := h.Engine.NewSnapshot(o)
 	if err != nil || h.bulkLoads() == nil {

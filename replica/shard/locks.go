@@ -10,18 +10,19 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// lockTable shows other goroutines the locks and monitors of a shard of model records, as of the last stored run.
-// A lock is in it before its transaction hears of it, and leaves it only once its changes can be read.
+// lockTable exposes the transaction locks and monitors of a shard of model records to other goroutines, as of
+// the last stored batch of entries. A lock is added before its transaction is notified, and is removed only
+// after its changes have become readable.
 type lockTable struct {
 	lockCount, monitorCount atomic.Int32
-	used                    atomic.Bool // apply.State.Transacts
+	used                    atomic.Bool // mirrors apply.State.Transacts
 
 	mu       sync.Mutex
 	locks    map[string]Lock
 	monitors map[uint64]Monitor
 }
 
-// Lock is a lock on a hash key.
+// Lock is a transaction's lock on a hash key.
 type Lock struct {
 	apply.Held
 	HashKey string
@@ -34,13 +35,15 @@ type lockEnd struct {
 	lost bool
 }
 
-// Ended is closed when the lock is gone from this replica.
+// Ended returns a channel that is closed when the lock is removed from this replica.
 func (l *Lock) Ended() <-chan struct{} { return l.end.done }
 
-// Lost reports, once the lock has ended, whether it may live on in another shard.
+// Lost reports whether the lock was removed by a split or a snapshot, and so may still exist in another
+// shard. It is valid only after Ended is closed.
 func (l *Lock) Lost() bool { return l.end.lost }
 
-// Monitor is a decided attempt, with the time for which this replica has known it in its present state.
+// Monitor records the outcome of a transaction attempt, and since when this replica has seen it in its
+// current state.
 type Monitor struct {
 	apply.Decided
 	since time.Time
@@ -82,7 +85,8 @@ func (t *lockTable) publish(news *apply.TransactionNews) {
 	t.monitorCount.Store(int32(len(t.monitors)))
 }
 
-// keepOnly drops what a split or a snapshot has taken away. A replica's first news are of this kind.
+// keepOnly drops the locks and monitors that are missing from a full update, as after a split or a snapshot.
+// A replica's first update is also a full update.
 func (t *lockTable) keepOnly(news *apply.TransactionNews) {
 	if t.locks == nil {
 		t.locks, t.monitors = map[string]Lock{}, map[uint64]Monitor{}
@@ -97,7 +101,7 @@ func (t *lockTable) keepOnly(news *apply.TransactionNews) {
 	maps.DeleteFunc(t.monitors, func(id uint64, _ Monitor) bool { return news.Monitors[id].ID == 0 })
 }
 
-// locked reports whether a transaction has the lock on a hash key.
+// locked reports whether a transaction holds the lock on a hash key.
 func (t *lockTable) locked(hashKey []byte) bool {
 	if t.lockCount.Load() == 0 {
 		return false
@@ -108,7 +112,7 @@ func (t *lockTable) locked(hashKey []byte) bool {
 	return locked
 }
 
-// anyOf reports whether an attempt has any lock.
+// anyOf reports whether the transaction attempt with the given id holds any lock.
 func (t *lockTable) anyOf(id uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,7 +127,8 @@ func (t *lockTable) anyOf(id uint64) bool {
 // HasLocks reports whether any hash key is locked. It costs one atomic load.
 func (p *Shard) HasLocks() bool { return p.machine.locks.lockCount.Load() > 0 }
 
-// WriteLocks returns the locks with provisional changes of a hash key, or of all if it is empty.
+// WriteLocks returns the locks that have provisional writes, either on the given hash key or, if hashKey is
+// empty, on all hash keys.
 func (p *Shard) WriteLocks(hashKey []byte) (locks []Lock) {
 	t := &p.machine.locks
 	t.mu.Lock()
@@ -142,25 +147,28 @@ func (p *Shard) WriteLocks(hashKey []byte) (locks []Lock) {
 	return locks
 }
 
-// HurryRolls tells the shard that a read waits for one of its locks.
+// HurryRolls notifies the shard that a read is waiting for a lock, so that queued rolls are proposed without
+// delay.
 func (p *Shard) HurryRolls() { p.proposer.hurryRolls() }
 
-// How long a monitor is left to its coordinator. These times are monotonic, so no change of a clock shortens them.
+// These timeouts define how long a monitor is left to its transaction's coordinator before it counts as
+// abandoned. They use the monotonic clock, so a clock change cannot shorten them.
 const (
 	rollPatience = 5 * time.Second
-	// finishedLife is far longer than a coordinator goes on with an attempt.
+	// finishedLife is much longer than a coordinator keeps working on an attempt.
 	finishedLife = 2 * time.Minute
 )
 
-// Abandoned is what the coordinators of transactions have left in a shard.
+// Abandoned lists the locks and monitors that transaction coordinators have left behind in a shard.
 type Abandoned struct {
-	// Locks are the locked hash keys, by attempt.
+	// Locks lists the locked hash keys of each attempt.
 	Locks map[apply.Attempt][][]byte
-	// Committed are the monitors that may have locks left. Nobody needs the Finished ones any more.
+	// Committed lists the monitors whose transactions may still hold locks. Finished lists the monitors that
+	// are no longer needed.
 	Committed, Finished []apply.Decided
 }
 
-// Abandoned returns the locks and monitors whose time is up, or nil.
+// Abandoned returns the locks and monitors that have timed out, or nil if there are none.
 func (p *Shard) Abandoned() *Abandoned {
 	t := &p.machine.locks
 	if t.lockCount.Load()+t.monitorCount.Load() == 0 {

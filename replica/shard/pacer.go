@@ -1,12 +1,12 @@
 package shard
 
-// Pacer bounds the rate of background work.
+// Pacer limits the rate of background work.
 type Pacer interface {
-	// Wait blocks until so many more bytes may go. It returns false if stop closes first.
+	// Wait blocks until the given number of bytes may be processed. It returns false if stop is closed first.
 	Wait(bytes int, stop <-chan struct{}) bool
 }
 
-// pace is p.Wait for a Pacer that may be nil, which does not limit.
+// pace calls p.Wait. A nil Pacer imposes no limit.
 func pace(p Pacer, bytes int, stop <-chan struct{}) bool {
 	if p == nil {
 		return !isClosed(stop)

@@ -8,47 +8,53 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// A digest pins all files of its moment, for minutes if the shard is large. So the leader divides a comparison into
-// pieces, each with a marker of its own. A replica digests each piece as it is at its marker, and chains the digests.
-// Only the last is reported. Every replica knows the last marker, so any leader can go on from there.
+// Computing a digest pins all files of an engine snapshot, for minutes if the shard is large. The leader
+// therefore splits a replica comparison into pieces, each with its own marker entry. A replica digests each
+// piece as of its marker and chains the digests, and reports only the final one. Every replica knows the last
+// marker, so any new leader can resume from there.
 
 const (
-	// pieceBytes take two seconds at the rate of comparisons.
+	// pieceBytes is the target size of a piece, which takes two seconds to read at the rate limit for
+	// comparisons.
 	pieceBytes = 32 << 20
-	// maxDigests bounds the pieces that a replica has in hand. One that is further behind drops out of the comparison.
+	// maxDigests limits the number of pieces that a replica digests concurrently. A replica that falls further
+	// behind drops out of the comparison.
 	maxDigests = 4
 )
 
 var errMissedPiece = errors.New("the replica missed an earlier piece of the comparison")
 
-// piece is the digest of some slots.
+// piece is the digest of one slot range in a replica comparison.
 type piece struct {
 	slots       key.Slots
 	first, last bool
-	before      *piece // nil if it is the first, or if this replica does not know that piece
+	before      *piece // nil for the first piece, or if this replica missed the previous piece
 	done        chan struct{}
-	sum         string // of this piece and all before it; empty if any is not known. It is set before done is closed.
+	// chained digest of this and all earlier pieces; empty if any is missing; set before done is closed
+	sum string
 }
 
-// newPiece returns the piece that a marker names. previous, which may be nil, belongs to the marker before.
+// newPiece returns the piece for a marker that covers slots. previous is the piece of the preceding marker,
+// and may be nil.
 func newPiece(slots, owned key.Slots, previous *piece) *piece {
 	p := &piece{slots: slots, first: slots.From <= owned.From, last: slots.To >= owned.To, done: make(chan struct{})}
 	switch {
 	case p.first || previous == nil:
 	case previous.slots.To == slots.From:
 		p.before = previous
-	case previous.slots.From == slots.From: // it is repeated
+	case previous.slots.From == slots.From: // the previous piece is being retried
 		p.before = previous.before
 	}
 	return p
 }
 
-// orphaned reports whether it is already certain that a piece other than the first will get no sum.
+// orphaned reports whether a piece other than the first is already certain to get no sum, because an earlier
+// piece is missing or has failed.
 func (p *piece) orphaned() bool {
 	return p.before == nil || isClosed(p.before.done) && p.before.sum == ""
 }
 
-// needs reports whether p, which may be nil, waits for the digest of an earlier piece.
+// needs reports whether p, which may be nil, is still waiting for the digest of the piece earlier.
 func (p *piece) needs(earlier *piece) bool {
 	for ; p != nil && !isClosed(p.done); p = p.before {
 		if p == earlier {
@@ -58,7 +64,8 @@ func (p *piece) needs(earlier *piece) bool {
 	return false
 }
 
-// end takes the piece's own digest, waits for the piece before it, and returns the sum that is to be reported.
+// end completes the piece with its own digest, after waiting for the previous piece. It returns the chained
+// sum to report if this is the last piece, and "" otherwise.
 func (p *piece) end(own string, err error) (string, error) {
 	defer close(p.done)
 	if err != nil {
@@ -76,10 +83,11 @@ func (p *piece) end(own string, err error) (string, error) {
 	return own, nil
 }
 
-// unfinished reports whether more pieces are to follow.
+// unfinished reports whether the comparison has further pieces.
 func (c *comparison) unfinished() bool { return c.piece != nil && !c.piece.last }
 
-// resumesAt returns the slot at which the comparison goes on, or 0 if the next one begins anew.
+// resumesAt returns the slot at which the comparison continues, or 0 if the next marker starts a new
+// comparison.
 func (c *comparison) resumesAt() uint32 {
 	switch {
 	case c.piece != nil && c.gaveWay:
@@ -90,11 +98,12 @@ func (c *comparison) resumesAt() uint32 {
 	return 0
 }
 
-// SetReleaseLevel tells the replica the level of its cluster, on which the entries that it proposes depend.
+// SetReleaseLevel sets the cluster's release level, which determines the format of the entries that the
+// replica proposes.
 func (p *Shard) SetReleaseLevel(level int32) { p.releaseLevel.Store(level) }
 
-// markerFrom returns the body of the marker for the piece that begins at a slot. If the shard does not have that
-// slot, it is for the first piece.
+// markerFrom returns the body of the marker entry for the piece that starts at slot from. If the shard does
+// not own that slot, it returns the marker for the first piece.
 func (p *Shard) markerFrom(from uint32) []byte {
 	if !release.ComparedPieces.In(p.releaseLevel.Load()) {
 		return nil

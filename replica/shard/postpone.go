@@ -11,9 +11,10 @@ import (
 
 // The path of a write through the proposer
 //
-// The leader proposes a write without evaluating it. Only apply finds out that its hash key is locked, or that the
-// writes before it have used up a budget of their entry. Apply cannot pause, since the entry that unlocks comes later
-// in the same log. So it turns the write back, and the leader proposes it again:
+// The leader proposes a write without evaluating it. Only apply discovers that the write's hash key is
+// locked, or that earlier writes have used up one of the entry's budgets. Apply cannot block, because the
+// entry that releases the lock comes later in the same log. It therefore sends the write back, and the leader
+// proposes it again:
 //
 //	          ┌─────────────── postponed ───────────────┐
 //	          ▼                                         │
@@ -24,59 +25,62 @@ import (
 //	                     ▲                              │
 //	                     └─────────── waits ────────────┘
 //
-// A write is admitted once, by put. Outside rounds, a lone one skips the empty queue. When a write first leaves the
-// queue it gets a rank, which records its order from then on.
+// A write passes admission control once, in put. Outside rounds, a single write bypasses an empty queue. When
+// a write first leaves the queue, it is assigned a rank, which defines its order from then on.
 //
-// The two routes back differ in who may overtake:
+// The two return paths differ in which writes may overtake:
 //
-//   - A write waits (kv.Outcome.Waits) for a lock, for a deferred rule, or because its entry has enough old values or
-//     index entries. Once free, waiting writes are proposed by rank and before the queue. So they keep their order
-//     within their hash key.
-//   - A write is postponed (kv.Outcome.Postponed) if its entry has used too much memory. It goes to the end of the
-//     queue, so that costly writes do not hold up the others, and still feel the engine's back pressure.
+//   - A write waits (kv.Outcome.Waits) for a lock or a deferred rule, or because its entry has reached the
+//     limit on old values or index entries. Once unblocked, waiting writes are proposed in rank order and
+//     ahead of the queue, so they keep their order within their hash key.
+//   - A write is postponed (kv.Outcome.Postponed) if its entry has used too much memory. It moves to the end
+//     of the queue, so that expensive writes do not delay the others and remain subject to the engine's back
+//     pressure.
 //
-// Several entries are normally in flight, and a later one would overtake the writes that an earlier one turns back
-// or sets free. Where that matters, the earlier entry is a barrier: nothing is proposed until each of its writes has
-// been answered or has taken its route back. needsBarrier lists the reasons. Within an entry, placeUnlocks does the
-// same job. A barrier ends early when its term ends or its entry is given up, although that entry may still be
-// applied. Then only lines are sure to keep their order.
+// Several entries are normally in flight, so a later entry could overtake the writes that an earlier entry
+// sends back or unblocks. Where this matters, the earlier entry is a barrier: nothing else is proposed until
+// each of its writes has been answered or sent back. needsBarrier lists the cases. Within an entry,
+// placeUnlocks serves the same purpose. A barrier is lifted early if its term ends or its entry times out,
+// although the entry may still be applied. In that case only lines are guaranteed to keep their order.
 //
-// A line (overload.Ticket.Line) is a series of writes to one record, such as the rows of a batch. Its writes are
-// called ordered. Some may be refused, but the others take effect in their order, on both routes:
+// A line (overload.Ticket.Line) is a sequence of writes to one record, such as the rows of a batch. Its
+// writes are called ordered. Some of them may be rejected, but the others take effect in order, on both
+// paths:
 //
-//   - Every entry with an ordered write is a barrier.
-//   - restoreOrder puts postponed writes in front of the rest of their line.
-//   - While any write waits, an ordered one waits instead of being postponed; see anyWaits.
-//   - A write stays behind a waiting one of its line; see inTurn and takeFree.
-//   - An ordered write that an entry of a former term turns back is refused.
+//   - Every entry that contains an ordered write is a barrier.
+//   - restoreOrder moves postponed writes ahead of the rest of their line.
+//   - While any write is waiting, an ordered write waits instead of being postponed; see anyWaits.
+//   - A write never overtakes a waiting write of the same line; see inTurn and takeFree.
+//   - An ordered write is rejected if an entry of an earlier term sends it back.
 //
-// A write that has been admitted can fail in each place:
+// An admitted write can fail at each stage:
 //
 //	queue      its deadline is too near                              overload.ErrLate
 //	           the term ends                                         kv.ErrNotLeader
-//	waiting    its time is up, or maxWaiters are there               see obstacle
-//	           this replica no longer leads                          kv.ErrNotLeader
-//	in flight  raft does not take the entry                          see proposeError
-//	           another entry is committed in its place               kv.ErrNotLeader
-//	           raft cannot tell, or Options.proposalTimeout passes   kv.ErrTimeout
+//	waiting    it times out, or maxWaiters is reached                see obstacle
+//	           this replica is no longer the leader                  kv.ErrNotLeader
+//	in flight  raft rejects the entry                                see proposeError
+//	           another entry is committed at its index               kv.ErrNotLeader
+//	           unknown outcome, or Options.proposalTimeout passes    kv.ErrTimeout
 //
-// When a term ends, the next leader may still commit the entries in flight. They leave the window, and end as above
-// within Options.uncertainTimeout.
+// When a term ends, the next leader may still commit the entries in flight. They stop counting against the
+// window, and complete as above within Options.uncertainTimeout.
 
-// needsBarrier reports whether nothing may be proposed behind an entry until it has been answered.
+// needsBarrier reports whether an entry must be answered before anything else is proposed.
 func (r *proposer) needsBarrier(f *flight, details command.Details) bool {
 	for i := range f.writes {
 		w := &f.writes[i]
 		switch {
-		case w.kind == command.KindRewrite, unlocks(w.op): // the waiting writes that it sets free go next
+		case w.kind == command.KindRewrite, unlocks(w.op): // the waiting writes that it unblocks must go next
 			return true
-		case isOrdered(*w): // if it is turned back, the rest of its line must not be in the log yet
+		case isOrdered(*w): // if it is sent back, the rest of its line must not be in the log yet
 			return true
-		case f.resumed && takesLocks(w.op): // until its lock shows, other waiting writes would be proposed in vain
+		case f.resumed && takesLocks(w.op): // until its lock is visible, other waiting writes would only be sent back again
 			return true
 		}
 	}
-	// Apply may turn back any write but the first, for its old values or its index entries.
+	// Apply may send back any write except the first, if the entry exceeds its limit on old values or index
+	// entries.
 	return (details&command.OldValues != 0 && len(f.writes) > 1) || r.indexesNeedBarrier(f.writes)
 }
 
@@ -91,14 +95,16 @@ func (r *proposer) postpone(w write) {
 
 func isOrdered(w write) bool { return w.ticket.Line != nil }
 
-// anyWaits reports whether a write is waiting, or one of the outcomes makes it wait. Waiting writes are proposed
-// before the queue, so an ordered write that is postponed must then wait too.
+// anyWaits reports whether any write is already waiting, or will wait because of one of the outcomes. Waiting
+// writes are proposed ahead of the queue, so in that case an ordered write must wait instead of being
+// postponed.
 func (r *proposer) anyWaits(outcomes []kv.Outcome) bool {
 	return r.waiting.count.Load() > 0 || slices.ContainsFunc(outcomes, func(out kv.Outcome) bool { return out.Waits })
 }
 
-// restoreOrder sorts the postponed writes, and the rest of their lines, once ordered writes have been postponed.
-// All other writes keep their places. The entry was a barrier, so no write leaves the queue until this has been done.
+// restoreOrder reorders the queue after ordered writes have been postponed. It sorts the postponed writes and
+// the other writes of their lines; all other writes keep their positions. The entry was a barrier, so no
+// write leaves the queue before this is done.
 func (q *queue) restoreOrder() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,9 +125,9 @@ func (q *queue) restoreOrder() {
 	}
 }
 
-// interleave returns the first write of each line, then the second of each, and so on. Writes without a line are in
-// the first round. Each round begins with its oldest write, so a short line waits for older ones only if their first
-// writes fill an entry.
+// interleave returns the first write of each line, then the second write of each line, and so on. Writes
+// without a line belong to the first round. Each round is ordered oldest first, so a short line waits for
+// older lines only if their first writes fill an entry.
 func interleave(writes []*write) []write {
 	const neverProposed = math.MaxUint64
 	oldestFirst := slices.SortedStableFunc(slices.Values(writes), func(a, b *write) int {

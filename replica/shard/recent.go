@@ -9,30 +9,32 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// recent tells when transactions have last changed a slot. With that, separate reads of several hash keys can tell
-// that they have seen no transaction in part: one that had changed any of the keys before the first read began had
-// locked all others by then. It tells the same of other writes, by which reads know that they have seen one instant.
+// recent records when each slot was last changed by a transaction. Separate reads of several hash keys use it
+// to verify that they did not see a partially applied transaction: a transaction that changed any of the keys
+// before the first read began had already locked all the others. recent also records other writes, which lets
+// reads verify that they saw a single point in time.
 type recent struct {
-	start  time.Time    // of the monotonic clock that the others use; set before the first read
-	opened atomic.Int64 // nothing is known of earlier changes
+	start  time.Time    // origin of the monotonic times below; set before the first read
+	opened atomic.Int64 // when the engine was opened; earlier changes are unknown
 
 	transacted, written slotTimes
-	anywhere            atomic.Int64 // the last write that is not in written
-	asked               atomic.Bool  // written is kept only for a shard that has such readers
+	anywhere            atomic.Int64 // time of the last write that is not recorded in written
+	asked               atomic.Bool  // written is maintained only after a reader has called Quiet
 }
 
-// slotTimes are made for their first change. They have an element for each slot of the shard, so a table's take
-// 512 KB at most. Slots that shared one would make reads of untouched keys take log entries.
+// slotTimes holds the time of the last change of each slot, and is allocated at the first change. It has one
+// element per slot of the shard, which is at most 512 KB for a whole table. If slots shared an element, reads
+// of unchanged keys would be forced to go through the log.
 type slotTimes struct {
 	times atomic.Pointer[[]atomic.Int64]
 }
 
-// storing stands for the time of changes that are becoming visible.
+// storing is a placeholder time for changes that are in the process of becoming visible.
 const storing = time.Duration(math.MaxInt64)
 
 func (r *recent) now() time.Duration { return time.Since(r.start) }
 
-// reset follows the opening of an engine.
+// reset is called after an engine is opened. It treats all slots as having just changed.
 func (r *recent) reset() {
 	if r.start.IsZero() {
 		r.start = time.Now()
@@ -40,7 +42,7 @@ func (r *recent) reset() {
 	r.opened.Store(int64(r.now()))
 }
 
-// note is called by one goroutine at a time.
+// note records that the given slots were changed at time at. It must not be called concurrently.
 func (r *recent) note(owned key.Slots, transacted []uint16, w apply.Written, at time.Duration) {
 	r.transacted.set(owned, transacted, at)
 	r.written.set(owned, w.Slots, at)
@@ -70,8 +72,8 @@ func (t *slotTimes) element(slot uint16) *atomic.Int64 {
 	return &times[int(slot)%len(times)]
 }
 
-// Quiet returns a time for which no transaction has changed the records of a slot, and one for which no write of
-// any kind has. Call it after reading them.
+// Quiet returns lower bounds on how long a slot's records have been unchanged by transactions, and by writes
+// of any kind. Call it after reading the records.
 func (p *Shard) Quiet(slot uint16) (ofTransactions, ofWrites time.Duration) {
 	r := &p.machine.recent
 	if !r.asked.Load() {

@@ -6,9 +6,10 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// A roll comes after its transaction has been answered, so usually nobody waits for it. In an entry of its own it
-// would cost a sync on each replica, and hold up the client's next transaction for as long. So it stays in the queue
-// until another write comes, a read or a write waits for a lock, or maxLinger has passed.
+// A roll, which releases a transaction's lock, is submitted after the transaction has been answered, so
+// usually nothing waits for it. In a separate entry it would cost a sync on every replica, and delay the
+// client's next transaction by that long. A roll therefore stays in the queue until another write arrives, a
+// read or write waits for a lock, or maxLinger has passed.
 
 func isRoll(w write) bool {
 	s, ok := w.op.(*kv.KeyStep)
@@ -24,8 +25,9 @@ func countRolls(writes []write) (n int) {
 	return n
 }
 
-// callersAmong returns the number of callers that an entry should wait for after so many writes. A lone caller must not
-// wait because of its own rolls. Among several, each roll stands for one whose transaction has just been answered.
+// callersAmong returns the number of callers that the next entry should wait for, after an entry with the
+// given numbers of writes and rolls. A single caller must not be delayed by its own rolls. If there are
+// several callers, each roll represents a caller whose transaction has just been answered.
 func callersAmong(writes, rolls int) int {
 	if others := writes - rolls; others <= 1 {
 		return others
@@ -33,15 +35,15 @@ func callersAmong(writes, rolls int) int {
 	return writes
 }
 
-// hurryRolls says that a read waits for a lock.
+// hurryRolls makes the proposer propose queued rolls immediately, because a read is waiting for a lock.
 func (r *proposer) hurryRolls() {
 	if !r.readWaits.Swap(true) {
 		r.queue.signal()
 	}
 }
 
-// nothingAhead reports whether all writes that were proposed so far have their answers. The order of the tests is that
-// in which a write passes these states.
+// nothingAhead reports whether all writes proposed so far have been answered. It checks the states in the
+// order in which a write passes through them, so that no write is missed.
 func (r *proposer) nothingAhead() bool {
 	r.mu.Lock()
 	landed := len(r.flights) == 0
@@ -49,8 +51,9 @@ func (r *proposer) nothingAhead() bool {
 	return landed && !r.answering.Load() && r.waiting.count.Load() == 0
 }
 
-// placeUnlocks moves the writes of an entry that unlock behind the others, which would otherwise overtake earlier
-// writes that apply has turned back. If there can be none, the rolls go first, so that the others need not wait.
+// placeUnlocks moves the writes that release locks to the end of an entry. Otherwise the entry's other writes
+// could overtake earlier writes that apply has sent back. If there can be no such earlier writes, the rolls
+// go first instead, so that the other writes do not have to wait.
 func (r *proposer) placeUnlocks(writes []write) {
 	rollsFirst := r.nothingAhead()
 	place := func(w write) int {

@@ -2,19 +2,20 @@ package shard
 
 import "github.com/arionkv/arion/internal/raft"
 
-// While its server writes to many shards, a proposer leaves its small entries to the rounds of the log; see
-// raft.Group.JoinRound. A round then takes the place of run where a new write or an answered entry would wake that.
-// It proposes at most one entry, by the same rules. All other work stays with run.
+// While a server is writing to many shards, each proposer submits its small entries in the log's rounds; see
+// raft.Group.JoinRound. A round then replaces run in the cases where a new write or an answered entry would
+// have woken it. A round proposes at most one entry, following the same rules. run still does all other work.
 
 const (
-	// maxRoundBytes bounds the queued writes of a shard in a round, with their writeCost. Larger entries gain little
-	// there, and would hold up the other shards.
+	// maxRoundBytes is the maximum size of a shard's queued writes, including writeCost, for which it uses a
+	// round. Larger entries gain little from rounds, and would delay the other shards.
 	maxRoundBytes = 16 << 10
-	// roundCallers is the number of callers up to which the next round replaces the wait for them; see gathered.
+	// roundCallers is the maximum number of callers for which the proposer waits for the next round instead of
+	// for the callers' next writes; see gathered.
 	roundCallers = 4
 )
 
-// schedule has the queued writes proposed, in the next round or by run.
+// schedule arranges for the queued writes to be proposed, either in the next round or by run.
 func (r *proposer) schedule() {
 	if !r.p.group.InRounds() || !r.fitsRound() {
 		r.queue.signal()
@@ -28,7 +29,8 @@ func (r *proposer) schedule() {
 
 func (r *proposer) fitsRound() bool { return r.queue.cost() <= maxRoundBytes && !r.waiting.holdsBack() }
 
-// proposeInRound runs on a goroutine that all shards wait for, so it does not wait for its turn.
+// proposeInRound is the callback for a round. It runs on a goroutine that all shards share, so it hands over
+// to run instead of blocking on r.turn.
 func (r *proposer) proposeInRound(round raft.Proposer) {
 	r.joined.Store(false)
 	if !r.turn.TryLock() {
@@ -49,8 +51,8 @@ func (r *proposer) proposeInRound(round raft.Proposer) {
 	}
 }
 
-// outsideRound refuses writes at once, or leaves that to run. Their callbacks may write to the audit log, for which the
-// other shards must not wait.
+// outsideRound calls refuse immediately or, during a round, defers the call to run. The callbacks of rejected
+// writes may write to the audit log, which must not delay the other shards.
 func (r *proposer) outsideRound(refuse func()) {
 	if r.round == nil {
 		refuse()
