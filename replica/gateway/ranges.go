@@ -72,9 +72,9 @@ func (s *Selection) rangeOf(q *kv.Select) (*kv.Range, error) {
 	case s.EmptyHashKey:
 		within.Unhashed = &q.SortKeys
 	case len(s.SortKeyFrom)+len(s.SortKeyBelow) > 0:
-		return nil, Invalid.Because("sort_key_from and sort_key_below need a hash_key until the upgrade is finalized")
+		return nil, Invalid.Because("sort_key_from and sort_key_below require a hash_key until the upgrade is finalized")
 	case len(s.SortKeyPrefix) > 0 && !s.SortKeys.Trivial():
-		return nil, NotSupported.Because("a scan takes only one filter on sort keys until the upgrade is finalized")
+		return nil, NotSupported.Because("a scan supports only one filter on sort keys until the upgrade is finalized")
 	case len(s.SortKeyPrefix) > 0:
 		within.SortKeys = kv.Filter{Match: kv.MatchPrefix, Pattern: s.SortKeyPrefix}
 	}

@@ -35,7 +35,7 @@ type Selection struct {
 // AsListing has the records read in the order in which they are stored.
 func (s *Selection) AsListing() error {
 	if s.Reverse && s.HashKey == nil {
-		return Invalid.Because("reverse needs a hash key that is not empty, since only its records are in order")
+		return Invalid.Because("reverse requires a non-empty hash key, because records are ordered only within a hash key")
 	}
 	s.NoIndex, s.MaxBytes = true, cmp.Or(s.MaxBytes, PageBytes)
 	return nil

@@ -49,10 +49,10 @@ func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *
 // arriving for most of the time. Otherwise the request has waited for its turn or for a shard, and a retry may succeed.
 func outOfTime(reading time.Duration) error {
 	if reading < RequestTimeout/2 {
-		return Unavailable.Because("the request ran out of time while it waited for its turn or for a shard; try again")
+		return Unavailable.Because("the request timed out while waiting in a queue or for a shard; try again")
 	}
-	return TooLarge.Because("the records could not be read within %v; narrow the selection, "+
-		"divide it with part and parts over HTTP, or use the shell", RequestTimeout)
+	return TooLarge.Because("the records could not be read within %v; narrow the selection, split it with the HTTP "+
+		"parameters part and parts, or use the shell", RequestTimeout)
 }
 
 // ShardReader takes the requests of a query.Run to the shards, and accounts for the memory of their answers.
