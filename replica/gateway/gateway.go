@@ -1,6 +1,7 @@
-// Package gateway has what HTTP and plain Thrift share. Their clients may call any server and keep no routes, so the
-// server does a client library's work for them: it keeps a request with one table, reads selections page by page, and
-// sorts errors by what the caller can do about them.
+// Package gateway contains the logic shared by the HTTP and plain Thrift fronts. Their clients may call any
+// server and keep no routing table, so the server does the work of a client library for them: it keeps all
+// calls of a request on the same table, reads selections page by page, and classifies errors by what the
+// caller can do about them.
 package gateway
 
 import (
@@ -16,14 +17,14 @@ import (
 )
 
 const (
-	// RequestTimeout bounds a request, from its wait for memory to its last call of the router. It
-	// leaves room for an election, and for counting a large hash key.
+	// RequestTimeout is the time limit for a whole request, from waiting for memory to the last router call. It
+	// is long enough for a leader election, or for counting a large hash key.
 	RequestTimeout = 30 * time.Second
-	// CallTimeout is how long one call of the router waits for a leader and its answer.
+	// CallTimeout is how long one router call waits for a leader and its response.
 	CallTimeout = 10 * time.Second
 )
 
-// Gateway is the state that the requests of one front share.
+// A Gateway holds the state shared by all requests of one front.
 type Gateway struct {
 	gate     *gate.Gate
 	router   *route.Router
@@ -31,41 +32,44 @@ type Gateway struct {
 	layouts  layouts
 }
 
-// New returns the Gateway of a front that has maxBytes of memory for all its requests.
+// New returns a Gateway for a front whose requests may use maxBytes of memory in total.
 func New(g *gate.Gate, router *route.Router, maxBytes int64) *Gateway {
 	return &Gateway{gate: g, router: router, maxBytes: maxBytes}
 }
 
 // Memory is a request's share of its front's memory. It is safe for concurrent use.
 type Memory interface {
-	// Reserve takes memory for a part of the answer, or reports at once that there is none.
+	// Reserve reserves memory for part of the response. It returns false immediately if not enough is
+	// available.
 	Reserve(bytes int) bool
 	// Refund makes reserved memory available to the rest of the request.
 	Refund(bytes int64)
-	// ReserveAnew gives back what was reserved, and waits until there is enough for an answer of some size.
+	// ReserveAnew releases everything reserved so far, and then waits until it can reserve the given number of
+	// bytes.
 	ReserveAnew(ctx context.Context, bytes int64) error
 }
 
-// Request is what all calls for one request of a client have in common.
+// A Request holds the parameters shared by all router calls that serve one client request.
 type Request struct {
 	*Gateway
 	Who     *auth.Caller
 	Peer    string // the client's address
 	Table   string
-	TableID int32         // unless 0, the id that Table must stand for
-	MaxAge  time.Duration // of its reads
+	TableID int32         // if non-zero, the ID that Table is required to have
+	MaxAge  time.Duration // maximum staleness of the request's reads
 	Memory  Memory
-	// Client, unless nil, ends when the client has left. No further calls are made then.
+	// Client, if not nil, is cancelled when the client disconnects. No further calls are made after that.
 	Client context.Context
 }
 
-// Call runs c on the request's table in the name of its caller. The error is a Failure.
+// Call runs c on the request's table on behalf of the request's caller. Any error is a Failure.
 func (r *Request) Call(ctx context.Context, c *route.Call) error {
 	r.Address(ctx, c)
 	return r.do(ctx, c)
 }
 
-// Address fills in the request's part of a call.
+// Address fills in the fields of c that come from the request, such as the caller, the table and the
+// deadline.
 func (r *Request) Address(ctx context.Context, c *route.Call) {
 	c.Who = r.Who
 	c.Peer = r.Peer
@@ -79,16 +83,16 @@ func (r *Request) Address(ctx context.Context, c *route.Call) {
 	}
 }
 
-// do runs a call that has been addressed.
+// do runs a call that has already been passed to Address.
 func (r *Request) do(ctx context.Context, c *route.Call) error {
 	if ctx.Err() != nil || (r.Client != nil && r.Client.Err() != nil) {
 		return ErrOutOfTime
 	}
-	_ = r.router.Do(ctx, c) // c has the error too
+	_ = r.router.Do(ctx, c) // the error is also stored in c
 	return r.FailureOf(c)
 }
 
-// FailureOf returns what has kept a finished call from being carried out, or nil.
+// FailureOf returns the Failure of a finished call, or nil if the call was executed.
 func (g *Gateway) FailureOf(c *route.Call) error {
 	switch {
 	case c.Err == nil:
@@ -99,7 +103,7 @@ func (g *Gateway) FailureOf(c *route.Call) error {
 	return FromGate(c.Err)
 }
 
-// RefusedAsTooNew reports whether err refuses a write that needs a higher release level than the cluster has.
+// RefusedAsTooNew reports whether err rejected w because w needs a higher release level than the cluster has.
 func (g *Gateway) RefusedAsTooNew(w kv.Write, err error) bool {
 	return errors.Is(err, kv.ErrInvalid) && version.Check(w, g.gate.ReleaseLevel()) != nil
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// ErrStarting answers a client while auth.Guard.Starting holds.
+// ErrStarting is returned to clients while auth.Guard.Starting is true.
 var ErrStarting = Unavailable.Because("the server is starting and does not know the users yet; try again")
 
-// LogIn returns the user whom a proof stands for, and audits a wrong one. The proof has the form of an Authorization
-// header. The guard must be on.
+// LogIn authenticates a client, and writes failed attempts to the audit log. proof has the format of an HTTP
+// Authorization header. The guard must be enabled.
 func (g *Gateway) LogIn(conn net.Conn, proof string) (*auth.Caller, error) {
 	guard := g.gate.Guard()
 	if !cert.Encrypted(conn) {

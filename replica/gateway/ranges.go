@@ -13,17 +13,18 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// examinedPerCall bounds the work for one kv.Range when a filter passes few records.
+// examinedPerCall limits the records that one kv.Range examines, in case a filter matches few of them.
 const examinedPerCall = 10_000
 
-// byRanges reports whether the run's requests are sent as kv.Range. That is cheaper for the listing of one hash key,
-// which needs no plan and whose count is cached. During an upgrade all listings are sent so, since a leader may know no
-// kv.Select.
+// byRanges reports whether the query's requests are sent as kv.Range instead of kv.Select. That is cheaper
+// for listing one hash key, which needs no plan and has a cached count. During an upgrade, all listings are
+// sent this way, because a leader may not support kv.Select yet.
 func (r *ShardReader) byRanges() bool {
 	return r.selected.NoIndex && (r.selected.HashKey != nil || !release.Scans.In(r.level))
 }
 
-// askRange answers as if the table had one shard, since the router takes a range to the shard of its first key.
+// askRange executes q as a kv.Range. It responds as if the table had a single shard, because the router sends
+// each range to the shard that owns its first key.
 func (r *ShardReader) askRange(ctx context.Context, q *kv.Select) (a query.Answer, _ error) {
 	within, err := r.selected.rangeOf(q)
 	a.Shard = key.AllSlots
@@ -55,7 +56,7 @@ func (r *ShardReader) askRange(ctx context.Context, q *kv.Select) (a query.Answe
 	return a, nil
 }
 
-// LastRange returns the answer to the last kv.Range of a run that has ended.
+// LastRange returns the response to the last kv.Range of a finished query run.
 func (r *ShardReader) LastRange() query.Answer { return r.last }
 
 func (s *Selection) rangeOf(q *kv.Select) (*kv.Range, error) {

@@ -11,28 +11,30 @@ import (
 )
 
 const (
-	// DefaultLimit is the number of records in a page whose request gives none.
+	// DefaultLimit is the number of records in a page if the request specifies no limit.
 	DefaultLimit = 100
-	// MaxLimit is the greatest number of records in a page.
+	// MaxLimit is the maximum number of records in a page.
 	MaxLimit = 10_000
-	// PageBytes of keys and values end the page of a listing, and any page while memory is short. The record that
-	// crosses the line is still in it.
+	// PageBytes is the size of keys and values at which a page of a listing ends. It also applies to all other
+	// pages while memory is short. The record that exceeds the limit is still included.
 	PageBytes = 512 << 10
-	// MaxPageBytes end the page of a query on a server with plenty of memory.
+	// MaxPageBytes is the size at which a page of a query ends if the server has enough memory.
 	MaxPageBytes = 16 << 20
-	// pageTime ends a page that finds few records, or that a limit slows, well before its request runs out of time.
+	// pageTime is the time after which a page ends if it finds few records or is slowed by a rate limit. It is
+	// well below the request's timeout.
 	pageTime = 2 * time.Second
 )
 
-// Selection is the records that a request is about.
+// A Selection describes the records that a request reads.
 type Selection struct {
 	query.Query
 	query.Options
-	// extent is what the user could read when the read began, or nil if rights cannot leave records out.
+	// extent is what the user was allowed to read when the read started, or nil if permissions cannot hide any
+	// records.
 	extent *acl.Extent
 }
 
-// AsListing has the records read in the order in which they are stored.
+// AsListing configures the selection to read records in their stored order, without using an index.
 func (s *Selection) AsListing() error {
 	if s.Reverse && s.HashKey == nil {
 		return Invalid.Because("reverse requires a non-empty hash key, because records are ordered only within a hash key")
@@ -41,7 +43,7 @@ func (s *Selection) AsListing() error {
 	return nil
 }
 
-// AsPage gives the selection the limits of one page.
+// AsPage validates the selection's limit, and applies the default limits for one page.
 func (s *Selection) AsPage() error {
 	if s.Limit > MaxLimit {
 		return Invalid.Because("the limit of a page must be from 1 to %d, not %d", MaxLimit, s.Limit)
@@ -50,7 +52,7 @@ func (s *Selection) AsPage() error {
 	return nil
 }
 
-// Span returns the stored keys of a selection that has a hash key.
+// Span returns the range of stored keys covered by a selection that has a hash key.
 func (s *Selection) Span() kv.Span {
 	span := kv.SpanOf(s.HashKey, s.SortKeyPrefix)
 	bounds := kv.Span{Lower: key.AppendStored(nil, s.HashKey, s.SortKeyFrom), Upper: span.Upper}

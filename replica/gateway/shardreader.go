@@ -16,10 +16,11 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Read prepares a run of the selection on one table, and hands it to use.
+// Read prepares a query run for the selection on one table, and passes it to use.
 //
-// The run takes memory as its records arrive. If there is none, the request gives back all that it has, waits for
-// enough to read a short page, and starts over. Requests thus never hold memory while they wait for more.
+// The run reserves memory as its records arrive. If none is available, the request releases everything it
+// holds, waits until there is enough for a short page, and starts over. A request therefore never holds
+// memory while it waits for more.
 func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *ShardReader) error) error {
 	s.MaxBytes = min(cmp.Or(s.MaxBytes, MaxPageBytes), int(r.maxBytes/16))
 	var reading time.Duration
@@ -45,8 +46,9 @@ func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *
 	return err
 }
 
-// outOfTime returns the error of a read whose deadline has passed. The selection is to blame only if records kept
-// arriving for most of the time. Otherwise the request has waited for its turn or for a shard, and a retry may succeed.
+// outOfTime returns the error for a read that exceeded its deadline. It reports the selection as too large
+// only if records kept arriving for most of the time. Otherwise the request was waiting in a queue or for a
+// shard, and a retry may succeed.
 func outOfTime(reading time.Duration) error {
 	if reading < RequestTimeout/2 {
 		return Unavailable.Because("the request timed out while waiting in a queue or for a shard; try again")
@@ -55,18 +57,19 @@ func outOfTime(reading time.Duration) error {
 		"parameters part and parts, or use the shell", RequestTimeout)
 }
 
-// ShardReader takes the requests of a query.Run to the shards, and accounts for the memory of their answers.
+// A ShardReader sends the requests of a query.Run to the shards, and accounts for the memory of their
+// responses.
 type ShardReader struct {
 	*Request
 	target   *route.Description
 	selected *Selection
 	level    int32
 	first    atomic.Pointer[route.Call]
-	starved  atomic.Bool // an answer has found no memory
+	starved  atomic.Bool // memory for a response could not be reserved
 
 	answersMu sync.Mutex
-	largest   int          // the bytes of the largest answer
-	retained  int          // the bytes of answers that the run may still hold
+	largest   int          // size of the largest response
+	retained  int          // total size of the responses that the run may still hold
 	last      query.Answer // see LastRange
 
 	firstAnswerAt, lastAnswerAt time.Time // guarded by answersMu
@@ -93,7 +96,7 @@ func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
 // Level returns the cluster's release level at the start of the run.
 func (r *ShardReader) Level() int32 { return r.level }
 
-// QueryTable returns the table as a run needs it.
+// QueryTable returns the query.Table through which a run accesses the table.
 func (r *ShardReader) QueryTable() query.Table {
 	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey, DropsHints: true}
 	t.Note = r.cursorNote()
@@ -119,7 +122,8 @@ func (r *ShardReader) sealKey(ctx context.Context, fresh bool) []byte {
 	return r.router.SealKey(ctx, r.target.ID, fresh)
 }
 
-// firstCalls has calls whose buffers are used again. Most runs make only one call.
+// firstCalls pools the call used for a run's first request, so that its buffers are reused. Most runs make
+// only one call.
 var firstCalls = sync.Pool{New: func() any { return new(route.Call) }}
 
 // newCall returns a call whose results stay valid until the run ends.
@@ -141,7 +145,8 @@ func (r *ShardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, er
 	return query.Answer{Selected: *c.Selected, Rows: c.Rows}, nil
 }
 
-// fetch runs a call. The memory that it has needed on its way is given back, and its rows are charged instead.
+// fetch runs a call. Afterwards it refunds the memory that the call used temporarily, and reserves memory for
+// the returned rows instead.
 func (r *ShardReader) fetch(ctx context.Context, c *route.Call) error {
 	var taken atomic.Int64
 	r.Address(ctx, c)
@@ -169,7 +174,8 @@ func (r *ShardReader) charge(bytes int) bool {
 	return ok
 }
 
-// retain charges for rows, up to what a run holds at once: a page, and as much again that waits to be merged.
+// retain reserves memory for rows. The total is capped at what a run holds at one time: one page, plus
+// another page's worth waiting to be merged.
 func (r *ShardReader) retain(rows []kv.Row) bool {
 	size := 0
 	for i := range rows {
@@ -185,24 +191,25 @@ func (r *ShardReader) retain(rows []kv.Row) bool {
 	return r.charge(more)
 }
 
-// readingTime returns for how long answers have kept arriving.
+// readingTime returns the time between the first and the last response.
 func (r *ShardReader) readingTime() time.Duration {
 	r.answersMu.Lock()
 	defer r.answersMu.Unlock()
 	return r.lastAnswerAt.Sub(r.firstAnswerAt)
 }
 
-// largestRecord estimates the bytes of the largest record in the table.
+// largestRecord estimates the size of the largest record in the table.
 func (r *ShardReader) largestRecord() int64 { return max(int64(r.target.Settings.MaxValueSize), 1<<20) }
 
-// layouts remembers the shards of the tables that are queried. It forgets all at maxLayouts, since tables come and go.
+// layouts caches the shard layouts of queried tables. The whole cache is cleared when it exceeds maxLayouts,
+// so that dropped tables do not accumulate.
 type layouts struct {
 	mu    sync.Mutex
 	byKey map[layoutKey]*query.Layout
 }
 
-// layoutKey keeps the users with a quota on bytes apart. A layout also remembers whether a scan may be admitted by a
-// server that does not read for it, and such a server cannot enforce their quota.
+// A layoutKey gives users with a byte quota a separate layout. A layout also records whether a scan may be
+// admitted by a server other than the one that reads the data, and such a server cannot enforce a byte quota.
 type layoutKey struct {
 	table     int32
 	byteQuota bool

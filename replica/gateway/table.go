@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// tableAttempts bounds how often a request starts over because its table has been replaced.
+	// tableAttempts is the maximum number of attempts for a request whose table is replaced while it runs.
 	tableAttempts = 3
-	// refreshTimeout bounds the wait for meta servers, without which the last known table has to do.
+	// refreshTimeout limits the wait for the meta servers. After it, the cached description of the table is
+	// used.
 	refreshTimeout = 200 * time.Millisecond
 )
 
-// FindTable returns the request's table as this server knows it.
+// FindTable returns the request's table, from this server's cache if possible.
 func (r *Request) FindTable(ctx context.Context) (*route.Description, error) {
 	t, err := r.router.FindTable(ctx, r.Who, route.Named(r.Table))
 	if err != nil {
@@ -25,8 +26,8 @@ func (r *Request) FindTable(ctx context.Context) (*route.Description, error) {
 	return t, nil
 }
 
-// CurrentTable is FindTable for a client that will stay with the result. It asks the meta servers first, since this
-// server may have missed a swap.
+// CurrentTable is like FindTable, for a client that will keep using the result. It asks the meta servers
+// first, because this server may have missed a table swap.
 func (r *Request) CurrentTable(ctx context.Context) (*route.Description, error) {
 	fresh, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
@@ -40,9 +41,9 @@ func (r *Request) CurrentTable(ctx context.Context) (*route.Description, error) 
 	return t, nil
 }
 
-// OnOneTable runs work of several calls, none of which may reach another table than the others. If work fails with
-// TableReplaced, it must have changed nothing. It then starts over on the table that has the name now, unless TableID
-// was given. resumed says that the client has sent a cursor.
+// OnOneTable runs work, which may make several calls, and ensures that all those calls reach the same table.
+// If work fails with TableReplaced, it must not have changed anything; it is then retried on the table that
+// now has the name, unless TableID was specified. resumed is set if the client sent a cursor.
 func (r *Request) OnOneTable(ctx context.Context, resumed bool, work func(*route.Description) error) error {
 	given := r.TableID != 0
 	t, err := r.FindTable(ctx)
@@ -57,7 +58,7 @@ func (r *Request) OnOneTable(ctx context.Context, resumed bool, work func(*route
 		switch {
 		case given || !errors.Is(err, TableReplaced):
 			return err
-		case attempt == tableAttempts && resumed: // the cursor belongs to the former table
+		case attempt == tableAttempts && resumed: // the cursor belongs to the previous table
 			return err
 		case attempt == tableAttempts:
 			return Unavailable.Because("the table keeps being replaced; try again")
