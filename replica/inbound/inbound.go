@@ -94,7 +94,9 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 	case r.DiskFull():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
-		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/operating/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
+		err = fmt.Errorf("%w: the sending cluster's clock is ahead by %v, but at most %v is allowed; duplication "+
+			"resumes automatically once the clocks agree; see docs/operating/duplication.md", kv.ErrBusy,
+			time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	default:
 		err = in.gate.CheckReleaseLevel(w)
 	}
@@ -106,7 +108,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 	r.Load.Count(load.MultiPut, len(w.Page))
 	writeInSteps(r, tracked(w, &out), func(o kv.Outcome, err error) {
 		if err == nil && o.Status != kv.OK {
-			err = fmt.Errorf("%w: the shard holds too many wipes or drops", kv.ErrBusy)
+			err = fmt.Errorf("%w: the shard has too many pending wipes or truncations", kv.ErrBusy)
 		}
 		out.Next = o.Next
 		done(out, err)
@@ -130,13 +132,16 @@ func (in *Receiver) DuplicateFromPegasus(who *auth.Caller, table, partition int3
 	}
 	w := &kv.Duplicate{Sender: kv.SenderPegasus, Slots: r.Slots(), Page: page}
 	if !w.Valid() {
-		done(fmt.Errorf("%w: the records are not all of partition %d; the table needs the partition count that it has on Pegasus", kv.ErrInvalid, partition))
+		done(fmt.Errorf(
+			"%w: not all records belong to partition %d; the table must have the same partition count as on Pegasus",
+			kv.ErrInvalid, partition))
 		return
 	}
 	in.Duplicate(who, table, slot, 0, w, func(_ Duplicated, err error) { done(err) })
 }
 
-var errOtherModel = fmt.Errorf("%w: the two tables differ in their "+setting.ModelName, kv.ErrInvalid)
+var errOtherModel = fmt.Errorf("%w: the source and destination tables differ in their "+setting.ModelName,
+	kv.ErrInvalid)
 
 // takes reports whether a table of a model can hold the records of a sender.
 func takes(m setting.Model, s kv.Sender) bool {
