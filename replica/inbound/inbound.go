@@ -1,5 +1,5 @@
-// Package inbound takes the writes that other clusters duplicate into this one, from senders whom the gate admits.
-// Package replica/duplicate is the sending side. See docs/design/0019-duplication.md.
+// Package inbound applies the writes that other clusters duplicate into this one, after the gate has admitted
+// the sender. Package replica/duplicate is the sending side. See docs/design/0019-duplication.md.
 package inbound
 
 import (
@@ -20,9 +20,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// maxAhead is how far a timestamp from another cluster may be ahead of this node's clock. Conflicts
-// are resolved by last-writer-wins, so a write from the far future would beat all others until that
-// time. It is refused with kv.ErrBusy until the clocks are close enough.
+// maxAhead is how far a timestamp from another cluster may be ahead of this node's clock. Conflicts are
+// resolved by last-writer-wins, so a write from the far future would win over all others until that time.
+// Such a write is rejected with kv.ErrBusy until the clocks are close enough.
 const maxAhead = 10 * time.Second
 
 // Receiver applies duplicated writes to the replicas of a node. It is safe for concurrent use.
@@ -31,43 +31,44 @@ type Receiver struct {
 	host *host.Host
 }
 
-// New returns the Receiver of a host.
+// New returns a Receiver for the replicas of h.
 func New(g *gate.Gate, h *host.Host) *Receiver { return &Receiver{g, h} }
 
-// Duplicated is a shard's reply to a cluster that duplicates into it.
+// Duplicated is a shard's reply to a cluster that is duplicating into it.
 type Duplicated struct {
 	shard.Destination
-	// Known is the version up to which the table that sends has taken over what was written here.
+	// Known is the version up to which the sending table has received the writes made in this shard.
 	Known uint64
 	Next  []byte // see kv.Outcome
-	// Restored says that the table was made from a backup.
+	// Restored is set if the table was restored from a backup.
 	Restored bool
-	NowMS    uint64 // by which times are judged, see maxAhead
-	Tracks   bool   // the cluster takes a kv.Track
+	NowMS    uint64 // the time against which timestamps are checked; see maxAhead
+	Tracks   bool   // the cluster accepts a kv.Track
 	Notes    []byte // see DuplicateNotes
-	// ExactExpiry says that the cluster takes puts with a feed.Change.Exact.
+	// ExactExpiry is set if the cluster accepts puts with a feed.Change.Exact.
 	ExactExpiry bool
-	// TracksKeys says that it takes a kv.Track for a table of model records too.
+	// TracksKeys is set if the cluster also accepts a kv.Track for tables of model records.
 	TracksKeys bool
-	// ReleaseLevel says what else the cluster takes.
+	// ReleaseLevel is the cluster's release level, which determines what other features it supports.
 	ReleaseLevel int32
 }
 
-// Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
-// standby can refuse its clients and still be kept up to date. A nil w only asks which shard has the
-// slot. done is called once, perhaps from the shard's goroutine; w must stay unchanged until then.
+// Duplicate applies changes from another cluster. It ignores the table's setting that denies writes, so that
+// a standby can reject its own clients and still be kept up to date. If w is nil, it only describes the shard
+// that owns slot. done is called exactly once, possibly on the shard's goroutine, and w must not be modified
+// until then.
 func (in *Receiver) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	in.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
-		if w != nil && (len(w.Page) > 0 || len(w.Copied.To) > 0 || !w.Track.On) { // a mere report touches no record
+		// a pure progress report changes no records, so it is not audited
+		if w != nil && (len(w.Page) > 0 || len(w.Copied.To) > 0 || !w.Track.On) {
 			in.gate.AuditDuplicate(table, who, w, err)
 		}
 		done(out, err)
 	})
 }
 
-// duplicate is Duplicate without the audit log. A page is validated before it is proposed, and one
-// that is refused here has changed nothing. It counts against the sender's quota, but the table's
-// throttle does not apply.
+// duplicate is Duplicate without audit logging. A page is validated before it is proposed, so a page rejected
+// here has changed nothing. It counts against the sender's quota, but the table's throttle does not apply.
 func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	size := 0
 	if w != nil {
@@ -101,7 +102,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 		err = in.gate.CheckReleaseLevel(w)
 	}
 	if err != nil {
-		in.gate.Guard().Meter(who).Refund(true, size) // the sender will try again
+		in.gate.Guard().Meter(who).Refund(true, size) // the sender will retry
 		done(out, err)
 		return
 	}
@@ -143,15 +144,15 @@ func (in *Receiver) DuplicateFromPegasus(who *auth.Caller, table, partition int3
 var errOtherModel = fmt.Errorf("%w: the source and destination tables differ in their "+setting.ModelName,
 	kv.ErrInvalid)
 
-// takes reports whether a table of a model can hold the records of a sender.
+// takes reports whether a table of model m can store records from the kind of sender s.
 func takes(m setting.Model, s kv.Sender) bool {
 	return m != setting.ModelOrdered && (m == setting.ModelBins) == (s == kv.SenderBins)
 }
 
-// checkRow rejects a malformed record of the bins model. Once stored, it would look like disk
-// corruption to the next write of that record.
+// checkRow rejects a malformed record of model bins. If such a record were stored, the next write to it would
+// report disk corruption.
 func checkRow(_ uint64, c *feed.Change) error {
-	if c.Kind != feed.Put || len(c.Value) == 0 { // a copy has deletes as empty puts
+	if c.Kind != feed.Put || len(c.Value) == 0 { // a full copy represents deletes as empty puts
 		return nil
 	}
 	r, err := row.Decode(c.Value)

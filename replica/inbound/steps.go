@@ -7,19 +7,20 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// writeInSteps writes a page, in several log entries if its records have too many index entries for one.
+// writeInSteps writes a page. It uses several log entries if the records have too many index entries for one.
 func writeInSteps(r *host.Replica, w *kv.Duplicate, done shard.Done) {
 	r.Write(w, func(out kv.Outcome, err error) {
 		if err != nil || out.Status != kv.Incomplete {
 			done(out, err)
 			return
 		}
-		go writeRest(r, w, out.Sum, done) // the shard's goroutine must not wait for the copy of the page
+		go writeRest(r, w, out.Sum, done) // copying the page must not block the shard's goroutine
 	})
 }
 
-// writeRest writes the changes of w that follow the first ones. The marks of transactions, and the deletes that a copy
-// implies, need the whole page. So such a page is then written again, which repeats none of its changes.
+// writeRest writes the changes of w that remain after the first written changes. Transaction marks, and the
+// deletes implied by a full copy, can only be applied with the whole page. Such a page is therefore written
+// once more at the end, which does not apply any change twice.
 func writeRest(r *host.Replica, w *kv.Duplicate, written int64, done shard.Done) {
 	rest := &kv.Duplicate{Sender: w.Sender, Table: w.Table, Slots: w.Slots}
 	err := w.Each(func(version uint64, c *feed.Change) error {

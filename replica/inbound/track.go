@@ -7,11 +7,12 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// notesBytes bounds a page of notes.
+// notesBytes is the maximum size of a page of notes.
 const notesBytes = 256 << 10
 
-// tracked returns w as it goes into the log. Changes of a sender that says nothing about its
-// transactions are noted as unmarked, and progress from a clock that is ahead is not believed.
+// tracked returns w in the form in which it goes into the log. If the sender provides no transaction
+// information, its changes are recorded as unmarked. A progress report from a clock that is too far ahead is
+// ignored.
 func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 	out := *w
 	switch {
@@ -23,9 +24,9 @@ func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 	return &out
 }
 
-// DuplicateNotes reads a page of the notes that duplications have left in the shard of a slot; see
-// shard.Shard.Notes. They name records, so the caller needs the Read right on the whole table. done is
-// called once, perhaps from another goroutine.
+// DuplicateNotes reads a page of the notes that duplications have stored in the shard that owns slot; see
+// shard.Shard.Notes. The notes contain record keys, so the caller needs the Read right on the whole table.
+// done is called exactly once, possibly on another goroutine.
 func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
 	r, err := in.gate.AdmitToWholeShard(who, acl.Read, table, slot)
 	if err != nil {
@@ -39,7 +40,8 @@ func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, f
 			if err == nil {
 				out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
 			}
-			out.Destination = r.Destination() // after it: what a split gave away meanwhile is not all there
+			// after the read, because the page may be incomplete for slots that a concurrent split has moved
+			out.Destination = r.Destination()
 			done(out, err)
 		}()
 	})
