@@ -68,7 +68,8 @@ type Target struct {
 	Task *tasks.Task
 }
 
-var errLacksSpace = errors.New("the build waits until twice replica.disk_low_water is free for all replicas")
+var errLacksSpace = errors.New(
+	"the index build is paused until all replicas have twice replica.disk_low_water of free disk space")
 
 // Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
 // and each has one step in flight at most. It is safe for concurrent use.
@@ -106,12 +107,13 @@ func (r *Runner) Tick(targets []Target) {
 			err := t.work(ctx)
 			t.Task.Report(err)
 			if err != nil {
-				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
+				r.log.WithError(err).WithField("group", t.Group()).Info("index build interrupted; it will be resumed")
 			}
 		}, t.Task.Report)
 	}
 	if waited := r.waits.Swap(waiting > 0); waiting > 0 && !waited {
-		r.log.WithField("shards", waiting).Warn("builds of indexes wait until twice replica.disk_low_water is free for all replicas")
+		r.log.WithField("shards",
+			waiting).Warn("index builds are paused until all replicas have twice replica.disk_low_water of free disk space")
 	}
 }
 
