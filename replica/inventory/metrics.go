@@ -17,14 +17,17 @@ import (
 // register adds the metrics of the replicas and of their node.
 func register(h *host.Host, reg prometheus.Registerer) {
 	reg.MustRegister(newLoads(h))
-	obs.GaugeFunc(reg, "arion_replica_disk_full", "1 while writes are refused because less than replica.disk_low_water is free.", func() float64 {
-		if h.DiskFull() {
-			return 1
-		}
-		return 0
-	})
-	obs.Gauge(reg, "arion_build_release_level", "The highest release level that this server knows.").Set(float64(version.Level))
-	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level that the cluster was finalized at.", func() float64 { return float64(h.ReleaseLevel()) })
+	obs.GaugeFunc(reg, "arion_replica_disk_full",
+		"1 while writes are rejected because free disk space is below replica.disk_low_water.", func() float64 {
+			if h.DiskFull() {
+				return 1
+			}
+			return 0
+		})
+	obs.Gauge(reg, "arion_build_release_level",
+		"The highest release level that this server supports.").Set(float64(version.Level))
+	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level at which the cluster was finalized.",
+		func() float64 { return float64(h.ReleaseLevel()) })
 }
 
 // loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
@@ -42,20 +45,29 @@ func newLoads(h *host.Host) *loads {
 		return prometheus.NewDesc("arion_replica_"+name, help, labels, nil)
 	}
 	return &loads{
-		host:      h,
-		requests:  desc("shard_requests_total", "Requests answered by a replica since it opened.", "table", "shard", "kind"),
-		bytes:     desc("shard_bytes_total", "User data moved by a replica since it opened.", "table", "shard", "kind"),
-		hot:       desc("shard_hottest_key_share", "Share of the hottest hash key in a shard's recent requests.", "table", "shard", "kind"),
-		byOp:      desc("requests_total", "Requests answered by the replicas of a table.", "table", "operation"),
-		bytesByOp: desc("bytes_total", "User data moved by the replicas of a table.", "table", "operation"),
-		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
-		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
-		slow:      desc("slow_requests_total", "Requests that took longer than the table's slow query threshold.", "table"),
-		rejected:  desc("rejected_total", "Requests rejected as busy, with nothing done. The causes overload and deadline mean that the table is overloaded.", "table", "kind", "cause"),
-		queued:    desc("queue_duration_seconds", "Time that answered requests waited for a read worker or for the log.", "table", "kind"),
-		shed:      desc("shard_overload_rejections_per_second", "Requests that a replica rejected because of overload, over the last ten seconds. Absent while there are none.", "table", "shard", "kind"),
-		examined:  desc("examined_rows_total", "Records and index entries that a table's reads went through.", "table"),
-		waiting:   desc("throttle_waiting", "Requests held back now."),
+		host: h,
+		requests: desc("shard_requests_total", "Requests served by a replica since it was opened.", "table", "shard",
+			"kind"),
+		bytes: desc("shard_bytes_total", "Bytes of user data read or written by a replica since it was opened.",
+			"table", "shard", "kind"),
+		hot: desc("shard_hottest_key_share",
+			"Fraction of a shard's recent requests that went to its hottest hash key.", "table", "shard", "kind"),
+		byOp: desc("requests_total", "Requests served by the replicas of a table.", "table", "operation"),
+		bytesByOp: desc("bytes_total", "Bytes of user data read or written by the replicas of a table.", "table",
+			"operation"),
+		throttled: desc("throttled_total", "Requests delayed or rejected by a table's rate limits.", "table", "kind",
+			"outcome"),
+		durations: desc("request_duration_seconds", "Latency of requests for records, across all protocols.", "table",
+			"kind"),
+		slow: desc("slow_requests_total", "Requests that took longer than the table's slow query threshold.", "table"),
+		rejected: desc("rejected_total", "Requests rejected as busy without being executed. The causes overload and "+
+			"deadline mean that the table is overloaded.", "table", "kind", "cause"),
+		queued: desc("queue_duration_seconds",
+			"Time that completed requests waited for a read worker or for the raft log.", "table", "kind"),
+		shed: desc("shard_overload_rejections_per_second", "Rate at which a replica rejected requests because of "+
+			"overload, over the last ten seconds. Absent if there were none.", "table", "shard", "kind"),
+		examined: desc("examined_rows_total", "Records and index entries examined by a table's reads.", "table"),
+		waiting:  desc("throttle_waiting", "Requests currently being delayed by rate limits."),
 	}
 }
 
