@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// Counted is a replica of model bins with the records of each set.
+// Counted holds the per-set record counts of one replica of a table of model bins.
 type Counted struct {
 	Sets  map[string]setcount.Amount
 	Leads bool
@@ -24,7 +24,8 @@ func (v *Inventory) replicasOf(table int32) (all []*host.Replica) {
 	return all
 }
 
-// Counts returns the replicas of a table of model bins on this node. It does not read any records.
+// Counts returns the record counts of this node's replicas of a table of model bins. It does not read any
+// records.
 func (v *Inventory) Counts(table int32) (all []Counted) {
 	for _, r := range v.replicasOf(table) {
 		all = append(all, Counted{r.SetCounts(), r.Leading()})
@@ -32,7 +33,8 @@ func (v *Inventory) Counts(table int32) (all []Counted) {
 	return all
 }
 
-// CountAccuracies returns the worst accuracy among the replicas of each table of model bins.
+// CountAccuracies returns, for each table of model bins, the worst accuracy among its replicas' record
+// counts.
 func (v *Inventory) CountAccuracies() map[int32]setcount.Accuracy {
 	worst := map[int32]setcount.Accuracy{}
 	v.host.EachOf(setting.ModelBins, func(table, _ int32, r *host.Replica) {
@@ -41,7 +43,8 @@ func (v *Inventory) CountAccuracies() map[int32]setcount.Accuracy {
 	return worst
 }
 
-// Recount takes a census of each replica of a table whose counts are not exact, one at a time.
+// Recount recounts the records of each replica of the table whose counts are not exact, one replica at a
+// time.
 func (v *Inventory) Recount(ctx context.Context, table int32) (err error) {
 	for _, r := range v.replicasOf(table) {
 		if r.CountAccuracy() != setcount.Exact {

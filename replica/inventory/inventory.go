@@ -1,5 +1,6 @@
-// Package inventory tells fronts and monitoring about the tables and replicas on this node, and keeps the open
-// scans within their reach. It checks no rights: a front asks the gate before it shows any of this to a client.
+// Package inventory provides fronts and monitoring with information about the tables and replicas on this
+// node, and with access to its open scans. It does not check permissions: a front must ask the gate before it
+// returns any of this to a client.
 package inventory
 
 import (
@@ -16,10 +17,10 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// Inventory is a view of a host. It is safe for concurrent use.
+// An Inventory describes the tables and replicas of a host. It is safe for concurrent use.
 type Inventory struct{ host *host.Host }
 
-// New returns the inventory of a host, and registers its metrics.
+// New returns an Inventory for h, and registers its metrics.
 func New(h *host.Host, reg prometheus.Registerer) *Inventory {
 	register(h, reg)
 	return &Inventory{h}
@@ -31,8 +32,8 @@ func (v *Inventory) Leads(id, partition int32) bool {
 	return ok && r.Leading()
 }
 
-// Replicated returns a table of which this server has a replica, and nil for any other. It must not
-// be modified.
+// Replicated returns the table with the given ID if this server has a replica of it, and nil otherwise. The
+// result must not be modified.
 func (v *Inventory) Replicated(id int32) *table.Table {
 	if r := v.host.Route(id); r != nil {
 		return r.Table
@@ -40,8 +41,8 @@ func (v *Inventory) Replicated(id int32) *table.Table {
 	return nil
 }
 
-// Table finds the id of a table of a model by its name. It is false if this node has nothing
-// of it.
+// Table returns the ID of the table with the given name and model. ok is false if this node has no replica of
+// such a table.
 func (v *Inventory) Table(name []byte, m setting.Model) (id int32, ok bool) {
 	t := v.host.Named(name)
 	if t == nil || t.Settings.Model != m {
@@ -65,7 +66,8 @@ func (v *Inventory) Indexed(tableID int32, index uint64) bool {
 	return v.IndexedPercent(tableID, index) == 100
 }
 
-// IndexedPercent returns the share of those shards in which it is built, rounded down.
+// IndexedPercent returns the percentage, rounded down, of the table's shards led by this node in which the
+// index is fully built.
 func (v *Inventory) IndexedPercent(tableID int32, index uint64) int {
 	led, ready := 0, 0
 	v.host.Each(func(id, _ int32, r *host.Replica) {
@@ -82,20 +84,20 @@ func (v *Inventory) IndexedPercent(tableID int32, index uint64) int {
 	return 100 * ready / led
 }
 
-// Held describes a replica on this node, for fronts that tell clients about the state of the cluster.
+// Held describes a replica on this node, for fronts that report the cluster's state to clients.
 type Held struct {
 	Table   int32
-	Name    string // of the table
-	Copies  int    // how many replicas its shard is to have
+	Name    string // the table's name
+	Copies  int    // the table's replica count
 	Slots   key.Slots
 	Leads   bool
-	Group   int64  // the raft group, within which Applied only rises
-	Applied uint64 // index of the last log entry that it has applied
-	// DefaultTTL is the life of records that are written without one, in seconds; 0 = for ever.
+	Group   int64  // the raft group; Applied never decreases within one group
+	Applied uint64 // index of the last applied log entry
+	// DefaultTTL is the lifetime, in seconds, of records written without a TTL. 0 means unlimited.
 	DefaultTTL uint32 `json:"-"`
 }
 
-// Held returns the replicas of the tables of a model, in the order of tables and slots.
+// Held returns this node's replicas of all tables of model m, sorted by table and slot.
 func (v *Inventory) Held(m setting.Model) (all []Held) {
 	v.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		if t := r.Table(); t != nil {
@@ -108,20 +110,20 @@ func (v *Inventory) Held(m setting.Model) (all []Held) {
 	return all
 }
 
-// StopsWrites reports whether this node refuses writes to a table, because its disk is full or the table
-// denies them.
+// StopsWrites reports whether this node rejects writes to a table, either because its disk is full or because
+// the table denies writes.
 func (v *Inventory) StopsWrites(table int32) bool {
 	r := v.host.Route(table)
 	return v.host.DiskFull() || r != nil && r.Table.Settings.Deny.Writes
 }
 
-// Led is a partition that this node leads, in a term.
+// Led identifies a partition that this node leads, and the raft term of that leadership.
 type Led struct {
 	Table, Partition int32
 	Term             uint64
 }
 
-// Led returns the partitions that this node leads in all tables of a model.
+// Led returns the partitions that this node leads in all tables of model m.
 func (v *Inventory) Led(m setting.Model) (all []Led) {
 	v.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		t := r.Table()
@@ -137,10 +139,9 @@ func (v *Inventory) Led(m setting.Model) (all []Led) {
 	return all
 }
 
-// Applied returns a channel that is closed when the local replica next applies a write. It returns
-// nil, which blocks for ever in a select, if the partition has no replica here. To miss no write,
-// take the channel first, then read, then wait. Writes to other partitions of the same shard close
-// it too.
+// Applied returns a channel that is closed when the local replica next applies a write. If the partition has
+// no replica here, it returns nil, which blocks forever in a select. To avoid missing a write, get the
+// channel first, then read, then wait. Writes to other partitions of the same shard also close the channel.
 func (v *Inventory) Applied(table, partition int32) <-chan struct{} {
 	if r, ok := v.host.Partition(table, partition); ok {
 		return r.Applied()
@@ -157,12 +158,12 @@ func (v *Inventory) ClockMS(table, partition int32) uint64 {
 	return 0
 }
 
-// Scans returns the open scans of the node, for a front that continues them at other servers. It
-// checks no rights; the leader does so for each page.
+// Scans returns the node's open scans, for fronts that continue scans on other servers. It does not check
+// permissions; the leader checks them for each page.
 func (v *Inventory) Scans() *read.ContextTable { return v.host.Scans() }
 
-// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
-// It checks no rights; see gate.Gate.Allows.
+// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored. Drop does
+// not check permissions; see gate.Gate.Allows.
 func (v *Inventory) Drop(table, partition int32, id kv.Resume) {
 	if r, ok := v.host.Partition(table, partition); ok {
 		r.Reads.Drop(id)

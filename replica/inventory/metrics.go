@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// register adds the metrics of the replicas and of their node.
+// register registers the metrics for the node and its replicas.
 func register(h *host.Host, reg prometheus.Registerer) {
 	reg.MustRegister(newLoads(h))
 	obs.GaugeFunc(reg, "arion_replica_disk_full",
@@ -30,9 +30,9 @@ func register(h *host.Host, reg prometheus.Registerer) {
 		func() float64 { return float64(h.ReleaseLevel()) })
 }
 
-// loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
-// shard's series disappear with its replica, and those of a table with its last one. To limit the
-// number of series, individual operations are reported only per table.
+// loads is a Prometheus collector that reads the counters of the open replicas at scrape time. A shard's
+// series therefore disappear when its replica closes, and a table's series when its last replica does. To
+// limit the number of series, individual operations are reported only per table.
 type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
@@ -136,7 +136,7 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 	for kind, name := range []string{"read", "write"} {
 		out <- prometheus.MustNewConstMetric(l.requests, prometheus.CounterValue, float64(requests[kind]), table, index, name)
 		out <- prometheus.MustNewConstMetric(l.bytes, prometheus.CounterValue, float64(bytes[kind]), table, index, name)
-		share := 0.0 // while there are too few requests to tell
+		share := 0.0 // stays 0 if there are too few requests for an estimate
 		if hot, ok := sketches[kind].Hot(time.Now().Unix()); ok {
 			share = hot.Share
 		}

@@ -9,15 +9,15 @@ import (
 	"github.com/arionkv/arion/replica/read"
 )
 
-// Overdue is what transactions have left in one shard of a table.
+// Overdue lists the expired transaction locks and monitors in one shard of a table.
 type Overdue struct {
 	Table string
 	read.Overdue
 }
 
-// Overdue lists the expired locks and monitors in the shards that this node leads. It takes no read
-// barrier, which would keep idle shards awake, so the result may be stale. An error concerns
-// individual shards; the findings of the others are still returned.
+// Overdue lists the expired locks and monitors in the shards that this node leads. It uses no read barrier,
+// because that would keep idle shards awake, so the result may be stale. If some shards fail, it returns
+// their errors along with the results of the others.
 func (v *Inventory) Overdue() (all []Overdue, err error) {
 	led := map[*host.Replica]string{}
 	v.host.Each(func(_, _ int32, r *host.Replica) {
