@@ -7,34 +7,36 @@ import (
 )
 
 const (
-	// busyRequests is the rate of client requests, per second, from which the budget applies.
+	// busyRequests is the client request rate, per second, at or above which background jobs are limited by the
+	// budget.
 	busyRequests = 50
-	// processorShare is the part of the node's processors that jobs may keep busy.
+	// processorShare is the fraction of the node's CPUs that background jobs may use.
 	processorShare = 1.0 / 8
-	// overloadFactor multiplies the cost of work while the node rejects requests because of overload.
+	// overloadFactor multiplies the cost of background work while the node is rejecting requests because of
+	// overload.
 	overloadFactor = 4
-	// leastBytes is the lowest byte rate of the budget. Options.Rate may be low for the sake of a
-	// slow network, which is no reason to slow down local work.
+	// leastBytes is the budget's minimum rate in bytes per second. Options.Rate may be set low because of a
+	// slow network, which should not slow down local work.
 	leastBytes = 128 << 20
-	// longestPiece caps the time that is charged for one piece of work. A longer one has mostly been
+	// longestPiece caps the time charged for one piece of work. A piece that takes longer has mostly been
 	// waiting for other servers.
 	longestPiece = 100 * time.Millisecond
-	// comparePerByte estimates the processor time that it takes to read and digest small records.
+	// comparePerByte is the estimated CPU time per byte for reading and hashing small records.
 	comparePerByte = 10 * time.Nanosecond
-	// slack is the shortest pause, and makes up for timers that fire late.
+	// slack is the minimum pause. It also compensates for timers that fire late.
 	slack = time.Millisecond
 )
 
-// budget shares the disk and the processors among all jobs while the node serves clients.
+// budget shares disk bandwidth and CPU time among all background jobs while the node is serving clients.
 //
-// A piece of work costs the time that the budget needs to earn its bytes or its running time,
-// whichever is longer. Each priority has a clock that says when its work so far is paid for, and a
-// job pauses until then. A piece also advances the clocks of all lower priorities, so these get only
-// what is left, while higher ones never wait for them. It does so by three quarters of its cost, so
-// that something is always left.
+// The cost of a piece of work is the time the budget needs to replenish either its bytes or its running time,
+// whichever is longer. Each priority has a clock that shows when its work so far will be paid off, and a job
+// pauses until then. A piece of work also advances the clocks of all lower priorities, so lower priorities
+// get only what is left and higher priorities never wait for them. Those clocks advance by only three
+// quarters of the cost, so that lower priorities are never starved.
 type budget struct {
-	bytes, busy float64        // earned per second: bytes (0 = unlimited), and seconds of running time
-	capacity    func() float64 // see Options; never replaced
+	bytes, busy float64        // replenished per second: bytes (0 = unlimited), and seconds of running time
+	capacity    func() float64 // see Options.Capacity; never reassigned
 	applies     bool
 	overloaded  bool
 	paidAt      [priorities]time.Time
@@ -43,7 +45,8 @@ type budget struct {
 func newBudget(o Options) budget {
 	b := budget{busy: float64(max(o.Processors, 1)) * processorShare, capacity: o.Capacity}
 	if o.Rate > 0 {
-		b.bytes = float64(max(2*o.Rate, leastBytes)) // repairs at their full rate, and as much again
+		// enough for repairs at their full rate, plus the same amount for other jobs
+		b.bytes = float64(max(2*o.Rate, leastBytes))
 	}
 	return b
 }
@@ -57,10 +60,10 @@ func (b *budget) charge(p priority, bytes int, took time.Duration, now time.Time
 	if b.bytes > 0 {
 		cost = max(cost, time.Duration(float64(bytes)/b.bytes*float64(time.Second)))
 	}
-	if b.overloaded && p != redundancy { // data that has too few copies cannot wait for the load to fall
+	if b.overloaded && p != redundancy { // restoring redundancy cannot wait for the load to drop
 		cost *= overloadFactor
 	}
-	// The piece has been earning while it ran.
+	// The budget was being replenished while the work ran.
 	began := now.Add(-min(took, longestPiece) - slack)
 	for i := p; i < priorities; i++ {
 		if b.paidAt[i].Before(began) {
@@ -77,12 +80,12 @@ func (b *budget) charge(p priority, bytes int, took time.Duration, now time.Time
 	return 0
 }
 
-// SetClientRate reports how many requests per second the node serves. Without clients there is no
-// reason to hold jobs back, and only the rates of their kinds apply.
+// SetClientRate sets the number of client requests per second that the node is serving. If there are few
+// clients, the budget does not apply, and jobs are limited only by the rate of their kind.
 func (s *Scheduler) SetClientRate(requests float64) {
 	processors := 0.0
 	if s.budget.capacity != nil && requests >= busyRequests {
-		processors = s.budget.capacity() // it reads files, so not under the lock
+		processors = s.budget.capacity() // this reads files, so call it outside the lock
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,21 +95,22 @@ func (s *Scheduler) SetClientRate(requests float64) {
 	s.budget.applies = requests >= busyRequests
 }
 
-// SetOverloaded reports whether the node is rejecting requests because of overload. Jobs then yield to clients.
+// SetOverloaded records whether the node is rejecting requests because of overload. If so, jobs are slowed
+// further in favour of clients.
 func (s *Scheduler) SetOverloaded(overloaded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.budget.overloaded = overloaded
 }
 
-// Busy reports whether the node has so many clients that the budget applies.
+// Busy reports whether client load is high enough that the budget limits background jobs.
 func (s *Scheduler) Busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.budget.applies || s.budget.overloaded
 }
 
-// pace charges a piece of work and pauses. It returns false if stop is closed.
+// pace charges a piece of work to the budget, and pauses as required. It returns false if stop is closed.
 func (s *Scheduler) pace(k Kind, bytes int, took time.Duration, stop <-chan struct{}) bool {
 	s.mu.Lock()
 	pause := s.budget.charge(policies[k].priority, bytes, took, time.Now())
@@ -131,9 +135,9 @@ func sleep(d time.Duration, stop <-chan struct{}) bool {
 	}
 }
 
-// Pace charges the job of ctx for a piece of work that began at a time and has read or written so
-// many bytes, and pauses as the budget requires. It returns the error of ctx, and outside of a job
-// does nothing else. A client may have to wait for a whole piece, so pieces should be short.
+// Pace charges the job associated with ctx for a piece of work that started at began and read or wrote the
+// given number of bytes, and then pauses as the budget requires. It returns ctx.Err(). If ctx has no job, it
+// does nothing else. Pieces should be short, because a client may have to wait for a whole piece.
 func Pace(ctx context.Context, bytes int, began time.Time) error {
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		j.s.pace(j.kind, bytes, time.Since(began), ctx.Done())
@@ -141,7 +145,8 @@ func Pace(ctx context.Context, bytes int, began time.Time) error {
 	return ctx.Err()
 }
 
-// Rest is Pace for a step that holds up the writes of a shard. It pauses at least as long as the step took.
+// Rest is like Pace, for a step that blocks a shard's writes. It pauses for at least as long as the step
+// took.
 func Rest(ctx context.Context, began time.Time) error {
 	until := time.Now().Add(time.Since(began))
 	if Pace(ctx, 0, began) == nil {
@@ -150,7 +155,8 @@ func Rest(ctx context.Context, began time.Time) error {
 	return ctx.Err()
 }
 
-// Writer calls Pace for each write to w. That should be local, since waiting counts as work.
+// Writer returns a writer that calls Pace after each write to w. w should be local, because time spent
+// waiting for it is charged as work.
 func Writer(ctx context.Context, w io.Writer) io.Writer { return pacedWriter{ctx, w} }
 
 type pacedWriter struct {
@@ -167,17 +173,17 @@ func (p pacedWriter) Write(b []byte) (int, error) {
 	return n, Pace(p.ctx, n, began)
 }
 
-// Pacer holds transfers to the rate of their kind and to the budget. It needs no job, so it also
-// serves work that runs on the goroutines of raft.
+// A Pacer limits transfers to the rate of their job kind and to the budget. It needs no job, so it can also
+// be used for work that runs on raft's goroutines.
 type Pacer struct {
 	s    *Scheduler
 	kind Kind
 }
 
-// Pacer returns the Pacer of a kind.
+// Pacer returns the Pacer for jobs of kind k.
 func (s *Scheduler) Pacer(k Kind) Pacer { return Pacer{s, k} }
 
-// Wait blocks until so many more bytes may be transferred. It returns false if stop closes first.
+// Wait blocks until the given number of bytes may be transferred. It returns false if stop is closed first.
 func (p Pacer) Wait(bytes int, stop <-chan struct{}) bool {
 	limiter := p.s.queues[p.kind].rate
 	for left := bytes; limiter != nil && left > 0; left -= limiter.Burst() {

@@ -8,13 +8,14 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// panicPause is the time after which a continuous job that has panicked runs again.
+// panicPause is the delay before a continuous job is restarted after a panic.
 const panicPause = 5 * time.Second
 
-// Group has at most one job for each key, and a state T with each. Its owner is told in every round
-// which work is wanted, calls Keep to cancel the rest, and Start for all that is wanted.
+// A Group manages a set of jobs, at most one per key, each with a state of type T. In each round, its owner
+// determines which jobs are wanted, calls Keep to cancel the others, and calls Start for each wanted job.
 //
-// It is safe for concurrent use. The state of a job is not guarded, but may be read once it is finished.
+// A Group is safe for concurrent use. It does not synchronise access to a job's state, but the state may be
+// read once the job has finished.
 type Group[K comparable, T any] struct {
 	s    *Scheduler
 	kind Kind
@@ -24,8 +25,8 @@ type Group[K comparable, T any] struct {
 	members map[K]*member[T]
 }
 
-// member stays in its group when it has finished, until Keep drops it. One that is dropped stays
-// until it has finished, for its successor to find.
+// A member is a job in a Group. A finished member stays in the group until Keep drops it. A dropped member
+// stays until it has finished, so that the next job for the same key can wait for it.
 type member[T any] struct {
 	state             T
 	cancel            context.CancelFunc
@@ -33,19 +34,19 @@ type member[T any] struct {
 	finished, dropped bool
 }
 
-// NewGroup returns a Group whose jobs are of one kind. They end when the Scheduler is closed.
+// NewGroup returns a Group for jobs of kind k. Its jobs are cancelled when the Scheduler is closed.
 func NewGroup[K comparable, T any](s *Scheduler, k Kind) *Group[K, T] {
 	return &Group[K, T]{s: s, kind: k, members: map[K]*member[T]{}}
 }
 
-// Start queues a job with a state, unless the key has one. It returns the state of the key's job, and
-// false if there is none because the Scheduler is closed.
+// Start queues a job with the given state, unless key already has a job. It returns the state of the key's
+// job, or false if no job could be started because the Scheduler is closed.
 //
-// work is called on a goroutine of its own, after any earlier job of the key has
-// returned. If the job is cancelled while it is queued, work gets a context that has ended.
+// work is called on its own goroutine, after any earlier job for the key has returned. If the job is
+// cancelled while it is queued, work is called with a cancelled context.
 //
-// If work panics, failed is called to record that where operators see it. The job is then finished, unless its kind is
-// continuous: in that case work is called again after a pause.
+// If work panics, failed is called so that the error can be shown to operators. The job is then finished,
+// unless its kind is continuous, in which case work is called again after a pause.
 func (g *Group[K, T]) Start(key K, subject string, state T, work func(context.Context), failed func(error)) (T, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -100,8 +101,8 @@ func (g *Group[K, T]) finish(key K, m *member[T]) {
 	}
 }
 
-// Keep cancels and forgets the jobs for which wanted returns false. It does not wait for them.
-// wanted must not call the group.
+// Keep cancels and removes the jobs for which wanted returns false, without waiting for them. wanted must not
+// call methods of the Group.
 func (g *Group[K, T]) Keep(wanted func(key K, state T, finished bool) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -116,7 +117,7 @@ func (g *Group[K, T]) Keep(wanted func(key K, state T, finished bool) bool) {
 	}
 }
 
-// Get returns the state of a key's job, or the zero T.
+// Get returns the state of the job for key, or the zero T if there is none.
 func (g *Group[K, T]) Get(key K) (state T) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -136,5 +137,5 @@ func (g *Group[K, T]) All() map[K]T {
 	return states
 }
 
-// Wait returns when no job of the group runs or is queued.
+// Wait blocks until none of the group's jobs is running or queued.
 func (g *Group[K, T]) Wait() { g.wg.Wait() }

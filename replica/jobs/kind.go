@@ -3,14 +3,14 @@ package jobs
 // Kind is a kind of background work. Its jobs share a priority and limits.
 type Kind uint8
 
-// The kinds. policies has their priorities and limits.
+// The job kinds. Their priorities and limits are in policies.
 const (
-	Repair    Kind = iota // sending snapshots to replicas that are new or behind
+	Repair    Kind = iota // sending snapshots to new or lagging replicas
 	Restore               // fetching a backup and replaying its archive
 	Move                  // copying a replica to another disk
 	Duplicate             // sending a shard to another cluster
 	Archive               // uploading the change feed
-	BulkLoad              // following a bulk load to its end
+	BulkLoad              // tracking a bulk load until it completes
 	Stage                 // converting the files of a bulk load
 	Index                 // building a secondary index
 	Backup                // uploading a checkpoint
@@ -19,26 +19,26 @@ const (
 	Compact               // a manual compaction
 	Reclaim               // the compaction after a split
 	Relieve               // a compaction that frees a full disk
-	Gradual               // any of those three while the disk has no room for a copy of the replica
-	Checksum              // reading a whole replica on request, as before a repair removes another one
+	Gradual               // a Compact, Reclaim or Relieve job while the disk has no room for a copy of the replica
+	Checksum              // reading a whole replica on request, for example before a repair removes another replica
 	kinds
 )
 
-// priority orders the claims on the budget; lower values come first.
+// A priority determines which jobs get the budget first. Lower values take precedence.
 type priority uint8
 
 const (
-	redundancy   priority = iota // data has too few copies until the work is done
-	requested                    // an operator or a client waits for the work
+	redundancy   priority = iota // data is under-replicated until the work is done
+	requested                    // an operator or a client is waiting for the work
 	protection                   // backups
 	housekeeping                 // work that can be postponed
 	priorities
 )
 
-// unlimited is the limit of a kind that has one job for each shard at most.
+// unlimited is the concurrency limit for kinds that have at most one job per shard anyway.
 const unlimited = 1 << 30
 
-// policies has the priority of each kind and how many of its jobs run at once by default.
+// policies lists the name, priority and default concurrency limit of each job kind.
 var policies = [kinds]struct {
 	name     string
 	priority priority
@@ -63,13 +63,16 @@ var policies = [kinds]struct {
 }
 
 const (
-	// processorsPerStage bounds the conversions of bulk loads. Each takes a processor and a sort buffer.
+	// processorsPerStage is the number of CPUs per concurrent bulk load conversion. Each conversion uses a CPU
+	// and a sort buffer.
 	processorsPerStage = 4
-	// compareRate is the bytes per second that are read for digests: a little over a terabyte a day.
+	// compareRate is the rate, in bytes per second, at which replicas are read to compute digests. It is a
+	// little over a terabyte per day.
 	compareRate = 16 << 20
 )
 
 func (k Kind) String() string { return policies[k].name }
 
-// continuous reports whether the jobs of a kind outlast their errors, and so are not started again by their owners.
+// continuous reports whether jobs of this kind keep running after errors. Their owners therefore never
+// restart them.
 func (k Kind) continuous() bool { return k == Duplicate || k == Archive || k == BulkLoad }

@@ -1,11 +1,12 @@
 // Package jobs schedules the background work of a replica server. See docs/design/0043-job-scheduler.md.
 //
-// A job is a function with a context. The Scheduler decides when it starts, by the limit of its
-// Kind, and how fast it goes: the job reports each piece of work to Pace, which holds all jobs to one
-// budget while the node serves clients. A Group keeps a set of jobs in line with what is wanted.
+// A job is a function that takes a context. The Scheduler decides when it starts, based on the concurrency
+// limit of its Kind, and how fast it runs: the job reports each piece of work to Pace, which keeps all jobs
+// within a shared budget while the node is serving clients. A Group starts and cancels jobs to match a
+// desired set.
 //
-// The scheduler stores nothing. Each job keeps its progress with the data that it changes, so one
-// that is cancelled, or lost in a restart, resumes when it is started again.
+// The scheduler has no persistent state. Each job stores its progress together with the data that it changes,
+// so a job that was cancelled or interrupted by a restart resumes when it is started again.
 package jobs
 
 import (
@@ -19,12 +20,13 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// Options of a Scheduler. The zero Options limit no rate and assume one processor.
+// Options configures a Scheduler. The zero value means no rate limit and one CPU.
 type Options struct {
-	// Rate limits repairs, backups and moves, each to so many bytes per second; 0 = unlimited.
+	// Rate is the limit, in bytes per second, that applies separately to repairs, backups and moves. 0 means
+	// unlimited.
 	Rate       int64
 	Processors int
-	// Capacity, if set, returns how much of the Processors a CPU quota leaves at present.
+	// Capacity, if set, returns how many of the Processors are currently available under the CPU quota.
 	Capacity func() float64
 }
 
@@ -32,33 +34,34 @@ type Options struct {
 type Scheduler struct {
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // the goroutines of groups
+	wg     sync.WaitGroup // tracks the goroutines of all groups
 
 	mu     sync.Mutex
 	budget budget
 	queues [kinds]queue
 }
 
-// queue has the jobs of a kind in their order of arrival. The first ones run, and the others wait.
+// A queue holds the jobs of one kind in order of arrival. The first running jobs are running, and the rest
+// are waiting.
 type queue struct {
 	jobs           []*job
 	running, limit int
-	rate           *rate.Limiter // nil = unlimited; never replaced
+	rate           *rate.Limiter // nil means unlimited; never reassigned
 	bytes          int64
 	paused         time.Duration
 }
 
-// job is one that runs or waits. Scheduler.mu guards its progress.
+// A job is a running or queued piece of background work. Its progress fields are guarded by Scheduler.mu.
 type job struct {
 	s           *Scheduler
 	kind        Kind
 	subject     string
 	since       time.Time
-	admitted    chan struct{} // closed when it may start
+	admitted    chan struct{} // closed when the job may start
 	done, total int64
 }
 
-// New returns a Scheduler, which must be closed.
+// New returns a Scheduler. The caller must close it.
 func New(o Options) *Scheduler {
 	s := &Scheduler{budget: newBudget(o)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -74,7 +77,7 @@ func New(o Options) *Scheduler {
 	return s
 }
 
-// Close cancels the jobs of all groups and waits for them. Groups start no more jobs afterwards.
+// Close cancels the jobs of all groups and waits for them to finish. Groups cannot start new jobs afterwards.
 func (s *Scheduler) Close() {
 	s.mu.Lock()
 	s.cancel()
@@ -82,14 +85,15 @@ func (s *Scheduler) Close() {
 	s.wg.Wait()
 }
 
-// Limit returns how many jobs of a kind may run at once.
+// Limit returns the maximum number of concurrent jobs of kind k.
 func (s *Scheduler) Limit(k Kind) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.queues[k].limit
 }
 
-// SetLimit changes that. Jobs that are running go on.
+// SetLimit sets the maximum number of concurrent jobs of kind k. Jobs that are already running are not
+// affected.
 func (s *Scheduler) SetLimit(k Kind, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,9 +101,9 @@ func (s *Scheduler) SetLimit(k Kind, n int) {
 	s.queues[k].admit()
 }
 
-// Run waits until the kind's limit allows another job, and runs work on the caller's goroutine. It
-// returns the error of ctx if that ends first. subject names the job to operators.
-// If work panics, the error is panics.ErrInternal.
+// Run waits until the concurrency limit of k allows another job, and then runs work on the caller's
+// goroutine. It returns ctx.Err() if ctx is done first. subject describes the job to operators. If work
+// panics, Run returns panics.ErrInternal.
 func (s *Scheduler) Run(ctx context.Context, k Kind, subject string, work func(context.Context) error) error {
 	s.mu.Lock()
 	j := s.enqueueLocked(k, subject)
@@ -111,8 +115,8 @@ func (s *Scheduler) Run(ctx context.Context, k Kind, subject string, work func(c
 	return k.Contain(func() error { return work(ctx) })
 }
 
-// Contain runs the work of a job, and returns panics.ErrInternal if that panics. Run and Group.Start use it, so a job
-// only has to release what it holds with defer.
+// Contain calls work, and converts a panic into panics.ErrInternal. Run and Group.Start both use it, so a job
+// only needs to release its resources with defer.
 func (k Kind) Contain(work func() error) error { return panics.AsError(k.String()+" job", work)() }
 
 func (s *Scheduler) enqueueLocked(k Kind, subject string) *job {
@@ -130,7 +134,7 @@ func (q *queue) admit() {
 
 type jobKey struct{}
 
-// await returns the context for the job's work, once the job is admitted or ctx has ended.
+// await blocks until the job is admitted or ctx is done, and returns the context for the job's work.
 func (j *job) await(ctx context.Context) context.Context {
 	select {
 	case <-j.admitted:
@@ -139,7 +143,7 @@ func (j *job) await(ctx context.Context) context.Context {
 	return context.WithValue(ctx, jobKey{}, j)
 }
 
-// leave removes a job, whether it has run or not.
+// leave removes the job from its queue, whether or not it has run.
 func (j *job) leave() {
 	j.s.mu.Lock()
 	defer j.s.mu.Unlock()
@@ -151,7 +155,8 @@ func (j *job) leave() {
 	q.admit()
 }
 
-// Progress records how far the job of ctx is, in any unit. Outside of a job it does nothing.
+// Progress records the progress of the job associated with ctx, in any unit. It does nothing if ctx has no
+// job.
 func Progress(ctx context.Context, done, total int64) {
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		j.s.mu.Lock()
@@ -160,11 +165,11 @@ func Progress(ctx context.Context, done, total int64) {
 	}
 }
 
-// Status describes the work of one kind. The counters run from the start of the server.
+// Status describes the background work of one kind. The counters are totals since the server started.
 type Status struct {
 	Kind     string      `json:"kind"`
 	Bytes    int64       `json:"bytes"`
-	PausedMS int64       `json:"paused_ms"` // imposed by the budget, summed over the jobs
+	PausedMS int64       `json:"paused_ms"` // pauses imposed by the budget, summed over all jobs
 	Jobs     []JobStatus `json:"jobs"`
 }
 
@@ -173,10 +178,10 @@ type JobStatus struct {
 	Subject string `json:"subject"`
 	Queued  bool   `json:"queued"`
 	AgeMS   int64  `json:"age_ms"`
-	Percent *int64 `json:"percent,omitempty"` // nil = unknown
+	Percent *int64 `json:"percent,omitempty"` // nil if unknown
 }
 
-// Status lists the kinds that have jobs or have done work.
+// Status returns the status of each kind that has jobs now or has done work before.
 func (s *Scheduler) Status() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
