@@ -1,16 +1,16 @@
 package load
 
-// Kind tells reads from writes.
+// Kind distinguishes reads from writes.
 type Kind uint8
 
 // The kinds of requests.
 const (
 	Read Kind = iota
 	Write
-	Kinds // their number
+	Kinds // the number of kinds
 )
 
-// String is the name in metrics.
+// String returns the name used in metric labels.
 func (k Kind) String() string { return [Kinds]string{"read", "write"}[k] }
 
 // Kind returns whether the operation is a read or a write.
@@ -21,20 +21,20 @@ func (o Op) Kind() Kind {
 	return Read
 }
 
-// Cause is why a request was rejected as busy.
+// A Cause is the reason why a request was rejected as busy.
 type Cause uint8
 
-// The causes.
+// The causes of rejection.
 const (
-	Other    Cause = iota // a lack of memory, a split
-	Overload              // its table's queue was too slow
-	Deadline              // its caller's time ran out while it waited
-	Throttle              // the rates of its table
-	Quota                 // the rates of its user
-	Causes                // their number
+	Other    Cause = iota // for example, lack of memory or a shard split
+	Overload              // the table's queue delay was too high
+	Deadline              // the caller's deadline passed while the request was queued
+	Throttle              // the table's rate limits
+	Quota                 // the user's rate limits
+	Causes                // the number of causes
 )
 
-// String is the name in metrics.
+// String returns the name used in metric labels.
 func (c Cause) String() string {
 	return [Causes]string{"other", "overload", "deadline", "throttle", "quota"}[c]
 }
@@ -53,10 +53,11 @@ func (r *Rejections) add(l *Load) {
 	}
 }
 
-// shed leaves out the rejections by limits that an operator has set.
+// shed returns the number of requests of kind k that were rejected because of overload. It excludes
+// rejections by limits that an operator has set.
 func (r *Rejections) shed(k Kind) uint64 { return r[k][Overload] + r[k][Deadline] }
 
-// limited counts the requests that throttles and quotas have delayed or rejected.
+// limited returns the number of requests that throttles and quotas have delayed or rejected.
 func (l *Load) limited() uint64 {
 	n := l.Delayed.Load()
 	for k := range Kinds {
@@ -65,6 +66,6 @@ func (l *Load) limited() uint64 {
 	return n
 }
 
-// Throttled reports whether throttles and quotas hold up more than one request for every ten that are served.
-// More processors would then serve no more.
+// Throttled reports whether throttles and quotas delay or reject more than one request for every ten that are
+// served. In that case, more CPUs would not increase throughput.
 func (r Rates) Throttled() bool { return 10*r.Limited > r.Reads()+r.Writes() }

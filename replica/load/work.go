@@ -9,19 +9,19 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Placement compares shards by the processor time that their requests take. That time is estimated from
-// counts. A stopwatch would make a shard heavier on a busy server than on an idle one, so that every move
-// would change the figures that have caused it. Only the proportions of these prices matter.
+// Placement compares shards by the CPU time that their requests use, which is estimated from request counts
+// with these prices. Measured time would make a shard look heavier on a busy server than on an idle one, so
+// every move would change the numbers that had caused it. Only the ratios between the prices matter.
 const (
 	pointPrice = 5 * time.Microsecond
 	queryPrice = 20 * time.Microsecond
 	writePrice = 12 * time.Microsecond
-	// These are for each byte.
+	// The prices per byte.
 	readBytePrice  = time.Nanosecond
 	writeBytePrice = 5 * time.Nanosecond
 )
 
-// cost estimates the time of some requests that move so many bytes in all.
+// cost estimates the CPU time for a number of requests that transfer the given total bytes.
 func (o Op) cost(requests, bytes float64) time.Duration {
 	each, perByte := queryPrice, readBytePrice
 	switch {
@@ -33,7 +33,7 @@ func (o Op) cost(requests, bytes float64) time.Duration {
 	return time.Duration(requests*float64(each) + bytes*float64(perByte))
 }
 
-// Work estimates the processor time that the reads and the writes of one second take.
+// Work estimates the CPU time used by one second's worth of reads and of writes.
 func (r Rates) Work() (reads, writes time.Duration) {
 	reads = time.Duration(r.ReadCost)
 	for o := range Ops {
@@ -46,19 +46,19 @@ func (r Rates) Work() (reads, writes time.Duration) {
 	return reads, writes
 }
 
-// QueryCost estimates the time of one request for several records. work is its kv.Work.Cost.
+// QueryCost estimates the CPU time of one multi-record request. work is its kv.Work.Cost.
 func QueryCost(work, bytes int) time.Duration {
 	return Scan.cost(1, float64(bytes)) + time.Duration(work)
 }
 
-// Divisible reports whether most of the work is for requests that only one half would get after a split. A query
-// without a hash key would ask both.
+// Divisible reports whether splitting the shard would divide most of its work between the halves. Queries
+// without a hash key are not divisible, because they would go to both halves.
 func (r Rates) Divisible() bool {
 	reads, writes := r.Work()
 	return 2*time.Duration(r.FanOutCost) < reads+writes
 }
 
-// Locate counts a request that is about one slot. work is its kv.Work.Cost, or 0 if it reads no range.
+// Locate records a request that accesses a single slot. work is its kv.Work.Cost, or 0 if it reads no range.
 func (l *Load) Locate(slot uint16, o Op, bytes, work int) {
 	l.Slots.observe(slot, o.cost(1, float64(bytes))+time.Duration(work))
 	if work > 0 {
@@ -66,29 +66,30 @@ func (l *Load) Locate(slot uint16, o Op, bytes, work int) {
 	}
 }
 
-// CountFanOut is Locate for a request that is about all slots.
+// CountFanOut is like Locate, for a request that accesses all slots.
 func (l *Load) CountFanOut(o Op, bytes int) { l.fanOutOverhead.Add(uint64(o.cost(1, float64(bytes)))) }
 
-// fanOutCost is the time of those requests. It is found by subtraction, because one request may read several shards
-// and is counted only at the first.
+// fanOutCost returns the estimated CPU time of requests that access all slots. It is computed by subtraction,
+// because one request may read several shards but is counted only at the first.
 func (l *Load) fanOutCost() int64 {
 	return int64(l.ReadCost.Load() - l.locatedCost.Load() + l.fanOutOverhead.Load())
 }
 
 const (
-	// slotSamples locate the middle of the work within about 2 %.
+	// slotSamples is the number of samples kept, which is enough to find the median of the work to within about
+	// 2%.
 	slotSamples = 512
-	// fewestSamples are needed to tell anything.
+	// fewestSamples is the minimum number of samples needed to choose a split point.
 	fewestSamples = 32
-	// samplePer is the mean work between two samples.
+	// samplePer is the average amount of work between two samples.
 	samplePer = 200 * time.Microsecond
-	// smallestPart is the share of the work that a split must leave on each side.
+	// smallestPart is the minimum fraction of the work that a split must leave on each side.
 	smallestPart = 0.2
 )
 
-// Slots samples the slots of the latest requests, the costly ones more often. On a busy shard that covers less
-// than a second, so a scan that passes through looks like one hot key. The zero value is ready, and it is safe for
-// concurrent use.
+// Slots samples the slots of recent requests, weighted by their cost. On a busy shard the samples cover less
+// than a second, so a passing scan can look like a single hot key. The zero value is ready to use, and it is
+// safe for concurrent use.
 type Slots struct {
 	taken   atomic.Uint64
 	samples [slotSamples]atomic.Uint32
@@ -100,8 +101,8 @@ func (s *Slots) observe(slot uint16, cost time.Duration) {
 	}
 }
 
-// Middle returns the beginning of the partition that divides the work on a shard's slots most evenly. It returns 0
-// if none divides it, as with one hot key.
+// Middle returns the partition boundary, as a slot number, that most evenly divides the sampled work within
+// the slots of. It returns 0 if no boundary divides the work, for example if there is a single hot key.
 func (s *Slots) Middle(of key.Slots, partitions int32) (middle uint32) {
 	width := key.SlotCount / uint32(max(partitions, 1))
 	starts := make([]uint32, 0, slotSamples)
