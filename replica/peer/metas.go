@@ -24,7 +24,8 @@ func (p *Peers) Tables() ([]*route.Description, error) {
 	}
 	tables := make([]*route.Description, len(resp.Infos))
 	for i, t := range resp.Infos {
-		// A setting that does not parse keeps its default. Nodes with a replica warn of it.
+		// A setting that fails to parse keeps its default. Nodes that have a replica of the table log a warning
+		// about it.
 		tables[i], _ = table.New(&arion.TableConfig{
 			TableID: t.AppID, Name: t.AppName, PartitionCount: t.PartitionCount, ReplicaCount: t.MaxReplicaCount, Envs: t.Envs,
 		})
@@ -66,7 +67,8 @@ func routesOf(resp *admin.QueryCfgResponse) route.Routes {
 	return r
 }
 
-// addressOf prefers a server's host name to its IP address. It returns "" if both are unset.
+// addressOf returns a server's host name if it has one, and otherwise its IP address. It returns "" if both
+// are unset.
 func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 	switch {
 	case !host.IsZero():
@@ -77,13 +79,14 @@ func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 	return ""
 }
 
-// metaReply is the reply of a meta server.
+// A metaReply is a meta server's reply that contains an error code.
 type metaReply interface {
 	frame.Message
 	GetErr() *base.ErrorCode
 }
 
-// askMetas is CallMetas for a reply with an error code. The error is route.ErrNoTable if there is no such table.
+// askMetas is like CallMetas, for replies that contain an error code. It returns route.ErrNoTable if the
+// table does not exist.
 func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error {
 	err := p.CallMetas(name, arg, reply, func() error {
 		if c := reply.GetErr().Code(); c != code.OK && c != code.ObjectNotFound {
@@ -98,8 +101,8 @@ func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error 
 }
 
 // CallMetas tries each meta server once, starting with the one that last succeeded, until a call succeeds and
-// check, which inspects the reply, returns nil. A call that timed out may have taken effect, so the request can
-// be carried out more than once.
+// check, which inspects the reply, returns nil. A call that timed out may still have taken effect, so the
+// request can be executed more than once.
 func (p *Peers) CallMetas(name string, arg, reply frame.Message, check func() error) error {
 	failures := []string{"no meta server answers"}
 	first, metas := int(p.answering.Load()), p.metas()
@@ -116,5 +119,5 @@ func (p *Peers) CallMetas(name string, arg, reply frame.Message, check func() er
 		}
 		failures = append(failures, fmt.Sprintf("%s: %v", metas[at], err))
 	}
-	return errors.New(strings.Join(failures, "; ")) // one line, since clients are shown it
+	return errors.New(strings.Join(failures, "; ")) // a single line, because clients see it
 }

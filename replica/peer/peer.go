@@ -1,5 +1,5 @@
-// Package peer connects a router to the other servers. It carries forwarded calls in the frames of
-// internal/rpc, and asks the meta servers about tables, so that the router itself knows no protocol.
+// Package peer connects a router to the other servers. It sends forwarded calls over internal/rpc, and
+// queries the meta servers about tables, so that the router itself does not depend on any protocol.
 package peer
 
 import (
@@ -19,18 +19,19 @@ import (
 
 // Peers implements route.Peers. It is safe for concurrent use.
 type Peers struct {
-	// MetaTimeout bounds one call to one meta server. It may be changed before the first use.
+	// MetaTimeout is the timeout for one call to one meta server. It may be changed before the first use.
 	MetaTimeout time.Duration
 
 	pool      *rpc.Pool
-	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, but in tests
+	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, except in tests
 	metas     func() []string
 	answering atomic.Int32 // the index of the meta server that answered last
 }
 
-// New returns Peers that use a pool. metas returns the addresses of the meta servers.
+// New returns Peers that make their calls through pool. metas returns the addresses of the meta servers.
 func New(pool *rpc.Pool, metas func() []string) *Peers {
-	// Without Reroutes the meta servers answer as to a tool of Pegasus, and list a doubled or swapped table by its latest id.
+	// Without Reroutes, the meta servers would respond as they do to Pegasus tools, and list a table that was
+	// swapped or had its partitions doubled under its latest ID.
 	call := func(ctx context.Context, addr, name string, arg, result frame.Message) error {
 		return pool.CallPartition(ctx, addr, frame.Header{Name: name, Reroutes: true}, arg, result)
 	}
@@ -41,7 +42,8 @@ func New(pool *rpc.Pool, metas func() []string) *Peers {
 func (p *Peers) NewLink(r route.Receiver) route.Link {
 	l := &link{Receiver: r}
 	l.exchange = p.pool.NewExchange(l)
-	// The router repeats a call that was not sent. A question is asked only once, and only one server can answer it.
+	// The router retries a forwarded call that could not be sent. Any other request is sent only once, and only
+	// one server can answer it.
 	_, isCall := r.(route.CallReceiver)
 	l.exchange.Probes = !isCall
 	return l
@@ -79,8 +81,8 @@ func (l *link) Receive(payload []byte, err error) {
 	l.Receiver.Receive(bytesOf(payload), nil)
 }
 
-// classify gives the error of a call a class of kv. One that does not prove that the server has left the
-// request alone becomes kv.ErrTimeout.
+// classify converts the error of a forwarded call to one of package kv's error classes. Any error that does
+// not prove that the request was not executed becomes kv.ErrTimeout.
 func classify(address string, err error) error {
 	if err = kvrpc.ErrorOfCall(err); kv.Class(err) == nil {
 		return fmt.Errorf("%w: %s: %w", kv.ErrTimeout, address, err)
@@ -88,13 +90,14 @@ func classify(address string, err error) error {
 	return err
 }
 
-// message is the argument or the result of a forwarded call, which the router encodes.
+// A message is the argument or result of a forwarded call, as encoded by the router.
 type message struct{ base.Blob }
 
 // EncodedSize implements frame.Sized.
 func (m *message) EncodedSize() int { return len(m.Data) }
 
-// bytesOf returns the bytes of an encoded message, or nil if it is malformed, which the router then reports.
+// bytesOf returns the contents of an encoded message. It returns nil for a malformed message, which the
+// router then reports as an error.
 func bytesOf(payload []byte) []byte {
 	var r binproto.Reader
 	r.Reset(payload)
@@ -105,10 +108,10 @@ func bytesOf(payload []byte) []byte {
 	return b
 }
 
-// Register lets the other servers forward calls to rt.
+// Register adds a handler to m through which other servers can forward calls to rt.
 func Register(m *rpc.Mux, rt *route.Router) {
 	m.HandleBatch(frame.RPCArionForward, func(requests []*rpc.Request) {
-		batch := make([]route.Forwarded, 0, 64) // on the stack
+		batch := make([]route.Forwarded, 0, 64) // allocated on the stack
 		for _, r := range requests {
 			batch = append(batch, forwarded{r})
 		}
