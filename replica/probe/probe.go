@@ -1,5 +1,6 @@
-// Package probe measures the network from one replica server to a few others in each zone. It only
-// measures: the meta leader compares the results of all servers, and finds cut links and slow servers.
+// Package probe measures network connectivity and latency from one replica server to a few others in each
+// zone. It only takes measurements; the leading meta server compares the results from all servers to detect
+// broken links and slow servers.
 package probe
 
 import (
@@ -17,20 +18,23 @@ import (
 )
 
 const (
-	// interval is the time between two probes of a peer, and their timeout.
+	// interval is the time between two probes of a peer. It is also the timeout of each probe.
 	interval = time.Second
-	// remembered is the number of round trips of which the shortest is reported. A queue delays some
-	// probes, but distance delays all. A server that delays all because it is busy is known to be so by then.
+	// remembered is the number of recent round-trip times whose minimum is reported. Queueing delays only some
+	// probes, whereas distance delays all of them. A server so busy that it delays all probes has already been
+	// detected as busy by then.
 	remembered = 8
-	// steadyAfter is the number of answers in a row after which a peer has not just come back.
+	// steadyAfter is the number of consecutive successful probes after which a peer counts as stable, rather
+	// than just recovered.
 	steadyAfter = 8
-	// A server probes peersPerZone servers in its own zone, and in each of the next otherZones. That
-	// covers every link between up to nine zones, at a cost that does not grow with the cluster.
+	// A server probes peersPerZone servers in its own zone and in each of the next otherZones zones. This
+	// covers every pair of zones in clusters with up to nine zones, at a cost that does not grow with the
+	// cluster.
 	peersPerZone = 2
 	otherZones   = 4
 )
 
-// Prober is safe for concurrent use.
+// A Prober periodically probes a few other replica servers. It is safe for concurrent use.
 type Prober struct {
 	self int64
 	pool *rpc.Pool
@@ -41,16 +45,16 @@ type Prober struct {
 	peers []*peer
 }
 
-// peer is a server that is probed. Prober.mu guards all but its id and address.
+// A peer is a server being probed. All fields except id and address are guarded by Prober.mu.
 type peer struct {
 	id       int64
 	address  string
 	answered time.Time
-	streak   int             // answers since the last failure
-	trips    []time.Duration // the latest
+	streak   int             // successful probes since the last failure
+	trips    []time.Duration // the most recent round-trip times
 }
 
-// Start probes in the name of a node, until Close. It takes the pool over.
+// Start starts probing on behalf of the node self, until Close is called. It takes ownership of pool.
 func Start(self int64, pool *rpc.Pool) *Prober {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Prober{self: self, pool: pool, stop: stop}
@@ -62,14 +66,15 @@ func Start(self int64, pool *rpc.Pool) *Prober {
 	return p
 }
 
-// Close ends the probes.
+// Close stops probing and closes the pool.
 func (p *Prober) Close() {
 	p.stop()
 	p.done.Wait()
 	p.pool.Close()
 }
 
-// SetNodes chooses the peers among all replica servers. It keeps the measurements of those that stay.
+// SetNodes selects the peers to probe from the list of all replica servers. It keeps the measurements of
+// peers that remain selected.
 func (p *Prober) SetNodes(nodes []*arion.NodeEndpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,8 +89,9 @@ func (p *Prober) SetNodes(nodes []*arion.NodeEndpoint) {
 	p.peers = peers
 }
 
-// choose returns the peers of a node. Each node begins behind its own position in its zone, so the
-// probes are spread evenly. Nodes without a zone are taken as one.
+// choose returns the peers that the node self should probe. In each zone, the selection starts after the
+// node's own position in its zone, so that probes are spread evenly. All nodes without a zone are treated as
+// one zone.
 func choose(self int64, nodes []*arion.NodeEndpoint) (peers []*arion.NodeEndpoint) {
 	byZone, own, position := map[string][]*arion.NodeEndpoint{}, "", 0
 	for _, n := range slices.SortedFunc(slices.Values(nodes), func(a, b *arion.NodeEndpoint) int { return cmp.Compare(a.NodeID, b.NodeID) }) {
@@ -107,7 +113,7 @@ func choose(self int64, nodes []*arion.NodeEndpoint) (peers []*arion.NodeEndpoin
 	return peers
 }
 
-// round probes each peer once, and lasts for the interval.
+// round probes each peer once, and returns after one interval.
 func (p *Prober) round(ctx context.Context) {
 	p.mu.Lock()
 	peers := p.peers
@@ -136,7 +142,7 @@ func (p *Prober) probe(ctx context.Context, to *peer) {
 	to.trips = append(to.trips[max(0, len(to.trips)+1-remembered):], to.answered.Sub(sent))
 }
 
-// Links returns the present measurements.
+// Links returns the current measurements.
 func (p *Prober) Links() (links []*arion.PeerLink) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
