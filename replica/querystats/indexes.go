@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Indexes counts the reads of each index. It watches an index from the first call that declares it.
-// The zero value is ready, and it is safe for concurrent use.
+// Indexes counts the reads of each secondary index. It tracks an index from the first call in which the index
+// is declared. The zero value is ready to use, and it is safe for concurrent use.
 type Indexes struct {
 	mu     sync.Mutex
 	tables map[int32][]watchedIndex
@@ -27,7 +27,8 @@ func isSame(w watchedIndex, declared setting.Index) bool {
 	return w.Index == declared.Name && w.id == declared.ID()
 }
 
-// watchLocked returns the counts of a table's declared indexes, and forgets those of dropped ones.
+// watchLocked returns the counters for a table's declared indexes, and discards the counters of dropped
+// indexes.
 func (x *Indexes) watchLocked(table int32, declared []setting.Index, now time.Time) []watchedIndex {
 	known := x.tables[table]
 	if slices.EqualFunc(known, declared, isSame) {
@@ -47,7 +48,8 @@ func (x *Indexes) watchLocked(table int32, declared []setting.Index, now time.Ti
 	return watched
 }
 
-// Add counts one request to a table with the declared indexes. It reports whether the table was not known.
+// Add counts one request to a table that has the declared indexes. It reports whether the table was not being
+// tracked before.
 func (x *Indexes) Add(request *ops.QueryCost, declared []setting.Index, now time.Time) (isNew bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -63,7 +65,8 @@ func (x *Indexes) Add(request *ops.QueryCost, declared []setting.Index, now time
 	return len(x.tables) > before
 }
 
-// Report returns the use of the declared indexes of all tables on this server, and forgets other tables.
+// Report returns the usage of the declared indexes of all tables on this server. It stops tracking any table
+// that is not in declared.
 func (x *Indexes) Report(declared map[int32][]setting.Index, now time.Time) []ops.IndexUse {
 	x.mu.Lock()
 	defer x.mu.Unlock()

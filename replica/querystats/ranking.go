@@ -1,4 +1,5 @@
-// Package querystats adds up what the queries on one server cost, and which indexes they use. It keeps nothing on disk.
+// Package querystats accumulates the cost of the queries on one server, and records which indexes they use.
+// It stores nothing on disk.
 package querystats
 
 import (
@@ -9,16 +10,18 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// MaxKinds and MaxFilterLen keep a Ranking below 2 MB. docs/reference/limits.md states them.
+// MaxKinds and MaxFilterLen keep a Ranking below 2 MB. They are documented in docs/reference/limits.md.
 const (
 	MaxKinds     = 1000
 	MaxFilterLen = 1000
 )
 
-// Ranking keeps the costliest kinds of query. The zero value is ready, and it is safe for concurrent use.
+// A Ranking tracks the most expensive kinds of query. The zero value is ready to use, and it is safe for
+// concurrent use.
 //
-// When it is full, a new kind replaces the one of least weight and inherits that weight, as in the Space-Saving
-// algorithm. So a kind with more than 1/MaxKinds of all cost stays, however cheap each of its calls is.
+// When it is full, a new kind replaces the kind with the lowest weight and inherits that weight, as in the
+// Space-Saving algorithm. A kind that accounts for more than 1/MaxKinds of the total cost is therefore never
+// evicted, however cheap each of its calls is.
 type Ranking struct {
 	mu     sync.Mutex
 	kinds  []rankedKind
@@ -65,7 +68,7 @@ func (r *Ranking) makeRoomLocked() (at int) {
 	return at
 }
 
-// Report returns the sums, in no order.
+// Report returns the totals for each kind of query, in no particular order.
 func (r *Ranking) Report(now time.Time) []ops.QueryCost {
 	r.mu.Lock()
 	defer r.mu.Unlock()
