@@ -50,7 +50,7 @@ func (l BulkLoad) String() string {
 func ParseBulkLoad(text string) (l BulkLoad, err error) {
 	states := []LoadState{LoadStaging, LoadIngesting, LoadSucceeded, LoadFailed, LoadCancelled, LoadCleared}
 	if json.Unmarshal([]byte(text), &l) != nil || l.ID == 0 || !slices.Contains(states, l.State) {
-		return BulkLoad{}, errors.New("not a bulk load with an id and a state")
+		return BulkLoad{}, errors.New("not a valid bulk load with an id and a state")
 	}
 	return l, nil
 }

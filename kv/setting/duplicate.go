@@ -42,13 +42,13 @@ var duplicationName = regexp.MustCompile(`^[\w.$-]{0,31}$`)
 func (d Duplication) checkFilter() error {
 	switch {
 	case !duplicationName.MatchString(d.Name):
-		return errors.New("the name of a duplication has up to 31 letters, digits and characters of _.$-")
+		return errors.New("a duplication name can have up to 31 letters, digits and the characters _.$-")
 	case len(d.Filter) == 0:
 		return nil
 	case d.Name == "":
 		return errors.New("a duplication with a filter needs a name")
 	case len(d.Filter) > maxFilterBytes:
-		return fmt.Errorf("a filter has at most %d bytes", maxFilterBytes)
+		return fmt.Errorf("a filter can be at most %d bytes long", maxFilterBytes)
 	}
 	if _, code := bins.NewFilter(d.Filter); code != bins.OK {
 		return errors.New("the filter is not a valid boolean expression")
@@ -66,12 +66,12 @@ func (d Duplication) ToPegasus() bool { return d.PegasusID != 0 }
 func (d Duplication) Supports(m Model) error {
 	switch {
 	case m == ModelOrdered:
-		return errors.New("tables of model ordered cannot be duplicated: their versions, sequences and sessions hold in one cluster only; " +
-			"use backups with " + ArchiveChanges + " against the loss of a site")
+		return errors.New("tables of model ordered cannot be duplicated, because their versions, sequences and sessions " +
+			"are only valid in one cluster; use backups with " + ArchiveChanges + " to protect against the loss of a site")
 	case m == ModelBins && d.ToPegasus():
 		return errors.New("only tables of model records can be sent to Apache Pegasus")
 	case m != ModelBins && len(d.Filter) > 0:
-		return errors.New("only the duplications of tables of model bins can have a filter")
+		return errors.New("a duplication can only have a filter if the table is of model bins")
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func refuseSockets(all []Duplication) error {
 		// The client takes each element as a list with commas, and ignores the spaces around an address.
 		for addr := range strings.SplitSeq(strings.Join(d.Metas, ","), ",") {
 			if strings.HasPrefix(strings.TrimSpace(addr), "unix:") {
-				return fmt.Errorf("a duplication cannot go to the socket %q: name the meta servers as HOST:PORT", addr)
+				return fmt.Errorf("a duplication cannot use the socket %q: specify the meta servers as HOST:PORT", addr)
 			}
 		}
 	}
@@ -116,10 +116,10 @@ func ParseDuplications(text string) (all []Duplication, err error) {
 	}
 	for i, d := range all {
 		if d.ID == 0 || d.Table == "" || len(d.Metas) == 0 || slices.Contains(d.Metas, "") {
-			return nil, fmt.Errorf("duplication %d: it has an id, metas and a table", i)
+			return nil, fmt.Errorf("duplication %d: id, metas and table are required", i)
 		}
 		if d.PegasusID < 0 || d.PegasusID > maxPegasusID || d.NoCopy && !d.ToPegasus() {
-			return nil, fmt.Errorf("duplication %d: pegasus_id is from 1 to %d, and no_copy needs it", i, maxPegasusID)
+			return nil, fmt.Errorf("duplication %d: pegasus_id must be from 1 to %d, and no_copy requires it", i, maxPegasusID)
 		}
 		if slices.ContainsFunc(all[:i], func(o Duplication) bool { return o.ID == d.ID }) {
 			return nil, fmt.Errorf("two duplications have the id %d", d.ID)

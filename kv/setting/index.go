@@ -73,7 +73,9 @@ func (x *Index) PartName() string { return indexParts[x.Of] }
 func (t IndexText) Parse() (Index, error) {
 	of := slices.Index(indexParts, cmp.Or(t.Of, indexParts[bins.Whole]))
 	if of < 0 || t.Name == "" {
-		return Index{}, fmt.Errorf("index %q of %q: it has a name, and is of default, list, mapkeys, mapvalues or set", t.Name, t.Of)
+		return Index{}, fmt.Errorf(
+			"index %q of %q: an index needs a name, and its \"of\" must be default, list, mapkeys, mapvalues or set", t.Name,
+			t.Of)
 	}
 	x := bins.Index{Set: t.Set, Bin: t.Bin, Type: indexTypes[t.Type], Of: bins.Part(of), Context: string(t.Context), Expression: string(t.Expression)}
 	x.Revised = t.Revised

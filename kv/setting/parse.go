@@ -119,7 +119,7 @@ var (
 // level accepts only -1 as the target level of a compaction, and stores nothing.
 func level(_ *Values, text string) error {
 	if text != "-1" {
-		return errors.New("levels are chosen by the size of the data")
+		return errors.New("the level is determined by the size of the data")
 	}
 	return nil
 }
@@ -147,14 +147,14 @@ func timesOfDay(text string) ([]int, error) {
 		hour, errHour := number(0, 23)(h)
 		minute, errMinute := number(0, 59)(m)
 		if errHour != nil || errMinute != nil || len(m) != 2 {
-			return nil, fmt.Errorf("%q is no time of day", part)
+			return nil, fmt.Errorf("%q is not a time of day", part)
 		}
 		minutes = append(minutes, hour*60+minute)
 	}
 	slices.Sort(minutes)
 	minutes = slices.Compact(minutes)
 	if len(minutes) > maxTimes {
-		return nil, fmt.Errorf("%d times of day, at most %d", len(minutes), maxTimes)
+		return nil, fmt.Errorf("%d times of day exceed the limit of %d", len(minutes), maxTimes)
 	}
 	return minutes, nil
 }
@@ -165,7 +165,7 @@ func throttle(text string) (t Throttle, err error) {
 	for _, part := range strings.Split(text, ",") {
 		f := strings.Split(part, "*")
 		if len(f) != 3 {
-			return Throttle{}, fmt.Errorf("%q has no three parts", part)
+			return Throttle{}, fmt.Errorf("%q does not have three parts", part)
 		}
 		limit := map[string]*Limit{"delay": &t.Delay, "reject": &t.Reject}[f[1]]
 		switch {
@@ -195,7 +195,7 @@ func throttleOfReadBytes(text string) (Throttle, error) {
 	}
 	t, err := throttle(text)
 	if err == nil && t.Reject.PerSec == 0 {
-		return Throttle{}, errors.New("a list without a reject part")
+		return Throttle{}, errors.New("the list has no reject part")
 	}
 	return t, err
 }

@@ -31,9 +31,10 @@ var indexName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$`)
 func ParseRecordIndex(d RecordIndex) (Index, error) {
 	switch {
 	case !indexName.MatchString(d.Name):
-		return Index{}, fmt.Errorf("the name of an index has 1 to 64 letters, digits and characters of _.-, unlike %.80q", d.Name)
+		return Index{},
+			fmt.Errorf("an index name must have 1 to 64 letters, digits and the characters _.- (got %.80q)", d.Name)
 	case !utf8.ValidString(d.SortKeyPrefix):
-		return Index{}, fmt.Errorf("index %s: the prefix of sort keys must be UTF-8", d.Name)
+		return Index{}, fmt.Errorf("index %s: the sort key prefix must be UTF-8", d.Name)
 	}
 	x := Index{Name: d.Name}
 	paths, err := expr.ParsePaths(d.Paths...)
@@ -62,7 +63,7 @@ func ParseRecordIndexes(text string) (all []Index, _ error) {
 		return nil, errors.New("not a JSON list of indexes")
 	}
 	if len(declared) > fieldindex.MaxPerTable {
-		return nil, fmt.Errorf("a table has at most %d indexes", fieldindex.MaxPerTable)
+		return nil, fmt.Errorf("a table can have at most %d indexes", fieldindex.MaxPerTable)
 	}
 	for _, d := range declared {
 		x, err := ParseRecordIndex(d)

@@ -44,7 +44,7 @@ var across = word[Across]("strict", "key_by_key")
 func databaseNumber(text string) (string, error) {
 	n, err := number(0, MaxRedisDatabase)(text)
 	if err == nil && strconv.Itoa(n) != text {
-		err = errors.New("a number with leading zeros")
+		err = errors.New("leading zeros are not allowed")
 	}
 	return text, err
 }

@@ -93,7 +93,7 @@ func compactionRules(text string) (*Rules, error) {
 	}
 	var doc rulesJSON
 	if err := json.Unmarshal([]byte(text), &doc); err != nil {
-		return nil, fmt.Errorf("not the JSON of compaction rules: %w", err)
+		return nil, fmt.Errorf("invalid JSON for compaction rules: %w", err)
 	}
 	if len(doc.Ops) == 0 || len(doc.Ops) > maxOps {
 		return nil, fmt.Errorf("want 1 to %d ops, not %d", maxOps, len(doc.Ops))

@@ -16,7 +16,7 @@ func zoneList(text string) ([]string, error) {
 		zones[i] = strings.TrimSpace(zones[i])
 	}
 	if slices.Contains(zones, "") {
-		return nil, errors.New("the name of a zone is empty")
+		return nil, errors.New("a zone name is empty")
 	}
 	return zones, nil
 }
