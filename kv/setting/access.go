@@ -1,20 +1,20 @@
 package setting
 
-// Access says which rights a change of a setting needs, besides the rights of the call that makes it. Package
-// meta/rights turns it into rights.
+// Access specifies which rights are needed to change a setting, in addition to the rights for the call that
+// changes it. Package meta/rights maps it to actual rights.
 type Access uint8
 
-// The kinds of Access. Zero is undeclared, and is treated like ByOperator.
+// The kinds of Access. The zero value means undeclared, and is treated like ByOperator.
 const (
-	// ByOwner settings concern only their table, and need no further right.
+	// ByOwner settings affect only their own table, and need no additional right.
 	ByOwner Access = iota + 1
-	// ByOperator settings make the servers read files. Only restores and bulk loads write them.
+	// ByOperator settings make the servers read files. Only restores and bulk loads set them.
 	ByOperator
-	// Exports settings send records elsewhere, with the credentials of the servers.
+	// Exports settings send records to another system, using the servers' credentials.
 	Exports
-	// FeedsExports settings keep the changes that archives and duplications have yet to send.
+	// FeedsExports settings control the retention of changes that archives and duplications have yet to send.
 	FeedsExports
-	// Restrains settings audit, deny or throttle the users of a table; see Setting.Weakened.
+	// Restrains settings audit, deny or throttle requests to a table; see Setting.Weakened.
 	Restrains
 	// NamesTable settings give a table a second name, which grants do not cover.
 	NamesTable
@@ -76,21 +76,21 @@ var accessRules = map[string]Access{
 	"storage.compression":                                 ByOwner,
 }
 
-// Access returns who may change the setting.
+// Access returns the kind of access that is needed to change the setting.
 func (s *Setting) Access() Access { return accessRules[s.Name] }
 
-// Weakened reports whether a change of this setting lets through, or leaves out of the audit log, any request that
-// the former value did not. The arguments are the settings of a table.
+// Weakened reports whether changing this setting allows any request that the old value did not allow, or
+// omits any from the audit log. before and after are the table's complete settings.
 func (s *Setting) Weakened(before, after map[string]string) bool {
 	was, now := s.alone(before), s.alone(after)
 	return now.Audit < was.Audit || (was.ChargeWork && !now.ChargeWork) ||
 		now.Deny.weaker(was.Deny) || now.Throttling.weaker(&was.Throttling)
 }
 
-// alone returns the defaults, with only this setting taken from envs.
+// alone returns the default values, with only this setting taken from envs.
 func (s *Setting) alone(envs map[string]string) *Values {
 	v := defaults
-	_ = s.parse(&v, envs[s.Name]) // what is absent or does not parse is not in force
+	_ = s.parse(&v, envs[s.Name]) // a missing or invalid value has no effect
 	return &v
 }
 
@@ -104,7 +104,7 @@ func (t *Throttling) weaker(was *Throttling) bool {
 }
 
 func (t Throttle) weaker(was Throttle) bool {
-	// A delay is a hard limit only while it stands alone.
+	// A delay threshold is only a hard limit if there is no reject threshold.
 	softened := was.Delay.PerSec > 0 && was.Reject.PerSec == 0 && t.Reject.PerSec > was.Delay.PerSec
 	return softened || t.Delay.weaker(was.Delay) || t.Reject.weaker(was.Reject)
 }
@@ -113,5 +113,5 @@ func (l Limit) weaker(was Limit) bool {
 	return was.PerSec > 0 && (l.PerSec == 0 || l.PerSec > was.PerSec || l.Pause < was.Pause)
 }
 
-// StandbyDenial is the value of DenyClients that a switch gives the table which it turns into a standby.
+// StandbyDenial is the value of DenyClients that a switchover sets on the table that becomes the standby.
 const StandbyDenial = "standby*write"

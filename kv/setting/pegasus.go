@@ -1,6 +1,7 @@
 package setting
 
-// OfPegasus lists the settings that Apache Pegasus has too. They are the only ones that its tools clear.
+// OfPegasus lists the settings that also exist in Apache Pegasus. Pegasus's tools can only clear these
+// settings.
 var OfPegasus = []string{
 	"business.info", DefaultTTLName, rulesName,
 	CompactDisabled, CompactMaxRunning, CompactOnce, CompactOnceBottom, CompactOnceLevel,

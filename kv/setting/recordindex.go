@@ -13,21 +13,23 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// RecordIndexesName is the setting that lists the indexes of a table of model records, in the order of their creation.
+// RecordIndexesName is the name of the setting that lists the indexes of a table of the records model, in
+// creation order.
 const RecordIndexesName = "records.indexes"
 
-// RecordIndex declares a secondary index of a table of model records.
+// RecordIndex declares a secondary index on a table of the records model.
 type RecordIndex struct {
 	Name string `json:"name"`
-	// Paths are one to four paths as expressions have them. A record that lacks the first is not in the index.
+	// Paths lists one to four paths, in the syntax of expressions. A record in which the first path is missing
+	// is not indexed.
 	Paths []string `json:"paths"`
-	// SortKeyPrefix confines the index to the records whose sort keys begin with it.
+	// SortKeyPrefix restricts the index to records whose sort key starts with it.
 	SortKeyPrefix string `json:"sort_key_prefix,omitempty"`
 }
 
 var indexName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$`)
 
-// ParseRecordIndex checks a declaration.
+// ParseRecordIndex validates an index declaration, and returns the parsed index.
 func ParseRecordIndex(d RecordIndex) (Index, error) {
 	switch {
 	case !indexName.MatchString(d.Name):
@@ -52,7 +54,8 @@ func DeclarationOf(x Index) RecordIndex {
 	return RecordIndex{x.Name, x.Fields.Paths.Strings(), string(x.Fields.Prefix)}
 }
 
-// ParseRecordIndexes reads the setting. One invalid or repeated index rejects the whole list.
+// ParseRecordIndexes parses the value of the setting RecordIndexesName. If any index is invalid or has a
+// duplicate name, the whole list is rejected.
 func ParseRecordIndexes(text string) (all []Index, _ error) {
 	if text == "" {
 		return nil, nil

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The settings for Redis's clients.
+// The names of the settings for Redis clients.
 const (
 	RedisDatabase     = "redis.database"
 	RedisPipelines    = "redis.pipelines"
@@ -17,30 +17,32 @@ const (
 // MaxRedisDatabase is the highest database number.
 const MaxRedisDatabase = 9999
 
-// Redis says how a table of model records is served to Redis's clients.
+// Redis holds the settings that control how a table of the records model is served to Redis clients.
 type Redis struct {
-	// MaxAge is the greatest age of the reads of a connection that has sent READONLY.
+	// MaxAge is the maximum staleness of reads on a connection that has sent READONLY.
 	MaxAge time.Duration
-	// Database is the number that selects the table, in decimal; empty if it is not served.
+	// Database is the decimal database number that selects the table. It is empty if the table is not served to
+	// Redis clients.
 	Database string
-	// Pipelines says whether commands on different keys may overtake each other.
+	// Pipelines specifies whether commands on different keys may be reordered.
 	Pipelines Across
-	// Transactions says whether one over several keys is atomic as a whole, or only for each key.
+	// Transactions specifies whether a transaction on several keys is atomic as a whole, or only per key.
 	Transactions Across
 }
 
-// Across is how commands on several keys are treated.
+// Across specifies the guarantees for commands that involve several keys.
 type Across uint8
 
-// The choices.
+// The values of Across.
 const (
-	Strict   Across = iota // what Redis promises holds, or the commands are rejected
-	KeyByKey               // it holds for each key alone
+	Strict   Across = iota // provide Redis's guarantees, or reject the commands
+	KeyByKey               // provide the guarantees only per key
 )
 
 var across = word[Across]("strict", "key_by_key")
 
-// databaseNumber accepts one spelling of each number, because tables are found by comparing texts.
+// databaseNumber parses a database number. It accepts only the canonical form, because tables are looked up
+// by string comparison.
 func databaseNumber(text string) (string, error) {
 	n, err := number(0, MaxRedisDatabase)(text)
 	if err == nil && strconv.Itoa(n) != text {

@@ -2,18 +2,20 @@ package setting
 
 import "cmp"
 
-// SwapRule says what becomes of a setting when two tables exchange their names.
+// SwapRule specifies what happens to a setting when two tables swap names.
 type SwapRule uint8
 
-// The rules. Zero is the rule of an unknown setting, which a swap leaves alone.
+// The swap rules. The zero value applies to unknown settings, which a swap leaves unchanged.
 const (
-	// WithName settings describe the service that clients get under a name, so the tables exchange them.
+	// WithName settings describe the service that clients get under a table name, so they move with the name.
 	WithName SwapRule = iota + 1
-	// WithData settings describe the records, their storage or their lifetime, so each table keeps its own.
+	// WithData settings describe the records, their storage or their lifetime, so they stay with the data.
 	WithData
-	// MustMatch settings decide how clients address records, so tables that differ in one are not swapped.
+	// MustMatch settings determine how clients address records. Two tables cannot be swapped if they differ in
+	// such a setting.
 	MustMatch
-	// MustBeUnset settings would be wrong in either place, so a table that has one is not swapped.
+	// MustBeUnset settings would be wrong on either table after a swap. A table that has such a setting cannot
+	// be swapped.
 	MustBeUnset
 )
 
@@ -43,7 +45,8 @@ var swapRules = map[string]SwapRule{
 	"replica.slow_query_threshold":      WithName,
 	"replica.rocksdb_iteration_threshold_time_ms": WithName,
 
-	// A swap must not make records expire, least of all by the mistaken rule that a restore undoes.
+	// A swap must not cause records to expire. In particular, a restored table must not inherit the mistaken
+	// rule that the restore was meant to undo.
 	DefaultTTLName: WithData,
 	rulesName:      WithData,
 
@@ -75,8 +78,8 @@ var swapRules = map[string]SwapRule{
 	DuplicateTo: MustBeUnset,
 }
 
-// OnSwap returns what a swap of tables does with the setting.
+// OnSwap returns the rule that applies to the setting when two tables are swapped.
 func (s *Setting) OnSwap() SwapRule { return swapRules[s.Name] }
 
-// In returns the setting's value among a table's settings, or its default.
+// In returns the value of this setting in envs, or its default if it is not set.
 func (s *Setting) In(envs map[string]string) string { return cmp.Or(envs[s.Name], s.Default) }

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// LeaderZones is the name of the setting that lists the zones in which a table's leaders should be.
+// LeaderZones is the name of the setting that lists the preferred zones for a table's leaders.
 const LeaderZones = "placement.leader_zones"
 
-// zoneList parses names between commas.
+// zoneList parses a comma-separated list of zone names.
 func zoneList(text string) ([]string, error) {
 	zones := strings.Split(text, ",")
 	for i := range zones {
@@ -21,8 +21,8 @@ func zoneList(text string) ([]string, error) {
 	return zones, nil
 }
 
-// LeaderZonesOf returns Values.LeaderZones without parsing the other settings of a table.
+// LeaderZonesOf returns Values.LeaderZones without parsing the table's other settings.
 func LeaderZonesOf(envs map[string]string) []string {
-	zones, _ := zoneList(envs[LeaderZones]) // what does not parse is not in force
+	zones, _ := zoneList(envs[LeaderZones]) // an invalid value has no effect
 	return zones
 }
