@@ -10,16 +10,16 @@ import (
 	"golang.org/x/text/language"
 )
 
-// mapping is a full case mapping. It leaves the code points that it does not list as they are.
+// mapping is a full Unicode case mapping. Code points that it does not list map to themselves.
 type mapping struct {
 	shifts     []shift
 	expansions []expansion
 }
 
-// shift adds delta to the code points from first to last, in steps of stride.
+// A shift adds delta to every stride-th code point from first to last.
 type shift struct{ first, last, stride, delta rune }
 
-// expansion maps one code point to several.
+// An expansion maps one code point to several.
 type expansion struct {
 	from rune
 	to   string
@@ -41,7 +41,7 @@ func (m *mapping) append(dst []byte, r rune) []byte {
 
 func (m *mapping) apply(text string) string {
 	mapped := make([]byte, 0, len(text))
-	// The first shift of each mapping is the only one within ASCII.
+	// In each mapping, only the first shift covers ASCII.
 	letters := m.shifts[0]
 	for _, r := range text {
 		switch {
@@ -56,18 +56,19 @@ func (m *mapping) apply(text string) string {
 	return string(mapped)
 }
 
-// Upper returns a text of valid UTF-8 in upper case, by the rules that all languages share.
+// Upper converts text, which must be valid UTF-8, to upper case with the language-independent rules.
 func Upper(text string) string { return toUpper.apply(text) }
 
-// Fold returns a text of valid UTF-8 without its differences of case.
+// Fold returns the case-folded form of text, which must be valid UTF-8.
 func Fold(text string) string { return toFolded.apply(text) }
 
-// Lower returns a text of valid UTF-8 in lower case, by the rules that all languages share.
+// Lower converts text, which must be valid UTF-8, to lower case with the language-independent rules.
 func Lower(text string) string {
 	if !strings.Contains(text, "Σ") {
 		return toLower.apply(text)
 	}
-	// The capital sigma has another lower case at the end of a word. The library decides that, on a text of stand-ins.
+	// Capital sigma has a different lower-case form at the end of a word. Let the library choose the form, on a
+	// copy of the text in which code points are replaced with version-independent stand-ins.
 	decided := cases.Lower(language.Und).String(strings.Map(standIn, text))
 	return toLower.apply(strings.Map(func(r rune) rune {
 		if r == 'Σ' {
@@ -79,14 +80,16 @@ func Lower(text string) string {
 	}, text))
 }
 
-// sigmaContext is a set of code points that have the same effect on a nearby sigma, and a member that stands for all.
-// They also have the same lengths before and after the mapping, since the library works in chunks of bytes.
+// sigmaContext is a set of code points that have the same effect on how a nearby sigma is lower-cased, and
+// one member that represents them all. The members also have the same encoded lengths before and after the
+// mapping, because the library processes its input in fixed-size chunks of bytes.
 type sigmaContext struct {
 	standIn rune
 	set     Set
 }
 
-// standIn returns a code point that means to every version of Unicode what r means to version 15.0.
+// standIn returns a code point that affects a nearby sigma, in every Unicode version, in the same way as r
+// does in Unicode 15.0.
 func standIn(r rune) rune {
 	if r < utf8.RuneSelf {
 		return r

@@ -7,14 +7,15 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// NFC returns a text with its accents composed.
+// NFC returns text in Unicode Normalization Form C, in which accents are composed.
 func NFC(text string) string { return normalise(norm.NFC, text) }
 
-// NFD returns a text with its accents decomposed.
+// NFD returns text in Unicode Normalization Form D, in which accents are decomposed.
 func NFD(text string) string { return normalise(norm.NFD, text) }
 
-// normalise shows the library only assigned code points, whose normal forms Unicode guarantees for all later versions.
-// An unassigned code point stays as it is, and nothing composes or moves across it.
+// normalise passes only code points that are assigned in Unicode 15.0 to the library, because Unicode
+// guarantees that their normal forms stay the same in later versions. An unassigned code point is left
+// unchanged, and nothing is composed or reordered across it.
 func normalise(form norm.Form, text string) string {
 	var result strings.Builder
 	done := 0

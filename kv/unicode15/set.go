@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// Set is a set of code points as an inversion list: the ascending code points at which membership changes.
-// Set{'a', 'd', 'x', 'y'} holds a, b, c and x. No method changes its receiver.
+// Set is a set of code points, stored as an inversion list: the ascending code points at which membership
+// changes. For example, Set{'a', 'd', 'x', 'y'} contains a, b, c and x. No method modifies its receiver.
 type Set []rune
 
 // Has reports whether r is in the set.
@@ -40,7 +40,7 @@ func (s Set) combine(other Set, keep func(inFirst, inOther bool) bool) (result S
 	return result
 }
 
-// changeAt returns an element of the list, or a greater value than any if the list has ended.
+// changeAt returns s[i], or a value greater than any element if i is past the end.
 func (s Set) changeAt(i int) rune {
 	if i == len(s) {
 		return utf8.MaxRune + 2

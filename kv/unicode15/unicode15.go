@@ -1,8 +1,10 @@
-// Package unicode15 has the classes, letter case and normal forms of Unicode 15.0, whichever Go compiles it.
+// Package unicode15 provides the character classes, case mappings and normal forms of Unicode 15.0,
+// regardless of the Go version that compiles it.
 //
-// The tables of package unicode and of golang.org/x/text follow the compiler. Replicas that different compilers have
-// built must store the same bytes, and a log must replay as it was first applied. So whatever decides a replicated
-// result, a stored id or a fingerprint uses this package, whose results never change.
+// The tables in package unicode and golang.org/x/text depend on the Go version. However, replicas built with
+// different Go versions must store the same bytes, and replaying a log must give the same result as when it
+// was first applied. Any code that determines a replicated result, a stored ID or a fingerprint therefore
+// uses this package, whose results never change.
 package unicode15
 
 //go:generate env GOTOOLCHAIN=go1.26.8 go run ./gen
@@ -28,24 +30,24 @@ func IsUpper(r rune) bool { return classLu.Has(r) }
 // IsControl reports whether r is in the category Cc.
 func IsControl(r rune) bool { return classCc.Has(r) }
 
-// IsOther reports whether r is in the category C: a control or format character, or private, or unassigned.
+// IsOther reports whether r is in the category C: a control, format, private-use or unassigned code point.
 func IsOther(r rune) bool { return classC.Has(r) }
 
 // IsSpace reports whether r has the property White_Space.
 func IsSpace(r rune) bool { return whiteSpace.Has(r) }
 
-// HasOtherCase reports whether simple case folding makes r equal to another code point.
+// HasOtherCase reports whether r is equivalent to another code point under simple case folding.
 func HasOtherCase(r rune) bool { return withOtherCase.Has(r) }
 
-// namedClass is a class that regular expressions can name.
+// namedClass is a character class that regular expressions can refer to by name.
 type namedClass struct {
 	names      string // in lower case, separated by spaces
 	set        Set
-	otherCases Set // what the class gains when case is ignored
+	otherCases Set // the code points that are added when case is ignored
 }
 
-// Class returns the code points that a regular expression means by \p{name}. In the name, case, spaces, hyphens and
-// underscores do not matter. Scripts whose names have several words are not known.
+// Class returns the code points that \p{name} matches in a regular expression. Case, spaces, hyphens and
+// underscores in name are ignored. Scripts whose names have several words are not supported.
 func Class(name string, ignoreCase bool) (set Set, known bool) {
 	name = strings.Map(func(r rune) rune {
 		switch {
@@ -70,7 +72,8 @@ func Class(name string, ignoreCase bool) (set Set, known bool) {
 	return nil, false
 }
 
-// Quote is strconv.Quote, and so the verb %q, with the printable characters of Unicode 15.0.
+// Quote is like strconv.Quote and the verb %q, but uses Unicode 15.0 to decide which characters are
+// printable.
 func Quote[T ~string | ~[]byte](text T) string {
 	quoted := append(make([]byte, 0, len(text)+2), '"')
 	for rest := string(text); rest != ""; {
