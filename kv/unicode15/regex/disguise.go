@@ -9,10 +9,12 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// firstCaseless is the start of the planes for ideographs and private use, which have no letter case.
+// firstCaseless is the first code point of the ideograph and private-use planes, which contain no cased
+// letters.
 const firstCaseless = 0x20000
 
-// newlyCased returns the code points that have another case for this compiler, and none in Unicode 15.0.
+// newlyCased returns the code points that have another case in this Go version's tables, but not in Unicode
+// 15.0.
 var newlyCased = sync.OnceValue(func() (letters []rune) {
 	for r := range rune(firstCaseless) {
 		if unicode.SimpleFold(r) != r && !unicode15.HasOtherCase(r) {
@@ -22,15 +24,16 @@ var newlyCased = sync.OnceValue(func() (letters []rune) {
 	return letters
 })
 
-// disguise exchanges the newly cased letters with a block of code points that have no case. The pattern names no code
-// point of the block, so each of its classes has all of the block or nothing of it. Ignoring case then adds nothing
-// that Unicode 15.0 would not add. A second exchange undoes the first.
+// A disguise hides the newly cased letters from the regexp parser by swapping them with a block of caseless
+// code points. The pattern does not mention any code point in the block, so each of its classes contains
+// either the whole block or none of it. Case-insensitive matching then adds nothing that Unicode 15.0 would
+// not add. Swapping again restores the original.
 type disguise struct {
 	letters []rune
-	block   rune // its first code point
+	block   rune // the first code point of the block
 }
 
-// firstUnassigned is the start of ten planes in which no named class begins or ends.
+// firstUnassigned is the first code point of ten planes in which no named class starts or ends.
 const firstUnassigned = 0x40000
 
 func disguiseFor(source string) disguise {
@@ -70,7 +73,7 @@ func (d disguise) exchangeSet(set unicode15.Set) unicode15.Set {
 	return set.Xor(letters).Xor(standIns)
 }
 
-// remove takes the disguise off a parsed pattern.
+// remove undoes the disguise in a parsed pattern.
 func (d disguise) remove(tree *syntax.Regexp) {
 	for _, sub := range tree.Sub {
 		d.remove(sub)
@@ -79,10 +82,11 @@ func (d disguise) remove(tree *syntax.Regexp) {
 	case tree.Op == syntax.OpCharClass:
 		tree.Rune = d.exchangeSet(setOfRanges(tree.Rune))
 		for i := 1; i < len(tree.Rune); i += 2 {
-			tree.Rune[i]-- // a range of package syntax includes its end
+			tree.Rune[i]-- // ranges in package syntax are inclusive
 		}
 	case tree.Op == syntax.OpLiteral && slices.ContainsFunc(tree.Rune, d.inBlock):
-		// A sequence of single letters has the same program, and lets each letter have its own flags.
+		// Split the literal into single letters. They compile to the same program, and each can have its own
+		// flags.
 		var letters []*syntax.Regexp
 		for _, r := range tree.Rune {
 			letter := &syntax.Regexp{Op: syntax.OpLiteral, Flags: tree.Flags, Rune: []rune{d.exchange(r)}}
@@ -95,7 +99,7 @@ func (d disguise) remove(tree *syntax.Regexp) {
 	}
 }
 
-// appendRange adds the code points from first to last, which lie beyond all that the set has.
+// appendRange adds the code points from first to last, which must be greater than all members of set.
 func appendRange(set unicode15.Set, first, last rune) unicode15.Set {
 	if len(set) > 0 && set[len(set)-1] == first {
 		return append(set[:len(set)-1], last+1)
@@ -103,7 +107,7 @@ func appendRange(set unicode15.Set, first, last rune) unicode15.Set {
 	return append(set, first, last+1)
 }
 
-// setOfRanges converts a class of package syntax, whose ranges are in order.
+// setOfRanges converts the sorted ranges of a class from package syntax to a Set.
 func setOfRanges(ranges []rune) (set unicode15.Set) {
 	for bounds := range slices.Chunk(ranges, 2) {
 		set = appendRange(set, bounds[0], bounds[1])

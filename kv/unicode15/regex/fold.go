@@ -9,15 +9,17 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// To ignore case, package syntax looks up every code point of a range. Four bytes of a pattern can name two thousand of
-// them, which a request's budget does not count. Classes with wide ranges therefore reach it with their other cases.
+// For a case-insensitive class, package syntax looks up every code point in each range. Four bytes of a
+// pattern can cover two thousand code points, and a request's budget does not count that work. Classes with
+// wide ranges are therefore case-folded here, before they are passed to package syntax.
 
-// wideRange is the number of code points from which a range is wide.
+// wideRange is the minimum number of code points in a range that is considered wide.
 const wideRange = 32
 
 type casePair struct{ letter, other rune }
 
-// casePairs returns each letter with each of its other cases, in order. Like package syntax, it follows the compiler.
+// casePairs returns a sorted list that pairs each letter with each of its other cases. Like package syntax,
+// it uses the Unicode tables of the Go version.
 var casePairs = sync.OnceValue(func() (pairs []casePair) {
 	for r := range rune(firstCaseless) {
 		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
@@ -47,12 +49,13 @@ func withOtherCases(set unicode15.Set) unicode15.Set {
 	return set.Union(added)
 }
 
-// folded returns what parses to the same node as a class that ignores case, or "" if the class is to stay as it is.
+// folded returns a pre-folded pattern that parses to the same node as the case-insensitive class, or "" if
+// the class should be left unchanged.
 //
-// The parser merges alternative classes into the first one. That has only a few members here, and gives the node the
-// flag FoldCase, on which the size of the program can depend.
+// The pattern is an alternation of two classes, which the parser merges into the first. The first class has
+// only a few members, and gives the node the flag FoldCase, which can affect the size of the program.
 func (w *rewriter) folded(asciiClasses string, ranges unicode15.Set) string {
-	const few = 3 // a class of two could become a literal
+	const few = 3 // a class with two members could become a literal
 	for bounds := range slices.Chunk(ranges, 2) {
 		if bounds[1]-bounds[0] < wideRange {
 			continue

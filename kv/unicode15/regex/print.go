@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// placeholder stands for a class while a pattern is printed. No literal is printed like it. It lacks the other case of
-// its letters, so it is never put under the flag i.
+// placeholder replaces each class while a pattern is printed. No literal prints as the same text. It does not
+// contain the other case of its letters, so the printer never puts it under the flag i.
 const placeholder = "[AZ]"
 
-// sourceOf is tree.String for the price of its length. That method looks up the other cases of every code point in
-// every class, and its result may have the parser do so again.
+// sourceOf is equivalent to tree.String, but its cost is proportional to the length of the result.
+// tree.String looks up the other cases of every code point in every class, and its output may make the parser
+// do so again.
 func sourceOf(tree *syntax.Regexp) string {
 	var classes []string
 	var replace func(*syntax.Regexp) *syntax.Regexp

@@ -1,8 +1,10 @@
-// Package regex compiles regular expressions as Go 1.26 does, with Unicode 15.0, whichever Go compiles the program.
-// The same patterns are valid, match the same texts, and have programs of the same size.
+// Package regex compiles regular expressions exactly as Go 1.26 does, with Unicode 15.0, regardless of the Go
+// version that builds the program. The same patterns are valid, they match the same texts, and their programs
+// have the same size.
 //
-// Package regexp does the work, but never gets to use what later versions of Unicode have changed. Named classes reach
-// it spelled out, and letters that have gained another case reach it in disguise.
+// Package regexp does the actual work, but patterns are rewritten so that it never uses anything that later
+// Unicode versions changed. Named classes are expanded to explicit ranges, and letters that have since gained
+// another case are swapped with caseless code points.
 package regex
 
 import (
@@ -13,25 +15,27 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// MaxLen is the length of the longest pattern in bytes.
+// MaxLen is the maximum length of a pattern in bytes.
 const MaxLen = 1024
 
-// Parsed is a valid pattern.
+// Parsed is a pattern that has been parsed and validated.
 type Parsed struct {
-	// Program tells the cost of compiling and of matching.
+	// Program is the compiled program, from which the cost of compiling and matching is derived.
 	Program *syntax.Prog
 	tree    *syntax.Regexp
 }
 
-// beyondASCII finds whatever may name a code point that is not ASCII.
+// beyondASCII matches anything in a pattern that may refer to a non-ASCII code point.
 var beyondASCII = regexp.MustCompile(`[^\x00-\x7f]|\\[pPx0-7]`)
 
-// Parse parses a pattern. The flags include UnicodeGroups only together with PerlX and ClassNL, and never Literal.
+// Parse parses a pattern. flags must not include Literal, and may only include UnicodeGroups together with
+// PerlX and ClassNL.
 func Parse(source string, flags syntax.Flags) (*Parsed, error) {
 	return ParseMetered(source, flags, new(Work))
 }
 
-// ParseMetered is Parse, and adds the price of parsing and compiling to work, also if the pattern is invalid.
+// ParseMetered is like Parse, but adds the cost of parsing and compiling to work, even if the pattern is
+// invalid.
 func ParseMetered(source string, flags syntax.Flags, work *Work) (*Parsed, error) {
 	if len(source) > MaxLen {
 		return nil, &syntax.Error{Code: syntax.ErrLarge, Expr: source}
@@ -76,8 +80,9 @@ func parse(source string, flags syntax.Flags, work *Work) (*syntax.Regexp, error
 	return tree, nil
 }
 
-// maxRewrittenHeight keeps a pattern away from the 1,000 levels that package regexp allows, because taking off the
-// disguise adds levels with some compilers. Only a run of as many repetition operators reaches it within MaxLen.
+// maxRewrittenHeight keeps the depth of a pattern safely below the 1,000 levels that package regexp allows,
+// because undoing the disguise adds levels with some Go versions. Within MaxLen, only a sequence of that many
+// repetition operators reaches this depth.
 const maxRewrittenHeight = 975
 
 func height(tree *syntax.Regexp) (levels int) {
@@ -87,11 +92,13 @@ func height(tree *syntax.Regexp) (levels int) {
 	return levels + 1
 }
 
-// Compile returns the matcher. Its method Expand must get its templates from Template.
+// Compile returns the compiled regular expression. Templates for its Expand method must first be passed
+// through Template.
 func (p *Parsed) Compile() (*regexp.Regexp, error) {
 	source := sourceOf(p.tree)
 	if p.hasSlowAnalysis() {
-		// An empty group in front prevents the analysis. Only the deepest patterns have no room for it.
+		// A leading empty group prevents the one-pass analysis. Adding it only fails for the most deeply nested
+		// patterns.
 		if re, err := regexp.Compile("(?:)" + source); err == nil {
 			return re, nil
 		}
@@ -99,8 +106,9 @@ func (p *Parsed) Compile() (*regexp.Regexp, error) {
 	return regexp.Compile(source)
 }
 
-// hasSlowAnalysis reports whether package regexp might take long to find out whether one pass can match the pattern.
-// It tries that for anchored patterns, in a time that grows with the cube of their branches.
+// hasSlowAnalysis reports whether package regexp might take a long time to decide if the pattern can be
+// matched in one pass. It runs that analysis for anchored patterns, in time that is cubic in the number of
+// branches.
 func (p *Parsed) hasSlowAnalysis() bool {
 	const fewBranches = 12
 	branches := 0
@@ -114,7 +122,8 @@ func (p *Parsed) hasSlowAnalysis() bool {
 
 func (p *Parsed) anchored() bool { return p.Program.StartCond()&syntax.EmptyBeginText != 0 }
 
-// Template rewrites a template of Regexp.Expand so that the letters of Unicode 15.0 decide where its names end.
+// Template rewrites a template for Regexp.Expand, so that the end of each name is determined by the letters
+// of Unicode 15.0.
 func Template(template string) string {
 	var out strings.Builder
 	for {

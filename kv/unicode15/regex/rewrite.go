@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// The tokens of a pattern. They need to be right only for valid patterns.
+// The tokens of a pattern. These expressions only need to be correct for valid patterns.
 var (
 	groupStart   = regexp.MustCompile(`^\((\?[imsU-]*[:)])?`)
 	quotation    = regexp.MustCompile(`^(?s)\\Q.*?(\\E|$)`)
@@ -23,18 +23,19 @@ var (
 	bracedEscape = regexp.MustCompile(`\\x\{[[:xdigit:]]+\}`)
 )
 
-// rewriter spells out the named classes of a pattern, and disguises its newly cased letters.
+// A rewriter expands the named classes in a pattern, and applies the disguise to its newly cased letters.
 type rewriter struct {
 	rest     string
-	flags    syntax.Flags   // at the start of rest; only FoldCase is kept up to date
-	outer    []syntax.Flags // of the enclosing groups
+	flags    syntax.Flags   // flags in effect at the start of rest; only FoldCase is tracked
+	outer    []syntax.Flags // flags of the enclosing groups
 	disguise disguise
-	work     Work // on classes
+	work     Work // work spent on classes
 	err      error
 }
 
-// rewrite also returns the pattern with a harmless flag in place of each i. That is valid if the pattern is, and cheap
-// to parse. The rewritten pattern means nothing otherwise.
+// rewrite returns the rewritten pattern, and exactCase: the original pattern with each flag i replaced by a
+// harmless flag. exactCase is cheap to parse, and is valid if the original is. If it is invalid, the
+// rewritten pattern is meaningless.
 func (w *rewriter) rewrite() (rewritten, exactCase string) {
 	var out, exact strings.Builder
 	for w.rest != "" && w.err == nil {
@@ -49,7 +50,8 @@ func (w *rewriter) rewrite() (rewritten, exactCase string) {
 	return out.String(), exact.String()
 }
 
-// borrowsPerl reports whether a pattern in POSIX's syntax is rewritten in Perl's, which folded needs.
+// borrowsPerl reports whether a POSIX pattern is being rewritten to Perl syntax, which the output of folded
+// requires.
 func (w *rewriter) borrowsPerl() bool { return w.ignoresCase() && w.flags&syntax.PerlX == 0 }
 
 func (w *rewriter) at(token *regexp.Regexp) bool { return token.MatchString(w.rest) }
@@ -62,7 +64,7 @@ func (w *rewriter) take(token *regexp.Regexp) string {
 
 func (w *rewriter) ignoresCase() bool { return w.flags&syntax.FoldCase != 0 }
 
-// next takes one element of the pattern, and returns its replacement.
+// next consumes one element of the pattern, and returns its replacement.
 func (w *rewriter) next() string {
 	switch {
 	case w.at(groupStart):
@@ -79,7 +81,7 @@ func (w *rewriter) next() string {
 		w.flags, w.outer = w.outer[len(w.outer)-1], w.outer[:len(w.outer)-1]
 	}
 	if w.borrowsPerl() && len(token) == 1 && strings.ContainsAny(token, "*+?{") {
-		return "(?i)" + token // in POSIX's syntax, a repetition of a repetition has no other meaning
+		return "(?i)" + token // keeps the POSIX meaning of consecutive repetition operators
 	}
 	if r := escapedRune(token); w.disguise.exchange(r) != r {
 		return string(w.disguise.exchange(r))
@@ -87,7 +89,7 @@ func (w *rewriter) next() string {
 	return token
 }
 
-// enter follows the flags through "(", "(?flags:" or "(?flags)".
+// enter updates the flags for a token "(", "(?flags:" or "(?flags)".
 func (w *rewriter) enter(token string) string {
 	if !strings.HasSuffix(token, ")") {
 		w.outer = append(w.outer, w.flags)
@@ -101,7 +103,7 @@ func (w *rewriter) enter(token string) string {
 	return token
 }
 
-// named takes a class such as \pL or \P{^Greek}, and returns its code points in disguise.
+// named consumes a class such as \pL or \P{^Greek}, and returns its code points with the disguise applied.
 func (w *rewriter) named() unicode15.Set {
 	token := w.take(namedClass)
 	name, negated := strings.CutPrefix(strings.Trim(token[len(`\p`):], "{}"), "^")
@@ -116,7 +118,7 @@ func (w *rewriter) named() unicode15.Set {
 	return w.disguise.exchangeSet(set)
 }
 
-// bracket takes a class in brackets, and returns its replacement.
+// bracket consumes a bracketed class, and returns its replacement.
 func (w *rewriter) bracket() string {
 	start := w.take(bracketStart)
 	var asciiClasses string
@@ -133,7 +135,7 @@ func (w *rewriter) bracket() string {
 		}
 	}
 	w.rest = strings.TrimPrefix(w.rest, "]")
-	width := casedWidth(ranges) // the disguise differs between compilers
+	width := casedWidth(ranges) // measure first, as the disguise depends on the Go version
 	ranges = w.disguise.exchangeSet(ranges)
 	if len(named) == 0 && start == "[" && w.ignoresCase() {
 		if class := w.folded(asciiClasses, ranges); class != "" {
@@ -158,7 +160,7 @@ func (w *rewriter) bracket() string {
 	return w.exactly(set)
 }
 
-// characterRange takes one character within brackets, or two with a hyphen between them.
+// characterRange consumes a single character, or a range such as a-z, within brackets.
 func (w *rewriter) characterRange() unicode15.Set {
 	first := escapedRune(w.take(character))
 	last := first
@@ -188,7 +190,7 @@ func (w *rewriter) evaluate(items string) unicode15.Set {
 	case syntax.OpAnyCharNotNL:
 		return single('\n').Complement()
 	case syntax.OpLiteral:
-		if tree.Flags&syntax.FoldCase != 0 { // the parser's form for a letter in its two cases
+		if tree.Flags&syntax.FoldCase != 0 { // the parser's representation of a letter in both cases
 			return single(tree.Rune[0]).Union(single(unicode.SimpleFold(tree.Rune[0])))
 		}
 		return single(tree.Rune[0])
@@ -198,7 +200,7 @@ func (w *rewriter) evaluate(items string) unicode15.Set {
 
 func single(r rune) unicode15.Set { return unicode15.Set{r, r + 1} }
 
-// exactly returns a class to which the parser adds no other cases.
+// exactly returns a class that matches exactly set, even in a case-insensitive pattern.
 func (w *rewriter) exactly(set unicode15.Set) string {
 	if w.ignoresCase() {
 		return "(?-i)" + classOf(set) + "(?i)"
@@ -206,7 +208,7 @@ func (w *rewriter) exactly(set unicode15.Set) string {
 	return classOf(set)
 }
 
-// classOf returns a set as a class.
+// classOf formats a set as a bracketed class.
 func classOf(set unicode15.Set) string {
 	if len(set) == 0 {
 		return `[^\s\S]`
@@ -214,7 +216,7 @@ func classOf(set unicode15.Set) string {
 	return "[" + spell(set) + "]"
 }
 
-// spell returns a set as the items of a class.
+// spell formats a set as the contents of a bracketed class.
 func spell(set unicode15.Set) string {
 	var items []byte
 	for bounds := range slices.Chunk(set, 2) {
@@ -225,7 +227,8 @@ func spell(set unicode15.Set) string {
 	return string(items)
 }
 
-// escapedRune returns the code point of a character or of its escape, and -1 for any other escape, such as \b.
+// escapedRune returns the code point of a literal or escaped character. It returns -1 for an escape that is
+// not a character, such as \b.
 func escapedRune(token string) rune {
 	if token[0] != '\\' {
 		r, _ := utf8.DecodeRuneInString(token)

@@ -6,10 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// A search may run each instruction at each position of its text, but most run very few. Package regexp can neither
-// tell how many nor be stopped. So a search that might take long is made here, where its work is counted.
+// In the worst case a search runs every instruction at every position of the text, although most searches run
+// very few. Package regexp cannot report how much work it did, and cannot be interrupted. A search that might
+// be slow therefore uses the matcher in this file, which counts its work.
 
-// MatchWithin reports whether the text has a match. If work exceeds the limit, it has given up.
+// MatchWithin reports whether the pattern matches text, and returns the work done. If work exceeds limit, the
+// search was aborted.
 func (p *Parsed) MatchWithin(text []byte, limit Work) (found bool, work Work) {
 	s := p.newSearch(text, limit)
 	s.anyMatch = true
@@ -17,10 +19,10 @@ func (p *Parsed) MatchWithin(text []byte, limit Work) (found bool, work Work) {
 	return found, s.work
 }
 
-// WorkToFind returns the work of this call and of Regexp.FindAllSubmatchIndex for so many matches. It gives up once
-// that exceeds the limit.
+// WorkToFind returns the combined cost of this call and of calling Regexp.FindAllSubmatchIndex for the given
+// number of matches. It stops as soon as the cost exceeds limit.
 func (p *Parsed) WorkToFind(text []byte, matches int, limit Work) Work {
-	const capturesPerVisit = 128 // take as long to copy as a visit takes
+	const capturesPerVisit = 128 // copying this many captures costs as much as one visit
 	passes := Work(2 + p.Program.NumCap/capturesPerVisit)
 	s := p.newSearch(text, limit/passes)
 	for at := 0; matches > 0 && at <= len(text); {
@@ -28,7 +30,7 @@ func (p *Parsed) WorkToFind(text []byte, matches int, limit Work) Work {
 		if end == noMatch {
 			break
 		}
-		if end > at || at == 0 { // an empty match right behind another one does not count
+		if end > at || at == 0 { // an empty match directly after another match does not count
 			matches--
 		}
 		_, width := utf8.DecodeRune(text[at:])
@@ -42,17 +44,17 @@ const (
 	noCharacter = -1 // before and after the text
 )
 
-// search follows all ways through a program at once.
+// A search simulates all paths through a program simultaneously.
 type search struct {
 	program            *syntax.Prog
 	text, prefix       []byte
 	anchored, anyMatch bool
 	work, limit        Work
 
-	round   uint32   // counts the positions
-	visited []uint32 // the last round of each instruction
-	// waiting has the instructions at which the next position begins, and ready those that compare its character or
-	// end a match. Both are in the order of preference.
+	round   uint32   // incremented for each position
+	visited []uint32 // for each instruction, the last round in which it was visited
+	// waiting holds the instructions to start from at the next position. ready holds the instructions that
+	// compare the current character or complete a match. Both are in priority order.
 	waiting, ready []uint32
 }
 
@@ -64,7 +66,7 @@ func (p *Parsed) newSearch(text []byte, limit Work) search {
 	}
 }
 
-// from returns the end of the first match from a position on, or noMatch.
+// from returns the end of the first match that starts at or after the given position, or noMatch.
 func (s *search) from(at int) (end int) {
 	end = noMatch
 	s.waiting = s.waiting[:0]
@@ -94,11 +96,12 @@ func (s *search) from(at int) (end int) {
 	return noMatch
 }
 
-// advance takes the waiting instructions past one character. It reports whether a match ends in front of it.
+// advance runs the waiting instructions on the character at the given position. It reports whether a match
+// ends just before that character.
 func (s *search) advance(at int) (width int, matched bool) {
 	before, current := rune(noCharacter), rune(noCharacter)
 	if at > 0 {
-		before = rune(s.text[at-1]) // anchors know only ASCII
+		before = rune(s.text[at-1]) // anchors only consider ASCII
 	}
 	if at < len(s.text) {
 		current, width = utf8.DecodeRune(s.text[at:])
@@ -124,7 +127,7 @@ func (s *search) advance(at int) (width int, matched bool) {
 	return width, false
 }
 
-// visit makes ready all that an instruction leads to without taking a character.
+// visit adds to ready every instruction that is reachable from instruction i without consuming a character.
 func (s *search) visit(i uint32, anchors syntax.EmptyOp) {
 	for s.visited[i] != s.round {
 		s.visited[i] = s.round

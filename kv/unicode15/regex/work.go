@@ -10,25 +10,26 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// Work is about the nanoseconds that patterns take on a slow processor. It is counted, and the same on every machine.
+// Work is the cost of processing patterns, in approximate nanoseconds on a slow CPU. It is computed, not
+// measured, so it is the same on every machine.
 type Work int64
 
-// The prices decide the outcomes of log entries, and must never change.
+// The outcome of log entries depends on these costs, so they must never change.
 const (
 	perPattern       = 4000
 	perSourceByte    = 500
 	perRewrittenByte = 800
 	perInstruction   = 600
-	perASCIIClass    = 2000 // or range; three times as much if its case may be ignored
-	perNamedBound    = 700  // of the ranges in a class such as \pL
-	perFoldedLetter  = 70   // whose other cases the parser looks up
-	perTableLetter   = 20   // whose other cases come from casePairs, which has about tableLetters
+	perASCIIClass    = 2000 // per ASCII class or range; tripled if case may be ignored
+	perNamedBound    = 700  // per range bound in a class such as \pL
+	perFoldedLetter  = 70   // per letter whose other cases the parser looks up
+	perTableLetter   = 20   // per letter folded with casePairs (about tableLetters entries)
 	tableLetters     = 2500
 
-	perPosition     = 10 // of a text that a search looks at
-	perVisit        = 8  // of an instruction at one position
-	perComparison   = 3  // of a character with the ranges of a class
-	perFoldedLookup = 45 // of the other cases of a letter beyond ASCII
+	perPosition     = 10 // per text position that a search examines
+	perVisit        = 8  // per instruction visited at one position
+	perComparison   = 3  // per comparison of a character with a class range
+	perFoldedLookup = 45 // per lookup of the other cases of a non-ASCII letter
 )
 
 func (w *Work) addSource(source string, flags syntax.Flags) {
@@ -42,7 +43,7 @@ func (w *Work) addSource(source string, flags syntax.Flags) {
 	*w += Work(perPattern + perSourceByte*len(source) + perASCIIClass*classes)
 }
 
-// casedWidth counts the code points of a set in the planes that have letter case.
+// casedWidth returns the number of code points in set that are in the planes with cased letters.
 func casedWidth(set unicode15.Set) (width int) {
 	for bounds := range slices.Chunk(set, 2) {
 		width += int(min(bounds[1], firstCaseless) - min(bounds[0], firstCaseless))
@@ -50,7 +51,7 @@ func casedWidth(set unicode15.Set) (width int) {
 	return width
 }
 
-// comparisonPrice is the price of comparing a character with an instruction.
+// comparisonPrice returns the cost of matching one character against an instruction.
 func comparisonPrice(step *syntax.Inst) Work {
 	if step.Op == syntax.InstRune && len(step.Rune) == 1 && step.Rune[0] >= utf8.RuneSelf {
 		return perFoldedLookup
