@@ -31,7 +31,7 @@ type pin struct {
 func (m *machine) Checkpoint() (raft.Checkpoint, error) {
 	dir, err := m.checkpoint()
 	if err != nil {
-		return nil, fmt.Errorf("checkpoint for a replica that is behind: %w", err)
+		return nil, fmt.Errorf("create a checkpoint for a lagging replica: %w", err)
 	}
 	return pin{m, dir}, nil
 }
@@ -61,7 +61,8 @@ func (p pin) Send(w io.Writer, stop <-chan struct{}) error {
 	})
 	m.metrics.snapshotSent.Add(float64(out.n))
 	if err == nil {
-		m.log.WithFields(logrus.Fields{"bytes": out.n, "duration": time.Since(start).String()}).Info("snapshot sent to a replica that was behind")
+		m.log.WithFields(logrus.Fields{"bytes": out.n,
+			"duration": time.Since(start).String()}).Info("snapshot sent to a lagging replica")
 	}
 	return err
 }
@@ -82,7 +83,7 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 
 func (m *machine) removePin(dir string) {
 	if err := fsys.RemoveAll(dir); err != nil {
-		m.log.WithError(err).Warn("checkpoint directory stays until the next start")
+		m.log.WithError(err).Warn("cannot remove a checkpoint directory; it will be removed at the next start")
 	}
 }
 
@@ -135,14 +136,14 @@ func (m *machine) Install(index uint64) error {
 	m.damage.Store(nil)
 	m.unreadable.Store(nil)
 	m.changed()
-	m.log.WithField("index", m.applied.Load()).Info("replica continues from a snapshot")
+	m.log.WithField("index", m.applied.Load()).Info("replica installed a snapshot")
 	return nil
 }
 
 // Discard removes the received snapshots that hold no open engine.
 func (m *machine) Discard() {
 	if err := m.discard(); err != nil {
-		m.log.WithError(err).Warn("unused snapshot stays until the next start")
+		m.log.WithError(err).Warn("cannot remove an unused snapshot; it will be removed at the next start")
 	}
 }
 

@@ -92,7 +92,7 @@ func (p *Shard) detailsFor(kind command.Kind) command.Details {
 	}
 	const warnEvery = 60 // seconds
 	if period := time.Now().Unix() / warnEvery; p.warnedOfOldValues.Swap(period) != period {
-		p.log.Warn("a disk is full, so deletes and expiries enter the feed without their old values")
+		p.log.Warn("a disk is full, so deletes and expiries are added to the change feed without their old values")
 	}
 	return details &^ command.OldValues
 }

@@ -193,10 +193,10 @@ func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 	log := m.log.WithField("at_slot", s.At).WithField("attempt", s.Attempt)
 	if err := m.makeBase(h, s); err != nil {
 		// The other replicas go on; this one gets the new shard from them.
-		log.WithError(err).Error("no base for the shard that a split makes")
+		log.WithError(err).Error("cannot create the base checkpoint for the new shard of a split")
 		return nil
 	}
-	log.WithField("duration", time.Since(start).String()).Info("shard splits, base made")
+	log.WithField("duration", time.Since(start).String()).Info("shard is splitting; base checkpoint created")
 	return nil
 }
 

@@ -81,10 +81,11 @@ func (s *stall) look(p *Shard, st engine.Stats) {
 		p.metrics.stalls.Inc()
 		p.metrics.stalled.Inc()
 		p.log.WithField("pending_compaction_bytes", st.PendingCompactionBytes).
-			Warn("storage engine has stopped writes until compactions catch up; writes that wait for a second are refused as busy")
+			Warn("storage engine has stalled writes until compactions catch up; writes that wait for a second are rejected " +
+				"as busy")
 	case !st.WriteStopped && was:
 		p.metrics.stalled.Dec()
-		p.log.Info("storage engine takes writes again")
+		p.log.Info("storage engine accepts writes again")
 	}
 }
 

@@ -68,7 +68,7 @@ func writeStream(w io.Writer, dir string, more throttle, check func(path string)
 	buf := make([]byte, copyBuffer)
 	for _, f := range files {
 		if !f.Type().IsRegular() || !validName(f.Name()) {
-			return fmt.Errorf("checkpoint %s holds %q, which is no plain file", dir, f.Name())
+			return fmt.Errorf("checkpoint %s contains %q, which is not a regular file", dir, f.Name())
 		}
 		if err := check(filepath.Join(dir, f.Name())); err != nil {
 			return err
@@ -141,7 +141,9 @@ func readStream(r io.Reader, dir string, stopped func() bool) error {
 		return fmt.Errorf("%w: header %x", errStream, head)
 	}
 	if head[4] > streamVersion {
-		return fmt.Errorf("%w: version %d, this build knows up to %d: start the node with the newer release", errStream, head[4], streamVersion)
+		return fmt.Errorf(
+			"%w: version %d, but this build supports versions up to %d: start the node with the newer release", errStream,
+			head[4], streamVersion)
 	}
 	if err := fsys.Mkdir(dir, 0o755); err != nil {
 		return err
@@ -181,7 +183,7 @@ func (s *streamReader) next() (done bool, err error) {
 	case endMark:
 		return true, s.end()
 	}
-	return false, fmt.Errorf("%w: mark %#x", errStream, mark[0])
+	return false, fmt.Errorf("%w: unknown marker %#x", errStream, mark[0])
 }
 
 func (s *streamReader) end() error {
@@ -191,7 +193,7 @@ func (s *streamReader) end() error {
 	}
 	files, total := binary.BigEndian.Uint32(rest[:]), binary.BigEndian.Uint64(rest[4:])
 	if files != s.files || total != s.total {
-		return fmt.Errorf("%w: %d files with %d bytes, got %d with %d", errStream, files, total, s.files, s.total)
+		return fmt.Errorf("%w: expected %d files with %d bytes, got %d with %d", errStream, files, total, s.files, s.total)
 	}
 	return nil
 }
@@ -202,7 +204,7 @@ func (s *streamReader) file() error {
 	head := make([]byte, fileHeadLen, fileHeadLen+255)
 	head[0] = fileMark
 	if _, err := io.ReadFull(s.r, head[1:]); err != nil {
-		return fmt.Errorf("%w: file head: %w", errStream, err)
+		return fmt.Errorf("%w: file header: %w", errStream, err)
 	}
 	head = head[:fileHeadLen+int(head[1])]
 	if _, err := io.ReadFull(s.r, head[fileHeadLen:]); err != nil {
@@ -210,7 +212,7 @@ func (s *streamReader) file() error {
 	}
 	name := string(head[fileHeadLen:])
 	if !validName(name) {
-		return fmt.Errorf("%w: file name %q", errStream, name)
+		return fmt.Errorf("%w: invalid file name %q", errStream, name)
 	}
 	f, err := fsys.OpenFile(filepath.Join(s.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -225,7 +227,7 @@ func (s *streamReader) file() error {
 		return fmt.Errorf("%w: checksum: %w", errStream, err)
 	}
 	if sum != binary.BigEndian.Uint32(want[:]) {
-		return fmt.Errorf("%w: checksum of %s", errStream, name)
+		return fmt.Errorf("%w: checksum mismatch in %s", errStream, name)
 	}
 	s.files++
 	return nil

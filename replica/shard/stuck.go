@@ -50,7 +50,7 @@ func (m *machine) skips(index uint64) bool {
 	if order == nil || !slices.Contains(*order, int64(index)) {
 		return false
 	}
-	m.log.WithField("index", index).Warn("unreadable log entry is skipped, as an operator has ordered")
+	m.log.WithField("index", index).Warn("skipping an unreadable log entry at an operator's request")
 	return true
 }
 

@@ -46,7 +46,7 @@ func (p *Shard) recheck(failed *engine.ReadError) {
 		pause = min(2*pause, lastRecheck)
 	}
 	if p.machine.unreadable.Swap(nil) != nil {
-		p.log.WithError(failed).Warn("stored data can be read again: the replica is back at work")
+		p.log.WithError(failed).Warn("stored data is readable again; the replica is back in service")
 		p.Reconsider()
 	}
 }

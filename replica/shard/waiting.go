@@ -35,7 +35,7 @@ type waiter struct {
 // maxWaiters bounds the writes that wait in a shard.
 const maxWaiters = 4096
 
-var errOwed = fmt.Errorf("%w: the change feed is still being told of a large change to this hash key", kv.ErrBusy)
+var errOwed = fmt.Errorf("%w: a large change to this hash key is still being added to the change feed", kv.ErrBusy)
 
 // passPatience is how long a step waits for a pass while its attempt may hold locks in other shards. Its coordinator
 // then releases them and tries again, so that those hash keys do not wait for the pass too.
