@@ -14,14 +14,16 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 )
 
-// A replica that the log cannot bring up to date is sent a checkpoint of the leader's engine. It takes
-// that in three steps, and a crash may come between any two:
-//  1. Receive stages the files in a directory named after the snapshot's index. The next start
-//     discards them, and the leader sends a snapshot again.
-//  2. Raft records the snapshot in its log, which drops the entries. The next start installs it.
-//  3. Install opens the directory and names it in CURRENT. The next start removes the former engine.
+// A replica that cannot catch up from the log receives a checkpoint of the leader's engine. It installs the
+// checkpoint in three steps, and may crash after any of them:
+//  1. Receive stages the files in a directory named after the snapshot's index. After a crash, the files are
+//     discarded and the leader sends another snapshot.
+//  2. Raft records the snapshot in its log, which drops the entries. After a crash, the snapshot is installed
+//     at startup.
+//  3. Install opens the directory and records its name in CURRENT. After a crash, the old engine is removed
+//     at startup.
 
-// pin is a checkpoint that waits in a directory to be sent.
+// pin is a checkpoint directory that is waiting to be sent as a snapshot.
 type pin struct {
 	m   *machine
 	dir string
@@ -36,7 +38,7 @@ func (m *machine) Checkpoint() (raft.Checkpoint, error) {
 	return pin{m, dir}, nil
 }
 
-// Size adds up the files of the checkpoint. It leaves errors for Send to report.
+// Size returns the total size of the checkpoint's files. It ignores errors, which Send will report.
 func (p pin) Size() (bytes uint64) {
 	files, _ := fsys.ReadDir(p.dir)
 	for _, f := range files {
@@ -47,14 +49,15 @@ func (p pin) Size() (bytes uint64) {
 	return bytes
 }
 
-// Send streams the checkpoint, and pins only the files that are still to be sent.
+// Send streams the checkpoint. It deletes each file after sending it, so that only the remaining files stay
+// pinned.
 func (p pin) Send(w io.Writer, stop <-chan struct{}) error {
 	m, start := p.m, time.Now()
 	out := &countingWriter{w: w}
 	var previous string
 	err := writeStream(out, p.dir, func(n int) bool { return pace(m.limiter, n, stop) }, func(path string) error {
 		if previous != "" {
-			_ = fsys.Remove(previous) // Release tries again
+			_ = fsys.Remove(previous) // on error, Release retries
 		}
 		previous = path
 		return m.checkSent(path)
@@ -87,8 +90,8 @@ func (m *machine) removePin(dir string) {
 	}
 }
 
-// Receive stages a snapshot. Its directory gets its final name only once it is complete and synced.
-// A failure leaves nothing behind and does not concern the replica: the leader tries again.
+// Receive stages a snapshot. The directory gets its final name only after it is complete and synced. A
+// failure leaves no files behind and does not affect the replica; the leader retries.
 func (m *machine) Receive(index uint64, r io.Reader) error {
 	tmp := m.dataDir.path(m.dataDir.fresh(dbPrefix) + tmpSuffix)
 	err := readStream(r, tmp, func() bool { return isClosed(m.stop) })
@@ -101,8 +104,8 @@ func (m *machine) Receive(index uint64, r io.Reader) error {
 	return nil
 }
 
-// stage durably makes dir the snapshot of index. If there is one already, that one stays: it holds the
-// same state, and the log may count on it.
+// stage durably renames dir to the staged snapshot for index. If that snapshot already exists, it is kept: it
+// holds the same state, and the log may already refer to it.
 func (m *machine) stage(dir string, index uint64) error {
 	m.stagingMu.Lock()
 	defer m.stagingMu.Unlock()
@@ -117,8 +120,8 @@ func (m *machine) stage(dir string, index uint64) error {
 	return durable.SyncDir(m.dataDir.dir)
 }
 
-// Install replaces the engine by the staged snapshot of index. It does nothing if there is none, or if
-// the replica has got that far already.
+// Install replaces the engine with the staged snapshot for index. It does nothing if there is no such
+// snapshot, or if the replica has already reached that index.
 func (m *machine) Install(index uint64) error {
 	m.stagingMu.Lock()
 	defer m.stagingMu.Unlock()
@@ -140,7 +143,7 @@ func (m *machine) Install(index uint64) error {
 	return nil
 }
 
-// Discard removes the received snapshots that hold no open engine.
+// Discard removes all received snapshots that are not in use by an open engine.
 func (m *machine) Discard() {
 	if err := m.discard(); err != nil {
 		m.log.WithError(err).Warn("cannot remove an unused snapshot; it will be removed at the next start")
@@ -159,7 +162,7 @@ func (m *machine) discard() error {
 		if !isSnapshot(e.Name()) || e.Name() == m.dataDir.live || m.engines.retires(dir) {
 			continue
 		}
-		// The name goes first, so that what is half removed never passes for a snapshot.
+		// Rename first, so that a partially removed directory is never mistaken for a snapshot.
 		tmp := m.dataDir.path(m.dataDir.fresh(dbPrefix) + tmpSuffix)
 		if renamed := fsys.Rename(dir, tmp); !errors.Is(renamed, fs.ErrNotExist) {
 			err = errors.Join(err, renamed, fsys.RemoveAll(tmp))

@@ -11,20 +11,22 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// All replicas store what background work makes of its entries, and these do not pass the gate. So each replica tells
-// its leader how much space it has, and the work goes by the worst.
+// The log entries of background work make every replica write data, and they bypass the gate's disk space
+// check. Each replica therefore reports its free space to its leader, which limits background work based on
+// the replica with the least space.
 
-// Disks are those that a replica writes to.
+// Disks represents the disks that a replica writes to.
 type Disks interface {
-	// Measure renews what the other methods go by.
+	// Measure refreshes the free space figures that the other methods use.
 	Measure()
-	// Full reports whether clients may only delete.
+	// Full reports whether the disks are so full that clients may only delete.
 	Full() bool
-	// SpaceAfter returns what is left after so many more bytes.
+	// SpaceAfter returns the disk space level that would result from writing the given number of bytes.
 	SpaceAfter(bytes int64) raft.Space
 }
 
-// WatchDisks is called about once a second, with disks that have just been measured.
+// WatchDisks updates the replica's disk space level. It is called about once a second, with disks that have
+// just been measured.
 func (p *Shard) WatchDisks(d Disks) {
 	judge := func(unflushed uint64) {
 		p.diskFull.Store(d.Full())
@@ -37,10 +39,11 @@ func (p *Shard) WatchDisks(d Disks) {
 	}))
 }
 
-// growth has the disks measured as the engine grows. A pass can write more in a second than the reserve holds.
+// growth measures the disks again after each megabyte that the engine stores. Measuring once a second is not
+// enough, because a pass can write more than the reserved space in that time.
 type growth struct {
 	measure atomic.Pointer[func(*Handle)]
-	bytes   int // stored since then
+	bytes   int // bytes stored since the last measurement
 }
 
 func (g *growth) add(h *Handle, bytes int) {
@@ -52,19 +55,22 @@ func (g *growth) add(h *Handle, bytes int) {
 	}
 }
 
-// DiskLow reports whether the space that some replica has left belongs to the writes of clients.
+// DiskLow reports whether any replica is so low on disk space that the remainder is reserved for client
+// writes.
 func (p *Shard) DiskLow() bool { return p.group.WorstSpace() >= raft.SpaceLow }
 
-// hasSpaceFor reports whether all replicas can take a step of a pass.
+// hasSpaceFor reports whether all replicas have disk space for one step of a pass. frees indicates that the
+// pass will eventually free space.
 func (p *Shard) hasSpaceFor(frees bool) bool { return allowsPass(p.group.WorstSpace(), frees) }
 
-// onlyReserveLeft reports whether some replica has no space for any pass.
+// onlyReserveLeft reports whether any replica has only its reserved disk space left, which no pass may use.
 func (p *Shard) onlyReserveLeft() bool { return p.group.WorstSpace() >= raft.SpaceSpent }
 
 var errPassLacksSpace = fmt.Errorf("%w: a replica has no space to finish a large change to this hash key",
 	kv.ErrNoSpace)
 
-// refuseIfPassesLackSpace tells the cause to the writes that would otherwise wait for a pass until their time is up.
+// refuseIfPassesLackSpace rejects the writes that are waiting for a pass if the pass cannot run for lack of
+// disk space. They would otherwise time out without revealing the cause.
 func (r *proposer) refuseIfPassesLackSpace() {
 	if r.waiting.count.Load() == 0 || !r.p.onlyReserveLeft() {
 		return
@@ -74,13 +80,15 @@ func (r *proposer) refuseIfPassesLackSpace() {
 	}
 }
 
-// allowsPass lets a pass that frees space in the end use a full disk, but not its reserve.
+// allowsPass reports whether a pass may run at the given disk space level. A pass that eventually frees space
+// may run on a full disk, but may not use the reserved space.
 func allowsPass(space raft.Space, frees bool) bool {
 	return space < raft.SpaceFull || frees && space < raft.SpaceSpent
 }
 
-// detailsFor returns what the feed gets of an entry. Old values would make a delete take as much space as it
-// frees. So they are left out while clients may only delete, and from passes while any replica's disk is full.
+// detailsFor returns the details that the change feed records for an entry of the given kind. With old
+// values, a delete would use as much space as it frees. They are therefore omitted while clients may only
+// delete, and also for passes while any replica's disk is full.
 func (p *Shard) detailsFor(kind command.Kind) command.Details {
 	details := p.wantedDetails()
 	if details&command.OldValues == 0 {
@@ -97,12 +105,13 @@ func (p *Shard) detailsFor(kind command.Kind) command.Details {
 	return details &^ command.OldValues
 }
 
-// PushClockForFeed lets a shard without writes give up changes that are not to be kept. The feed is switched off by an
-// entry, and ages by the shard clock, which only entries move. keep is 0 if age does not count.
-// The leader calls it about once a second. It does not wait.
+// PushClockForFeed lets a shard without writes discard changes that should no longer be retained. Disabling
+// the feed requires a log entry, and changes age by the shard clock, which advances only with log entries.
+// keep is 0 if changes are not trimmed by age. The leader calls the method about once a second. It does not
+// block.
 func (p *Shard) PushClockForFeed(keep time.Duration) {
 	const (
-		worthBytes = 1 << 20 // of waking an idle shard
+		worthBytes = 1 << 20 // minimum feed size that justifies waking an idle shard
 		pause      = 2 * time.Second
 	)
 	k := p.machine.kept.Load()
@@ -111,7 +120,7 @@ func (p *Shard) PushClockForFeed(keep time.Duration) {
 	}
 	due := !p.follow.Load()
 	if !due && keep > 0 && k.bytes >= worthBytes {
-		// ForgetChanges meets a failed read too.
+		// A read error is ignored here, because ForgetChanges will encounter it too.
 		_ = p.eachChange(k.from, k.base+p.AppliedIndex(), func(_ uint64, batch []byte) bool {
 			end := feed.Stamp(batch) + uint64((keep + keep/slack).Milliseconds())
 			due = p.ClockMS() <= end && end < p.NowMS()
@@ -119,6 +128,6 @@ func (p *Shard) PushClockForFeed(keep time.Duration) {
 		})
 	}
 	if due {
-		p.PushClock(func(error) {}) // the next call tries again
+		p.PushClock(func(error) {}) // on failure, the next call retries
 	}
 }

@@ -11,14 +11,15 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// All replicas of a group have the same state at the same log index. So the database of another replica can take the
-// place of a damaged one, even if it is older. The replica keeps its raft log and its votes, and applies the missing
-// entries as it does after a crash.
+// All replicas of a group have the same state at the same log index, so another replica's database can
+// replace a damaged one, even if it is older. The replica keeps its raft log and its votes, and replays the
+// missing entries as it would after a crash.
 
-// SubstituteDir returns where such a database is prepared. The next opening of the replica deletes what is left there.
+// SubstituteDir returns the directory in which a replacement database is prepared. Anything left there is
+// deleted when the replica is next opened.
 func (i Inspection) SubstituteDir() string { return filepath.Join(i.Dir, "substitute"+tmpSuffix) }
 
-// ReadSubstitute reads all of the prepared database, and returns the log index that it has applied.
+// ReadSubstitute verifies the replacement database by reading all of it, and returns its applied log index.
 func (i Inspection) ReadSubstitute(ctx context.Context, engines engine.Opener) (applied uint64, err error) {
 	e, err := engines.Open(i.SubstituteDir(), engine.Options{MustExist: true})
 	if err != nil {
@@ -43,9 +44,10 @@ func (i Inspection) ReadSubstitute(ctx context.Context, engines engine.Opener) (
 	return 0, ctx.Err()
 }
 
-// Continues returns nil if the log can bring a database that has applied an index up to date.
+// Continues returns nil if the log contains all entries needed to bring a database with the given applied
+// index up to date.
 func (l LogEnd) Continues(applied uint64) error {
-	if applied == 0 { // even a whole log lacks the records that a shard has got from a split or a restore
+	if applied == 0 { // even a complete log lacks the records that came from a split or a restore
 		return errors.New("the copy belongs to a replica that never received the shard's data; use another kept copy")
 	}
 	if applied < l.DataIndex || applied > l.Index {
@@ -55,8 +57,8 @@ func (l LogEnd) Continues(applied uint64) error {
 	return nil
 }
 
-// UseSubstitute makes the prepared database the live one of the replica, which must be closed. It returns the directory
-// of the former database. After a crash, one of the two is live.
+// UseSubstitute makes the replacement database the replica's live database, and returns the directory of the
+// old one. The replica must be closed. The switch is atomic: after a crash, one of the two databases is live.
 func (i Inspection) UseSubstitute() (former string, err error) {
 	live, err := readCurrent(i.Dir)
 	if err != nil {

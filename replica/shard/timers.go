@@ -12,13 +12,15 @@ import (
 )
 
 const (
-	// expireRecords keeps a step to a few milliseconds.
+	// expireRecords is the maximum number of records per expiry step, which keeps a step to a few milliseconds.
 	expireRecords = 1024
-	// timersLagSec is how far the timers may fall behind the shard's clock while none is due. They hold compactions back.
+	// timersLagSec is how far the position of the expiry timers may lag behind the shard clock while no timer
+	// is due. The lag is limited because it holds back compactions.
 	timersLagSec = 10
 )
 
-// KeepDetails is KeepChanges for old values and expiries. Call it after SetReleaseLevel.
+// KeepDetails configures whether the change feed records old values and expiries; see also KeepChanges. Call
+// it after SetReleaseLevel.
 func (p *Shard) KeepDetails(c setting.Changes) {
 	var d command.Details
 	if c.OldValues {
@@ -35,19 +37,21 @@ func (p *Shard) KeepDetails(c setting.Changes) {
 
 func (p *Shard) wantedDetails() command.Details { return command.Details(p.details.Load()) }
 
-// ReportExpiries has the records that have expired put into the feed, if the table asks for that. The leader calls it
-// about once a second. It does not wait, and lets an idle shard sleep.
+// ReportExpiries adds expired records to the change feed, if the table is configured to report them. The
+// leader calls it about once a second. It does not block, and does not wake an idle shard that has nothing to
+// report.
 func (p *Shard) ReportExpiries() {
 	if p.wantedDetails()&command.Expiries != 0 && !p.expiring.Load() && p.timersDue() && p.expiring.CompareAndSwap(false, true) {
 		p.proposeExpire()
 	}
 }
 
-// DropTimers is ReportExpiries for a table that asks for no reports. Any entry deletes the timers that are left, but
-// an idle shard or a full disk has no entries.
+// DropTimers is called instead of ReportExpiries for a table that does not report expiries. It proposes an
+// empty entry if timers remain. Any entry deletes them, but a shard that is idle or has a full disk produces
+// no entries.
 func (p *Shard) DropTimers() {
 	if p.machine.timers.Load().Run() && p.expiring.CompareAndSwap(false, true) {
-		p.PushClock(func(error) { p.expiring.Store(false) }) // the next call tries again
+		p.PushClock(func(error) { p.expiring.Store(false) }) // on failure, the next call retries
 	}
 }
 
@@ -73,9 +77,10 @@ func (p *Shard) timersDue() bool {
 	return due
 }
 
-// proposeExpire proposes steps, one at a time, until nothing is left, or one fails or lacks space.
+// proposeExpire proposes expiry steps, one at a time, until the work is done, a step fails, or disk space
+// runs out.
 func (p *Shard) proposeExpire() {
-	if !p.hasSpaceFor(true) { // compactions keep expired records until they are reported
+	if !p.hasSpaceFor(true) { // safe to stop: compactions keep expired records until they are reported
 		p.expiring.Store(false)
 		return
 	}
@@ -88,9 +93,9 @@ func (p *Shard) proposeExpire() {
 		switch {
 		case err != nil || out.Status != kv.Incomplete:
 			p.expiring.Store(false)
-		case len(p.machine.timers.Load().Key) > 0: // more are due
+		case len(p.machine.timers.Load().Key) > 0: // more timers are due
 			go p.proposeExpire()
-		default: // the search leaves half of the time to clients
+		default: // pause, so that the scan leaves half of the time to clients
 			time.AfterFunc(time.Since(began), p.proposeExpire)
 		}
 	})

@@ -13,24 +13,25 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// SettledBefore returns nowMS, or the time of the shard's oldest lock or owed rule if that is earlier.
+// SettledBefore returns the time before which the shard has no unfinished changes. This is the earliest of
+// nowMS, the time of its oldest lock, and the time of its oldest rule with Owed set.
 func (p *Shard) SettledBefore(nowMS uint64) (uint64, error) {
 	err := p.eachTxnRow(apply.LockRow, func(_, value []byte, h record.Header) error {
 		l, err := txn.DecodeLock(value)
-		// The deadline counts if the shard's clock is ahead.
+		// The lock's deadline may be the earlier time if the shard's clock is ahead.
 		nowMS = min(nowMS, h.WriteTimeMS, (uint64(l.Deadline)+key.EpochUnix)*1000)
 		return err
 	})
 	return deferred.Earlier(nowMS, p.machine.rules.Load().OwedSinceMS(p.Slots())), err
 }
 
-// Notes reads the notes of duplications with names in [from, to), as a page of puts. next is the name
-// to go on with, or empty at the end.
+// Notes returns a page of the duplication notes whose names are in [from, to), encoded as puts. next is the
+// name at which to continue, or empty after the last page.
 func (p *Shard) Notes(from, to []byte, maxBytes int) (page, next []byte, err error) {
 	return p.txnPage(apply.NoteRow, from, to, maxBytes, func(w *feed.Writer, name, value []byte, _ uint32) { w.Put(name, value, 0, false) })
 }
 
-// Receipts is like Notes, for the receipts of the shard's slots.
+// Receipts is like Notes, but returns the receipts in the shard's slots.
 func (p *Shard) Receipts(from []byte, maxBytes int) (page, next []byte, err error) {
 	lower, upper := p.Slots().Bounds()
 	if bytes.Compare(from, lower) > 0 {
@@ -39,7 +40,7 @@ func (p *Shard) Receipts(from []byte, maxBytes int) (page, next []byte, err erro
 	return p.txnPage(apply.ReceiptRow, lower, upper, maxBytes, (*feed.Writer).Receipt)
 }
 
-// txnPage makes a page of the live rows of a kind, each of which add turns into a batch.
+// txnPage returns a page of the unexpired rows of the given kind. add encodes each row as one feed batch.
 func (p *Shard) txnPage(kind apply.TxnRow, from, to []byte, maxBytes int, add func(w *feed.Writer, name, value []byte, expire uint32)) (page, next []byte, err error) {
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil, nil

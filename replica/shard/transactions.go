@@ -14,11 +14,10 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file reads the unfinished transactions of a shard for a backup, and finishes them in a
-// restore.
+// This file reads a shard's unfinished transactions for a backup, and completes them during a restore.
 
-// CommittedTransactions returns the ids of the transactions that have committed in this shard and
-// may still have locks in any.
+// CommittedTransactions returns the ids of the transactions that have committed in this shard and may still
+// hold locks in any shard.
 func (p *Shard) CommittedTransactions() (ids []uint64, err error) {
 	err = p.eachTxnRow(apply.MonitorRow, func(_, value []byte, _ record.Header) error {
 		m, err := txn.DecodeMonitor(value)
@@ -30,7 +29,8 @@ func (p *Shard) CommittedTransactions() (ids []uint64, err error) {
 	return ids, err
 }
 
-// Locks returns the locked records or hash keys as marks name them, by transaction.
+// Locks returns the locked records or hash keys of each transaction, in the key format used by transaction
+// marks.
 func (p *Shard) Locks() (map[uint64][][]byte, error) {
 	locks := map[uint64][][]byte{}
 	err := p.eachTxnRow(apply.LockRow, func(stored, value []byte, _ record.Header) error {
@@ -50,7 +50,7 @@ func (p *Shard) Locks() (map[uint64][][]byte, error) {
 func (p *Shard) eachTxnRow(kind apply.TxnRow, visit func(stored, value []byte, h record.Header) error) error {
 	h, err := p.Acquire()
 	if err != nil {
-		return kv.ErrUnknown // closed a moment ago
+		return kv.ErrUnknown // the replica has just been closed
 	}
 	defer h.Release()
 	err = scanTxnRows(h, kind, p.Slots(), visit)
@@ -58,7 +58,8 @@ func (p *Shard) eachTxnRow(kind apply.TxnRow, visit func(stored, value []byte, h
 	return err
 }
 
-// scanTxnRows is scanRecords for locks or monitors. visit gets the stored key that a row is about.
+// scanTxnRows is like scanRecords, for lock rows or monitor rows. visit receives the stored key that the row
+// refers to.
 func scanTxnRows(e engine.Engine, kind apply.TxnRow, slots key.Slots, visit func(stored, value []byte, h record.Header) error) error {
 	lower, upper := kind.Bounds(slots)
 	return scanRecords(e, engine.IterOptions{Lower: lower, Upper: upper, Label: "transactions"}, func(k, value []byte, h record.Header) error {
@@ -66,8 +67,9 @@ func scanTxnRows(e engine.Engine, kind apply.TxnRow, slots key.Slots, visit func
 	})
 }
 
-// finish rolls forward the locks of some transactions. A record is stored together with the removal
-// of its lock and of the indexes, which lack it, so this may be repeated after a crash.
+// finish rolls forward the locks of the given transactions. Each record is written in the same batch that
+// removes its lock and drops the indexes, which do not contain the record. finish can therefore be repeated
+// after a crash.
 func (r *replayed) finish(ids []uint64) error {
 	committed := map[uint64]bool{}
 	for _, id := range ids {
@@ -94,7 +96,7 @@ func (r *replayed) finish(ids []uint64) error {
 	})
 }
 
-// finishKey carries out the effects of a lock on a hash key. h is the header of the lock.
+// finishKey applies the effects stored in a lock on a hash key. h is the header of the lock's row.
 func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
 	effects, err := txn.DecodeEffects(l.Row)
 	if err != nil {
@@ -109,7 +111,7 @@ func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
 		case kv.KindRemove:
 			r.batch.Delete(stored)
 		case kv.KindExpire:
-			h.Index = r.expire(e, l.Key.HashKey, h.WriteTimeMS) // the other effects follow it
+			h.Index = r.expire(e, l.Key.HashKey, h.WriteTimeMS) // later effects must not be covered by the new rule
 		default:
 			if s := e.Span(l.Key.HashKey); !s.Empty() {
 				r.batch.DeleteRange(s.Lower, s.Upper)
@@ -119,8 +121,9 @@ func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
 	return r.endIfFull()
 }
 
-// expire adds the rule for an effect of kind kv.KindExpire, and returns its version. It concerns the records of the backup,
-// and no archived change. It is stored in the batch that removes the lock.
+// expire adds the deferred rule for an effect of kind kv.KindExpire, and returns the rule's version. The rule
+// applies to the records from the backup, but not to archived changes. It is stored in the batch that removes
+// the lock.
 func (r *replayed) expire(e *txn.Effect, hashKey []byte, lockedMS uint64) (version uint64) {
 	st := &r.state
 	rule := apply.ExpiryRule(e, hashKey, st.ClockMS)

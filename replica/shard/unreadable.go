@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// The pause before a file is read again doubles from the first to the last. Each try may read a whole table.
+	// The delay before a failed read is retried doubles from firstRecheck up to lastRecheck. Each retry may
+	// read a whole table file.
 	firstRecheck, lastRecheck = time.Second, 16 * time.Second
-	// failedRechecks is how many tries must fail before the replica counts as damaged.
+	// failedRechecks is the number of retries that must fail before the replica is considered damaged.
 	failedRechecks = 2
 )
 
-// recheckReads is the goroutine that tells a bad sector from an error that passes. It repeats a failed read by itself,
-// because nobody else may ever read that file of a follower again.
+// recheckReads is the goroutine that distinguishes a bad sector from a transient error. It retries a failed
+// read itself, because on a follower nothing else may ever read that file again.
 func (p *Shard) recheckReads() {
 	for {
 		select {
@@ -27,8 +28,9 @@ func (p *Shard) recheckReads() {
 	}
 }
 
-// recheck has the replica count as damaged for as long as a read keeps failing. The meta servers replace it only after
-// their repair delay, so a shorter fault costs at most its leadership.
+// recheck retries a failed read, and marks the replica as damaged for as long as the read keeps failing. The
+// meta servers replace the replica only after their repair delay, so a shorter fault costs it at most its
+// leadership.
 func (p *Shard) recheck(failed *engine.ReadError) {
 	live, pause := p.machine.engines.live.Load(), firstRecheck
 	for tries := 1; ; tries++ {

@@ -12,16 +12,16 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Verify reads a file of the copy, and returns engine.ErrCorruption or an *engine.ReadError if it is damaged. The
-// replica then counts as damaged too, since it shares the file.
+// Verify reads one file of the copy, and returns engine.ErrCorruption or an *engine.ReadError if it is
+// damaged. In that case the replica is also marked as damaged, because it shares the file.
 func (c *Copy) Verify(name string) error {
 	if c.m == nil {
-		return nil // no replica has made it
+		return nil // the copy was not made from an open replica
 	}
 	return c.m.verify(filepath.Join(c.Dir, name))
 }
 
-// verify checks a file of a checkpoint, if the engine can.
+// verify checks one file of a checkpoint, if the engine supports verification.
 func (m *machine) verify(path string) error {
 	h, err := m.engines.acquire()
 	if err != nil {
@@ -35,8 +35,9 @@ func (m *machine) verify(path string) error {
 	return err
 }
 
-// checkSent keeps a damaged file out of a snapshot, so that a sound replica sends it instead. The last
-// replica sends what it has: the checksums travel along, and the copy fails the same reads.
+// checkSent verifies a file before it is sent in a snapshot. It fails if the file is damaged, so that a
+// healthy replica sends the snapshot instead. The last remaining replica sends the file anyway: its checksums
+// are sent with it, so the same reads fail on the copy.
 func (m *machine) checkSent(path string) error {
 	err := m.verify(path)
 	if errors.Is(err, engine.ErrCorruption) && !m.yields() {
@@ -45,8 +46,8 @@ func (m *machine) checkSent(path string) error {
 	return err
 }
 
-// Flaw returns why a server would refuse to open the replica, as far as the small files of its
-// directory tell, or nil.
+// Flaw returns the error with which a server would refuse to open the replica, or nil. It checks only the
+// small metadata files in the replica's directory.
 func (i Inspection) Flaw() error {
 	id, err := readIdentity(i.Dir)
 	if err != nil {
@@ -58,7 +59,7 @@ func (i Inspection) Flaw() error {
 	return (&dataDir{dir: i.Dir}).damaged()
 }
 
-// Bases returns the databases that the replica keeps for the child of a split.
+// Bases returns the directories of the checkpoints that the replica keeps for the child of a split.
 func (i Inspection) Bases() (dirs []string) {
 	for _, dir := range durable.Glob(i.Dir, basePrefix+"*") {
 		if !strings.HasSuffix(dir, tmpSuffix) {
@@ -68,10 +69,10 @@ func (i Inspection) Bases() (dirs []string) {
 	return dirs
 }
 
-// StagedTables returns the files that the replica has prepared for bulk loads.
+// StagedTables returns the SST files that the replica has staged for bulk loads.
 func (i Inspection) StagedTables() []string { return durable.Glob(i.Dir, stagedPrefix+"*/*.sst") }
 
-// Nameless reports whether dir holds a database and lacks the file that says whose it is.
+// Nameless reports whether dir contains a database but lacks the identity file that names its replica.
 func Nameless(dir string) bool {
 	_, err := fsys.Stat(filepath.Join(dir, currentFile))
 	_, missing := fsys.Stat(filepath.Join(dir, identityFile))

@@ -11,20 +11,21 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// waiting holds the writes that apply has turned back, until their hash keys are unlocked and the change feed has
-// been told of all their records; see deferred.Rule.Owed. postpone.go describes their order.
+// waiting holds the writes that apply has sent back, until their hash keys are unlocked and all deferred
+// changes to those keys have been added to the change feed; see deferred.Rule.Owed. postpone.go describes how
+// they are ordered.
 //
-// A transaction needs all its hash keys at once. So that others cannot lock them by turns for ever, no later one is
-// proposed that would lock a hash key for which it waits. A step that must not wait stays only for the rolls that
-// have been proposed already.
+// A transaction needs all of its hash keys at once. To prevent other transactions from starving it by locking
+// them alternately, no later transaction is proposed that would lock a hash key that it is waiting for. A
+// step that must not wait stays here only until the rolls that were already proposed have been applied.
 type waiting struct {
-	barrier atomic.Uint64 // the sequence of the barrier in flight, or 0
+	barrier atomic.Uint64 // sequence number of the barrier entry in flight, or 0
 	count   atomic.Int32  // len(writes)
 
 	mu     sync.Mutex
-	writes []waiter // by rank
+	writes []waiter // sorted by rank
 
-	ranked uint64 // the last write.rank; guarded by proposer.turn
+	ranked uint64 // the last write.rank assigned; guarded by proposer.turn
 }
 
 type waiter struct {
@@ -32,13 +33,14 @@ type waiter struct {
 	giveUp time.Time
 }
 
-// maxWaiters bounds the writes that wait in a shard.
+// maxWaiters limits the number of waiting writes per shard.
 const maxWaiters = 4096
 
 var errOwed = fmt.Errorf("%w: a large change to this hash key is still being added to the change feed", kv.ErrBusy)
 
-// passPatience is how long a step waits for a pass while its attempt may hold locks in other shards. Its coordinator
-// then releases them and tries again, so that those hash keys do not wait for the pass too.
+// passPatience is how long a transaction step waits for a pass while its attempt may hold locks in other
+// shards. After that, the coordinator releases the locks and retries, so that those hash keys are not blocked
+// by the pass too.
 const passPatience = 20 * time.Millisecond
 
 // heldUp reports whether a write has to wait for a deferred rule.
@@ -51,10 +53,12 @@ func spansShards(op kv.Write) bool {
 	return ok && !s.Alone
 }
 
-// holdsBack reports whether a new write must take its place in the queue.
+// holdsBack reports whether a new write must go through the queue, because a barrier is in flight or other
+// writes are waiting.
 func (w *waiting) holdsBack() bool { return w.barrier.Load() != 0 || w.count.Load() > 0 }
 
-// take removes the writes for which choose is true, and returns them in their order. choose may change the others.
+// take removes the writes for which choose returns true, and returns them in order. choose may modify the
+// writes that it leaves.
 func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -72,7 +76,7 @@ func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
 	return taken
 }
 
-// commits returns the number of writes that would commit a transaction; see commitHold.
+// commits returns the number of waiting writes that would commit a transaction; see commitHold.
 func (w *waiting) commits() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -84,7 +88,7 @@ func (w *waiting) commits() (n int) {
 	return n
 }
 
-// changes reports whether one of the writes would change a hash key.
+// changes reports whether any waiting write would change the given hash key.
 func (w *waiting) changes(hashKey []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -92,7 +96,7 @@ func (w *waiting) changes(hashKey []byte) bool {
 	return slices.ContainsFunc(w.writes, func(x waiter) bool { return kv.AnyChangedHashKey(x.op, same) })
 }
 
-// wait keeps a write that apply has turned back.
+// wait adds a write that apply has sent back to the waiting list, or rejects it if the list is full.
 func (r *proposer) wait(w write) {
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)
 	if d := w.ticket.Deadline; !d.IsZero() && d.Before(giveUp) {
@@ -120,10 +124,10 @@ func (r *proposer) obstacle(op kv.Write) error {
 	return kv.ErrContended
 }
 
-// wanted is a set of hash keys that transactions wait for, or are about to lock.
+// wanted is a set of hash keys that transactions are waiting for or are about to lock.
 type wanted map[string]bool
 
-// add enters the hash keys of op if it is a step of a transaction.
+// add adds the hash keys of op, if op is a transaction step.
 func (w wanted) add(op kv.Write) {
 	if s, ok := op.(*kv.KeyStep); ok {
 		for i := range s.Parts {
@@ -132,8 +136,9 @@ func (w wanted) add(op kv.Write) {
 	}
 }
 
-// keepsBack reports whether op would lock one of the hash keys. An attempt that has locks here already goes on, since
-// the others may be waiting for those: its coordinator can take one shard for two around a split.
+// keepsBack reports whether op must wait because it would lock one of the hash keys in the set. An attempt
+// that already holds locks in this shard is exempt, because the other transactions may be waiting for those
+// locks. This can happen around a split, when a coordinator treats one shard as two.
 func (w wanted) keepsBack(op kv.Write, locks *lockTable) bool {
 	return len(w) > 0 && takesLocks(op) && kv.AnyHashKey(op, func(hashKey []byte) bool { return w[string(hashKey)] }) &&
 		!locks.anyOf(op.(*kv.KeyStep).ID)
@@ -154,7 +159,7 @@ func unlocks(op kv.Write) bool {
 	return ok && s.Unlocks()
 }
 
-// rank notes the order of writes that have just left the queue.
+// rank assigns consecutive ranks to the writes that have left the queue for the first time.
 func (w *waiting) rank(writes []write) {
 	for i := range writes {
 		if writes[i].rank == 0 {
@@ -167,15 +172,15 @@ func (w *waiting) rank(writes []write) {
 // lineSet is a set of values of overload.Ticket.Line.
 type lineSet map[any]bool
 
-// add enters the line of w, if it has one.
+// add adds the line of w, if it has one.
 func (s lineSet) add(w write) {
 	if isOrdered(w) {
 		s[w.ticket.Line] = true
 	}
 }
 
-// inTurn returns the writes from the queue that may be proposed. Those that would overtake a waiting transaction, or a
-// waiting write of their line, wait too.
+// inTurn filters writes taken from the queue, and returns those that may be proposed now. A write that would
+// overtake a waiting transaction, or a waiting write of its own line, is added to the waiting list instead.
 func (r *proposer) inTurn(writes []write) []write {
 	mayOvertake := func(w write) bool { return takesLocks(w.op) || isOrdered(w) }
 	if r.waiting.count.Load() == 0 || !slices.ContainsFunc(writes, mayOvertake) {
@@ -198,27 +203,29 @@ func (r *proposer) inTurn(writes []write) []write {
 	})
 }
 
-// arrange ranks the writes of an entry. If some of them unlock, it places those.
+// arrange assigns ranks to the writes of an entry. If any of them release locks, it reorders them with
+// placeUnlocks.
 func (r *proposer) arrange(writes []write) {
 	if r.waiting.rank(writes); !slices.ContainsFunc(writes, func(w write) bool { return unlocks(w.op) }) {
 		return
 	}
-	if movesClock(writes[len(writes)-1].op) { // it stays last, and waits for no lock
+	if movesClock(writes[len(writes)-1].op) { // this write must stay last, and never waits for a lock
 		writes = writes[:len(writes)-1]
 	}
 	r.readWaits.Store(false)
 	r.placeUnlocks(writes)
 }
 
-// pass follows the answers to all writes of an entry, and lifts its barrier. If the entry is of a former term, a
-// later entry may be the barrier by now.
+// pass lifts an entry's barrier after all of its writes have been answered. If the entry belongs to an
+// earlier term, a later entry may already be the barrier, and stays so.
 func (r *proposer) pass(f *flight) {
 	if f.barrier && r.waiting.barrier.CompareAndSwap(f.sequence, 0) {
 		r.queue.signal()
 	}
 }
 
-// expireWaiting refuses the waiting writes whose time is up, or all if this replica does not lead.
+// expireWaiting rejects the waiting writes that have timed out, or all of them if this replica is not the
+// leader.
 func (r *proposer) expireWaiting(leads bool) {
 	if r.waiting.count.Load() == 0 {
 		return
@@ -240,10 +247,11 @@ func (r *proposer) expireWaiting(leads bool) {
 	}
 }
 
-// resumed proposes the waiting writes that are free, and reports whether those in the queue may follow.
+// resumed proposes the waiting writes that are no longer blocked, and reports whether queued writes may be
+// proposed next.
 func (r *proposer) resumed() bool {
 	for r.waiting.barrier.Load() == 0 {
-		if r.waiting.count.Load() == 0 { // only after the barrier is it complete
+		if r.waiting.count.Load() == 0 { // the count is final only after the barrier is lifted
 			return true
 		}
 		if !r.room() {
@@ -264,11 +272,12 @@ func (r *proposer) resumed() bool {
 	return false
 }
 
-// takeFree removes the writes that need not wait any longer, as many as fit an entry, and those that must not.
+// takeFree removes two groups of writes from the waiting list. free contains writes that are no longer
+// blocked, up to the size of one entry. contended contains blocked writes that must not wait.
 func (r *proposer) takeFree() (free, contended []write) {
 	m, slots, keys, ops, bytes := r.p.machine, r.p.Slots(), wanted{}, 0, 0
 	rules, level := m.rules.Load(), r.p.releaseLevel.Load()
-	blockedLines := lineSet{} // a lock may be released during the walk
+	blockedLines := lineSet{} // a lock may be released during the iteration
 	r.waiting.take(func(w *waiter) bool {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {
 			return false
@@ -276,7 +285,7 @@ func (r *proposer) takeFree() (free, contended []write) {
 		heldUp := rules.HoldUp(w.op, slots, level)
 		blocked := heldUp || kv.AnyHashKey(w.op, m.locks.locked) || keys.keepsBack(w.op, &m.locks) || commits(w.op) && r.p.hold.active()
 		if s, ok := w.op.(*kv.KeyStep); ok && !s.Within(slots) {
-			blocked = false // apply will refuse it, and its coordinator then divides it
+			blocked = false // apply will reject the step, and its coordinator will then split it
 		}
 		if blocked && mustNotWait(w.op) {
 			contended = append(contended, w.write)
@@ -286,7 +295,7 @@ func (r *proposer) takeFree() (free, contended []write) {
 			w.giveUp = soon
 			r.wakeBy(soon)
 		}
-		if !heldUp && (blocked || takesLocks(w.op)) { // transactions that read go on during a pass
+		if !heldUp && (blocked || takesLocks(w.op)) { // read-only transactions may proceed during a pass
 			keys.add(w.op)
 		}
 		if blocked || blockedLines[w.ticket.Line] {
