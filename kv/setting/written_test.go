@@ -41,7 +41,7 @@ func TestWrittenSettingsAreChecked(t *testing.T) {
 	many := func(n int, object string) string { return "[" + strings.Repeat(object+"},", n-1) + object + "}]" }
 	for _, c := range [][3]string{
 		{IndexesName, index + "}", "not a JSON list"},
-		{IndexesName, `[null]`, "has a name"},
+		{IndexesName, `[null]`, "needs a name"},
 		{IndexesName, many(2, index), "two indexes"},
 		{IndexesName, many(maxIndexes+1, index), "more than 256"},
 		{IndexesName, many(1, index+`,"of":"keys"`), "mapkeys"},
@@ -50,10 +50,10 @@ func TestWrittenSettingsAreChecked(t *testing.T) {
 		{IndexesName, many(1, index+`,"bin":"","exp":"kQ=="`), "not valid"},
 		{DuplicateTo, many(2, dup), "two duplications"},
 		{DuplicateTo, many(maxDuplications+1, dup), "more than 8"},
-		{DuplicateTo, many(1, dup+`,"id":0`), "has an id"},
-		{DuplicateTo, many(1, dup+`,"metas":[""]`), "has an id, metas"},
+		{DuplicateTo, many(1, dup+`,"id":0`), "id, metas and table are required"},
+		{DuplicateTo, many(1, dup+`,"metas":[""]`), "id, metas and table are required"},
 		{DuplicateTo, many(1, dup+`,"pegasus_id":128`), "from 1 to 127"},
-		{DuplicateTo, many(1, dup+`,"no_copy":true`), "no_copy needs"},
+		{DuplicateTo, many(1, dup+`,"no_copy":true`), "no_copy requires"},
 		{BulkLoadName, `{"state":"loading"}`, "with an id"},
 		{BulkLoadName, `{"id":1,"state":"new"}`, "and a state"},
 		{RestoredFrom, "/d 7 t", "not URL"},
