@@ -171,7 +171,8 @@ func (p *Shard) readChanges(at feed.Position, maxBytes int, d detail) (Changes, 
 	now := feed.Position{History: k.history, Version: max(p.machine.version.Load()+1, k.from) - 1}
 	switch {
 	case k.from == 0:
-		return Changes{}, fmt.Errorf("%w: the table has no change feed; see its setting changes.keep", kv.ErrDenied)
+		return Changes{},
+			fmt.Errorf("%w: the table keeps no changes; enable its change feed with the setting changes.keep", kv.ErrDenied)
 	case at == feed.Position{}:
 		return Changes{At: now, UntilMS: clock}, nil
 	case at.History != now.History:
