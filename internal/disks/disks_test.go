@@ -119,8 +119,8 @@ func TestWhatCannotBeAddedOrRemoved(t *testing.T) {
 	l := mustOpen(t, home, id, dirs[0])
 	require.NoError(t, os.Symlink(dirs[0], dirs[0]+"-link"))
 	for text, want := range map[string]string{
-		"":                    "is empty",
-		"tag:":                "is empty",
+		"":                    "must not be empty",
+		"tag:":                "must not be empty",
 		"relative":            "absolute",
 		"(log):" + dirs[2]:    "not a valid disk tag",
 		"a:" + dirs[2]:        "another disk",
