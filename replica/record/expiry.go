@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Expiry returns the expiry in milliseconds. Without an Exact one it is the record's own.
+// Expiry returns the record's expiry with millisecond precision. If Exact is not set, it converts Expire, and
+// treats it as the record's own expiry rather than its hash key's.
 func (h *Header) Expiry() object.Expiry {
 	if h.Exact != (object.Expiry{}) {
 		return h.Exact
@@ -15,8 +16,9 @@ func (h *Header) Expiry() object.Expiry {
 	return object.Expiry{OwnMS: LastMS(h.Expire)}
 }
 
-// SetExpiry sets Expire to the first second in which the record is gone, so that readers who count in
-// seconds never miss it early. Exact is set only if Expire does not tell all.
+// SetExpiry sets the header's expiry to e. Expire is rounded up to the first second in which the record is
+// fully expired, so that readers with second precision never see it expire early. Exact is set only if Expire
+// alone cannot represent e.
 func (h *Header) SetExpiry(e object.Expiry) {
 	h.Expire, h.Exact = 0, object.Expiry{}
 	if last := e.LastMS(); last != 0 {
@@ -27,7 +29,8 @@ func (h *Header) SetExpiry(e object.Expiry) {
 	}
 }
 
-// LastMS returns the last Unix millisecond before a Header.Expire, or 0 for never.
+// LastMS converts a Header.Expire to the last Unix millisecond at which the record is live. It returns 0 if
+// the record never expires.
 func LastMS(expire uint32) uint64 {
 	if expire == 0 {
 		return 0
@@ -35,9 +38,9 @@ func LastMS(expire uint32) uint64 {
 	return (EpochUnix+uint64(expire))*1000 - 1
 }
 
-// StartMS returns the first Unix millisecond of a second since EpochUnix. The records that have expired
-// at that millisecond are those for which Header.ExpiredAt is true in that second.
-// Second 0 stands for all earlier times too, and gives 0.
+// StartMS returns the first Unix millisecond of sec, a second since EpochUnix. The records that are expired
+// at that millisecond are exactly those for which Header.ExpiredAt(sec) is true. Second 0 also represents all
+// earlier times, and gives 0.
 func StartMS(sec uint32) uint64 {
 	if sec == 0 {
 		return 0
@@ -45,8 +48,9 @@ func StartMS(sec uint32) uint64 {
 	return LastMS(sec) + 1
 }
 
-// LastMSOf returns the last Unix millisecond in the life of a stored record, or 0 if it does not expire
-// or is no record. If stored is cut short in its header, the result may be up to a second late.
+// LastMSOf returns the last Unix millisecond at which a stored record is live. It returns 0 if the record
+// does not expire, or if stored is not a record. If stored is truncated within its header, the result may be
+// up to a second late.
 func LastMSOf(stored []byte) uint64 {
 	if len(stored) < HeaderLen || stored[0]&^(foreign|exact) != Format {
 		return 0
