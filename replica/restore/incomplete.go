@@ -33,7 +33,7 @@ func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *sou
 		}
 		for _, stored := range left.Records {
 			r.Log.WithField("backup", from.Backup).WithField("table", from.Table).WithField(field, left.Name(stored)).
-				Info("record is restored as it was before a transaction that was under way")
+				Info("record is restored to its state before a transaction that was still in progress")
 		}
 		return left, nil
 	}))

@@ -71,7 +71,7 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	if err = errors.Join(err, closeEngine(), fsys.RemoveAll(c.fetched)); err != nil {
 		return err
 	}
-	r.Log.WithField("shard", to.Name).WithField("records", c.records).Info("records of the backup are here")
+	r.Log.WithField("shard", to.Name).WithField("records", c.records).Info("converted the backup's records")
 	return nil
 }
 
@@ -86,7 +86,7 @@ func holds(slots key.Slots, index, count int32) bool {
 }
 
 // errUnfit marks a partition of the backup whose files are missing or damaged.
-var errUnfit = errors.New("partition is not whole")
+var errUnfit = errors.New("partition is incomplete or damaged")
 
 // conversion holds the state of convert. Partitions are downloaded and read one at a time, so only
 // one of them takes scratch space.

@@ -140,7 +140,7 @@ func (r *Restorer) copyFiles(ctx context.Context, to Target) error {
 		return err
 	}
 	log := r.Log.WithField("shard", to.Name).WithField("backup", from.Backup)
-	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
+	log.WithField("files", len(src.Files)).Info("restoring replica from a backup")
 	tmp := filepath.Join(dir, restoringDir)
 	if err := durable.MkdirAll(tmp, 0o700); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (r *Restorer) copyFiles(ctx context.Context, to Target) error {
 	if err != nil {
 		return err
 	}
-	log.WithField("bytes", total).Info("files of the backup are here")
+	log.WithField("bytes", total).Info("downloaded the backup's files")
 	return nil
 }
 
