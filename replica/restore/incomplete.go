@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/replica/deferred"
 )
 
-// incompleteFor is how long the result of incomplete is kept for the other replicas of the restore.
+// incompleteFor is how long the result of Restorer.incomplete is cached for the restore's other replicas.
 const incompleteFor = 10 * time.Minute
 
-// incomplete returns the transactions that a restore leaves out, and logs their records. All nodes
-// find the same.
+// incomplete returns the partially committed transactions that a restore must omit, and logs the affected
+// records. The result is the same on all nodes.
 func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *source, progress Progress) (txn.Incomplete, error) {
 	if !from.Whole || src.table.Cut == nil && from.HorizonMS == 0 {
 		return txn.Incomplete{}, nil
@@ -40,13 +40,13 @@ func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *sou
 	return search.(func() (txn.Incomplete, error))()
 }
 
-// without returns a visitor that keeps the changes of incomplete transactions from visit.
+// without returns a visitor that calls visit with the changes of incomplete transactions removed.
 func without(left txn.Incomplete, visit func(uint64, []byte) error) func(uint64, []byte) error {
 	if !left.HashKeys || len(left.IDs) == 0 {
 		return backup.Without(left, visit)
 	}
 	return backup.WithoutHashKeys(left, func(encoded []byte) []byte {
-		rule, _, _ := deferred.CutRule(encoded) // visit reports a malformed one
+		rule, _, _ := deferred.CutRule(encoded) // visit reports a malformed rule
 		return rule.Lower
 	}, visit)
 }

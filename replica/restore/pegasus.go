@@ -18,19 +18,19 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// importedVersion is that of records which come from another store. What is written later has
-// a higher one, see apply.State.Reformed.
+// importedVersion is the version given to records imported from another database system. Later writes get
+// higher versions; see apply.State.Reformed.
 const importedVersion = 1
 
-// convertBytes is the size of a batch.
+// convertBytes is the size at which a batch of converted records is written.
 const convertBytes = 1 << 20
 
-// convert builds a replica's initial database from an Apache Pegasus backup, prefixing keys with
-// their slot and replacing the value headers. Every replica of the shard does this on its own and
-// gets the same records. An interrupted conversion starts over.
+// convert builds a replica's initial database from an Apache Pegasus backup, prefixing keys with their slot
+// and replacing the value headers. Every replica of the shard does this independently, and gets the same
+// records. An interrupted conversion starts over.
 func (r *Restorer) convert(ctx context.Context, to Target) error {
 	from, dir := to.From, to.Dir
-	plain := store.Options{Dir: r.Stores.Dir} // Pegasus does not encrypt
+	plain := store.Options{Dir: r.Stores.Dir} // Pegasus does not encrypt its backups
 	at, err := plain.Open(from.URL)
 	if err != nil {
 		return err
@@ -42,20 +42,21 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	c := &conversion{ctx: ctx, open: r.OpenForeign, slots: to.Slots, fetched: filepath.Join(dir, "fetched")}
 	c.awaitSpace = to.AwaitSpace
 	tmp := filepath.Join(dir, restoringDir)
-	if err := errors.Join(fsys.RemoveAll(tmp), fsys.MkdirAll(dir, 0o700)); err != nil { // half of it is none
+	if err := errors.Join(fsys.RemoveAll(tmp), fsys.MkdirAll(dir, 0o700)); err != nil { // discard any partial conversion
 		return err
 	}
 	if c.to, err = r.Engines.Open(tmp, engine.Options{}); err != nil {
 		return err
 	}
 	closeEngine := sync.OnceValue(c.to.Close)
-	defer func() { _ = closeEngine() }() // after a panic, or the next attempt would find the database locked
+	defer func() { _ = closeEngine() }() // also close after a panic, or the next attempt would find the database locked
 	for i := int32(0); i < t.Partitions && err == nil; i++ {
 		to.progress(ctx, int64(i), int64(t.Partitions), fmt.Sprintf("%d partitions", t.Partitions))
 		if holds(c.slots, i, t.Partitions) {
 			err = c.partition(t, i)
 			if from.SkipBad && errors.Is(err, errUnfit) {
-				if _, gone := pegasus.Open(ctx, at, from.Backup, from.Table); gone == nil { // the store itself is there
+				// the backup store itself is reachable
+				if _, gone := pegasus.Open(ctx, at, from.Backup, from.Table); gone == nil {
 					r.Log.WithError(err).WithField("shard", to.Name).WithField("partition", i).Error("partition of the backup is damaged and begins empty, as was asked for")
 					err = nil
 				}
@@ -75,8 +76,9 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	return nil
 }
 
-// holds reports whether partition index of count may contain records in slots. A partition is a
-// contiguous slot range only if count is a power of two; otherwise all partitions must be read.
+// holds reports whether partition number index, out of count partitions, may contain records in slots. A
+// partition is a contiguous slot range only if count is a power of two; otherwise all partitions must be
+// read.
 func holds(slots key.Slots, index, count int32) bool {
 	if count&(count-1) != 0 || count > key.SlotCount {
 		return true
@@ -85,17 +87,17 @@ func holds(slots key.Slots, index, count int32) bool {
 	return p.From < slots.To && slots.From < p.To
 }
 
-// errUnfit marks a partition of the backup whose files are missing or damaged.
+// errUnfit marks a backup partition whose files are missing or damaged.
 var errUnfit = errors.New("partition is incomplete or damaged")
 
-// conversion holds the state of convert. Partitions are downloaded and read one at a time, so only
-// one of them takes scratch space.
+// A conversion holds the state of convert. Partitions are downloaded and read one at a time, so only one of
+// them uses temporary disk space.
 type conversion struct {
 	ctx     context.Context
 	open    func(dir string) (engine.Foreign, error)
-	began   time.Time // of the work on the batch
+	began   time.Time // when work on the current batch started
 	slots   key.Slots
-	fetched string // directory of the database that is being read
+	fetched string // directory of the downloaded database that is being read
 	to      engine.Engine
 	batch   engine.Batch
 	records int
@@ -125,8 +127,8 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 	return point, nil
 }
 
-// partition copies the shard's records out of one partition of the backup. An error that wraps
-// errUnfit arose before any record was copied, so the partition can be skipped cleanly.
+// partition copies the shard's records from one partition of the backup. An error that wraps errUnfit
+// occurred before any record was copied, so the partition can be skipped cleanly.
 func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	point, err := c.fetch(t, index)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, store.ErrNotExist) {
@@ -159,7 +161,7 @@ func (c *conversion) partition(t *pegasus.Table, index int32) error {
 // without a write time gets madeMS, the time of the checkpoint.
 func (c *conversion) record(form pegasus.Form, madeMS uint64, k, stored []byte) error {
 	if len(k) == 0 {
-		return c.ctx.Err() // it marks a write without data
+		return c.ctx.Err() // an empty key marks a write without data
 	}
 	v, err := form.Read(stored)
 	if err != nil || v.Deleted {

@@ -5,14 +5,17 @@ import (
 	"time"
 )
 
-// Progress is given a text for operators while archived changes are read. Its error ends the restore.
+// A Progress function receives status messages for operators while archived changes are being read. If it
+// returns an error, the restore stops.
 type Progress func(text string) error
 
-// progressEvery is as often as a server reports to the meta servers.
+// progressEvery is the minimum interval between progress messages. It matches the interval at which a server
+// reports to the meta servers.
 const progressEvery = time.Second
 
-// between returns a function to call with the time of each change, on a pass from fromMS to untilMS.
-// done says what the pass does with them.
+// between returns a function that reports the progress of a pass over the changes from fromMS to untilMS.
+// Call it with the time of each change. done describes what the pass does with the changes, such as
+// "replayed".
 func (p Progress) between(fromMS, untilMS uint64, done string) func(stampMS uint64) error {
 	var told time.Time
 	return func(stampMS uint64) error {

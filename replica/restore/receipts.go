@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// replaying returns a visitor that gives a replica the archived batches, without the transactions that are left out.
-// An id is used in the restored table only if its transaction has had its outcome there.
+// replaying returns a visitor that passes archived batches to a replica, omitting the transactions in left. A
+// transaction's ID counts as used in the restored table only if the transaction's outcome is restored too.
 func replaying(to shard.Replayer, left txn.Incomplete, level int32) func(uint64, []byte) error {
 	take := without(left, to.Take)
 	if !release.SharedReceipts.In(level) {

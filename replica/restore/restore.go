@@ -1,11 +1,11 @@
-// Package restore gives the replicas of a restored table their first data.
+// Package restore provides the initial data for the replicas of a restored table.
 //
-// Each founding replica of a restored table fetches the backup by itself, so the data passes
-// through neither raft nor the meta servers. Within the replica's directory it goes through three
-// stages, and a restart continues from the one that it finds:
-//  1. restored/ is being filled, by copyFiles or, for a backup of Apache Pegasus, by convert.
-//  2. shard.RestoreDir holds the complete database. Only archived changes are still to be read.
-//  3. The shard has replayed those, if any, and made the database its live engine (shard.HasData).
+// Each initial replica fetches the backup independently, so the data passes through neither raft nor the meta
+// servers. In the replica's directory, a restore goes through three stages, and after a restart it continues
+// from the stage that it finds:
+//  1. restored/ is being filled, by copyFiles or, for an Apache Pegasus backup, by convert.
+//  2. shard.RestoreDir holds the complete database. Only archived changes remain to be read.
+//  3. The shard has replayed those changes, if any, and made the database its live engine (shard.HasData).
 package restore
 
 import (
@@ -32,36 +32,37 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// restoringDir is the directory of the first stage.
+// restoringDir is the subdirectory into which a backup is downloaded.
 const restoringDir = "restored"
 
-// Restorer serves the restores of a node. It is safe for concurrent use.
+// A Restorer performs the restores on one node. It is safe for concurrent use.
 type Restorer struct {
 	Stores store.Options
-	// Engines and OpenForeign serve restores from Apache Pegasus, whose records are read with the
-	// latter and written into a new database of the former.
+	// Engines and OpenForeign are used for restores from Apache Pegasus. OpenForeign opens the Pegasus
+	// database, and Engines creates the new database that receives its records.
 	Engines     engine.Opener
 	OpenForeign func(dir string) (engine.Foreign, error)
 	Log         *logrus.Entry
 
-	// searches has a func() (txn.Incomplete, error) for each setting.Source. A search reads the archive
-	// of the whole table, so the replicas share it.
+	// searches maps each setting.Source to a func() (txn.Incomplete, error). A search for incomplete
+	// transactions reads the archive of the whole table, so the replicas share its result.
 	searches sync.Map
 }
 
-// Target is a replica that begins with a backup.
+// A Target is a replica whose initial data comes from a backup.
 type Target struct {
-	Name  string // of the shard
-	Dir   string // of the replica
+	Name  string // the shard's name
+	Dir   string // the replica's directory
 	Slots key.Slots
 	From  setting.Source
-	// Progress is given a text for operators from time to time.
+	// Progress is called periodically with a status message for operators.
 	Progress func(string)
-	// AwaitSpace precedes each write, and returns once the disk has room. Its error ends the restore.
+	// AwaitSpace is called before each write, and blocks until the disk has enough space. If it returns an
+	// error, the restore stops.
 	AwaitSpace func() error
 }
 
-// patientWriter waits for space before each write; see Target.AwaitSpace.
+// A patientWriter waits for disk space before each write; see Target.AwaitSpace.
 type patientWriter struct {
 	w          io.Writer
 	awaitSpace func() error
@@ -79,7 +80,7 @@ func (t Target) progress(ctx context.Context, done, total int64, of string) {
 	t.Progress(fmt.Sprintf("restores from a backup: %d %% of %s", 100*done/max(total, 1), of))
 }
 
-// Fetch does the first stage.
+// Fetch downloads the backup into the replica's directory, which is the first stage of a restore.
 func (r *Restorer) Fetch(ctx context.Context, to Target) error {
 	fetch := r.copyFiles
 	if pegasus.Is(to.From.Backup) {
@@ -91,8 +92,8 @@ func (r *Restorer) Fetch(ctx context.Context, to Target) error {
 	return whole(filepath.Join(to.Dir, restoringDir), to.Dir)
 }
 
-// Replay returns what a replica applies to its files in the third stage: the decisions about
-// transactions, and for a point-in-time restore the archived changes.
+// Replay returns the steps that a replica applies to the downloaded files in the third stage of a restore:
+// the commit decisions for transactions and, for a point-in-time restore, the archived changes.
 func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Slots, model setting.Model, progress Progress) shard.Replay {
 	steps := &shard.ReplaySteps{OwnVersions: from.Whole, Level: from.Level}
 	if from.Whole && model != setting.ModelOrdered {
@@ -128,7 +129,8 @@ func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Sl
 	return steps
 }
 
-// filesAtOnce hides the round trips to a distant store. The budget for background work still paces the disk.
+// filesAtOnce is the number of files downloaded in parallel, which hides the latency of a remote store. Disk
+// writes are still paced by the budget for background work.
 const filesAtOnce = 4
 
 // copyFiles downloads the replica's shard of an Arion backup. The temporary directory survives a
@@ -179,15 +181,15 @@ func whole(tmp, dir string) error {
 	return durable.SyncDir(dir)
 }
 
-// source is the shard of a backup that a replica begins with.
+// A source is the shard of a backup from which a replica is restored.
 type source struct {
 	*backup.Shard
 	table *backup.Table
 	store store.Store
 }
 
-// sourceOf reads the manifest and finds the one shard of the backup that held all of slots. It is
-// matched by slots because shard numbers of the new table need not be those of the old one.
+// sourceOf reads the backup's manifest, and finds the single shard in it that contains all of slots. Shards
+// are matched by slots because the new table's shard numbers may differ from the old table's.
 func (r *Restorer) sourceOf(ctx context.Context, from setting.Source, slots key.Slots) (*source, error) {
 	st, err := r.Stores.Open(from.URL)
 	if err != nil {
@@ -208,8 +210,8 @@ func (r *Restorer) sourceOf(ctx context.Context, from setting.Source, slots key.
 	return &source{held, t, st}, nil
 }
 
-// fetch downloads a file unless path exists with the right size. A file gets its final name only
-// after it was verified and synced, so an existing one need not be checked again.
+// fetch downloads a file unless path already exists with the right size. A file gets its final name only
+// after it has been verified and synced, so an existing file does not need to be checked again.
 func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, path string, to Target) error {
 	if st, err := fsys.Stat(path); err == nil && st.Size() == f.Size {
 		return nil
