@@ -76,5 +76,5 @@ func (rt *Router) answer(from Forwarded) {
 		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.Unread())...), true)
 		return
 	}
-	from.Answer(appendError(nil, fmt.Errorf("%w: nobody answers questions about %q", kv.ErrInvalid, topic)), false)
+	from.Answer(appendError(nil, fmt.Errorf("%w: no handler is registered for topic %q", kv.ErrInvalid, topic)), false)
 }
