@@ -12,25 +12,26 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Some fronts have state of their own that concerns the whole cluster, such as open scans. They exchange
-// questions about it over the connections of forwarded calls. Only servers can ask, and the router does not
-// read the questions.
+// Some fronts have their own cluster-wide state, such as open scans. They query each other about it with
+// "questions", which are sent over the connections for forwarded calls. Only servers can send questions, and
+// the router treats their contents as opaque.
 //
 //	question: questionFormat │ topic, field │ text
 //	answer:   0 │ text, or an error as in wire.go
 
-// Answer makes f answer the questions that other servers ask about a topic. It runs on a goroutine of its
-// own and may block. The question is valid until it returns.
+// Answer registers f as the handler for other servers' questions about topic. f runs on its own goroutine and
+// may block. The question slice is valid only until f returns.
 func (rt *Router) Answer(topic string, f func(question []byte) []byte) { rt.topics.Store(topic, f) }
 
-// Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
-// It tries to reach the server even if earlier attempts have just failed.
-// The error wraps kv.ErrNotLeader or kv.ErrBusy if the question was not sent, and kv.ErrTimeout if no answer came.
+// Ask sends a question to another server and waits for the answer. The timeout is AnswerTimeout, unless ctx
+// has a deadline. Ask tries to reach the server even if recent attempts have failed. The error wraps
+// kv.ErrNotLeader or kv.ErrBusy if the question was not sent, and kv.ErrTimeout if no answer arrived.
 func (rt *Router) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
 	return rt.AskWhile(ctx, address, topic, question, func() bool { return true })
 }
 
-// AskWhile is Ask that also stops waiting once worthwhile is false. That is called now and then, and must not block.
+// AskWhile is like Ask, but also stops waiting once worthwhile returns false. worthwhile is called
+// periodically, and must not block.
 func (rt *Router) AskWhile(ctx context.Context, address, topic string, question []byte, worthwhile func() bool) ([]byte, error) {
 	timeout := AnswerTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -46,7 +47,7 @@ func (rt *Router) AskWhile(ctx context.Context, address, topic string, question 
 	}
 }
 
-// asking is the Receiver of one answer.
+// asking is the Receiver for the answer to one question.
 type asking struct {
 	ctx        context.Context
 	worthwhile func() bool
