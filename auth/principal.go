@@ -12,7 +12,7 @@ import (
 // a meaning of its own: every machine of a realm may have a principal root/HOST.
 func Principal(user string, from net.Addr) (*Caller, error) {
 	if user == "" || user == cert.Root || user == acl.Anonymous {
-		return nil, errors.New("a principal cannot be the user " + user)
+		return nil, errors.New("a Kerberos principal cannot log in as the reserved user " + user)
 	}
 	return &Caller{name: user, from: addressOf(from)}, nil
 }
