@@ -2,8 +2,8 @@ package auth
 
 import "sync"
 
-// cache is a map of bounded size that is safe for concurrent use. It forgets everything when it is
-// full, so it may hold only what can be worked out again. The zero cache is empty.
+// cache is a map of bounded size that is safe for concurrent use. It drops all entries when it is full, so it
+// must only hold values that can be recomputed. The zero value is an empty cache.
 type cache[K comparable, V any] struct {
 	mu      sync.RWMutex
 	entries map[K]V

@@ -8,25 +8,26 @@ import (
 	"strings"
 )
 
-// A server that forwards a request tells the leader who its client is, and the leader judges the
-// request as if that client had connected to it. Only a server of the cluster may be believed.
+// A server that forwards a request sends its client's identity to the leader, which authorises the request as
+// if that client had connected directly. Identities must only be accepted from the cluster's own servers.
 
 // The flags in the first byte of an encoded identity.
 const (
 	identityNode   = 1 << iota
-	identityBarred // has no rights, whatever its name
+	identityBarred // the caller has no rights, regardless of its name
 )
 
-// numberMark begins the number of a caller's user. It is sent in the place of the first group, because earlier releases
-// pass over a group that has no grants.
+// numberMark is the prefix of the user number in an encoded identity. The number is sent as the first group
+// for compatibility: earlier releases ignore a group that has no grants.
 const numberMark = "#"
 
-// AppendIdentity appends what another server needs to find the caller's rights and quota: a byte of
-// flags, and then the address, the name, the hash of the token and the groups, each ended by a zero
-// byte, which no valid name contains. It appends nothing for nil.
+// AppendIdentity encodes the caller so that another server can determine its rights and quota, and appends
+// the result to dst. The encoding is one byte of flags followed by the address, the name, the token hash and
+// the groups. Each of these is terminated by a zero byte, which no valid name contains. A nil caller appends
+// nothing.
 //
-// It does not say which provider vouches for the caller, so the sender must have found that the
-// caller still has some right.
+// The encoding omits the OIDC provider that authenticated the caller, so the sender must already have checked
+// that the caller still has at least one right.
 func (c *Caller) AppendIdentity(dst []byte) []byte {
 	if c == nil {
 		return dst
@@ -49,28 +50,30 @@ func (c *Caller) AppendIdentity(dst []byte) []byte {
 	return dst
 }
 
-// appendName replaces zero bytes, which a certificate or a provider might supply, so that a name
-// cannot be taken for another name followed by groups.
+// appendName appends name and a terminating zero byte. A name from a certificate or an OIDC provider might
+// itself contain zero bytes. They are replaced, because the name would otherwise be decoded as a different
+// name followed by groups.
 func appendName(dst []byte, name string) []byte {
 	return append(append(dst, strings.ReplaceAll(name, "\x00", "\x01")...), 0)
 }
 
 var errIdentity = errors.New("malformed identity")
 
-// maxDelegates and maxDelegateBytes bound the memory of Delegates.
+// maxDelegates limits the number of identities that Delegates caches, and maxDelegateBytes the size of each.
 const (
 	maxDelegates     = 4096
 	maxDelegateBytes = 4 << 10
 )
 
-// Delegates decodes the identities that other servers send. It keeps the callers, because each caches
-// its rights. The zero value is ready, and safe for concurrent use.
+// Delegates decodes the client identities that other servers send with forwarded requests. It caches the
+// decoded callers, because each Caller in turn caches its rights. The zero value is ready to use and safe for
+// concurrent use.
 type Delegates struct{ cache[string, *Caller] }
 
-// Caller returns the caller that Caller.AppendIdentity has encoded.
+// Caller decodes an identity that was encoded by Caller.AppendIdentity.
 func (d *Delegates) Caller(identity []byte) (*Caller, error) {
 	d.mu.RLock()
-	c := d.entries[string(identity)] // get would allocate the key
+	c := d.entries[string(identity)] // calling get would allocate a string for the key
 	d.mu.RUnlock()
 	if c != nil || len(identity) == 0 {
 		return c, nil

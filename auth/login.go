@@ -12,28 +12,30 @@ import (
 	"github.com/arionkv/arion/auth/secrets"
 )
 
-// Password authenticates a user by password. It takes some 80 ms and queues behind other logins, so
-// keep the Caller for the life of the connection or session.
+// Password authenticates a user by password. It takes about 80 ms and queues behind other logins, so keep the
+// returned Caller for the lifetime of the connection or session.
 func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) {
 	return g.checkInTurn(user, from, func() string {
-		credential, _ := secrets.Credential(password) // empty if it cannot be right
+		credential, _ := secrets.Credential(password) // empty if the password is invalid
 		return credential
 	})
 }
 
-// Credential is Password for what secrets.Credential makes of one, which Aerospike's clients send.
+// Credential is like Password, but takes the password in the hashed form that secrets.Credential returns.
+// Aerospike clients send this form.
 func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, error) {
 	return g.checkInTurn(user, from, func() string { return credential })
 }
 
-// checkInTurn checks a credential. Hashing is expensive and anybody can trigger it, so checks run one at
-// a time. Addresses with a recent failure use a second queue, in which each further failure adds a
-// pause; guessing therefore does not lock out users at other addresses. credential is a function so
-// that its bcrypt step is also done in turn.
+// checkInTurn verifies a user's credential. Hashing is expensive and any client can trigger it, so checks run
+// one at a time. Addresses with a recent failed login use a second queue, in which each further failure adds
+// a delay. Password guessing therefore does not lock out users at other addresses. credential is a function
+// so that its bcrypt step is serialised too.
 func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string) (*Caller, error) {
 	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}
-	slow := time.Since(g.wrong.get(address)) < wrongLife // only now: of guesses that came at once, the first has failed meanwhile
+	// checked after queueing, so that concurrent guesses see the failure of the first
+	slow := time.Since(g.wrong.get(address)) < wrongLife
 	if slow {
 		<-turns
 		turns = g.slowTurns
@@ -50,23 +52,24 @@ func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string
 	return nil, secrets.ErrUnproven
 }
 
-// claiming returns the caller that the present password of a user would prove.
+// claiming returns the Caller that a login with the user's current password would produce. It does not check
+// any password.
 func (g *Guard) claiming(user string, from netip.Addr) *Caller {
 	rules := g.rules()
 	number, _ := acl.NumberOf(rules, user)
 	return &Caller{name: user, from: from, password: rules.PasswordOf(user), number: &number}
 }
 
-// An address uses the slow queue for wrongLife after a failure, and each failure there holds that
-// queue for wrongPause. Once maxWrong addresses are recorded, all are forgotten.
+// After a failed login, an address uses the slow queue for wrongLife. Each failure in the slow queue blocks
+// that queue for wrongPause. The record of failed addresses is cleared when it reaches maxWrong entries.
 const (
 	wrongLife  = time.Minute
 	wrongPause = 250 * time.Millisecond
 	maxWrong   = 4096
 )
 
-// Token authenticates a caller by a token. One with the prefix secrets.TokenPrefix is looked up by scanning
-// all users; any other is verified as an OIDC token.
+// Token authenticates a caller by token. A token that starts with secrets.TokenPrefix is looked up by
+// scanning all users. Any other token is verified as an OIDC token.
 func (g *Guard) Token(token string, from net.Addr) (*Caller, error) {
 	rules := g.rules()
 	if rules == nil {
@@ -75,7 +78,7 @@ func (g *Guard) Token(token string, from net.Addr) (*Caller, error) {
 	if !strings.HasPrefix(token, secrets.TokenPrefix) {
 		return g.external(rules.OIDC, token, from)
 	}
-	hash := secrets.HashToken(token) // what is compared tells nothing of the token
+	hash := secrets.HashToken(token) // comparing hashes leaks nothing about the token
 	for name, u := range rules.Users {
 		if slices.Contains(u.Tokens, hash) {
 			return &Caller{name: name, from: addressOf(from), token: hash}, nil

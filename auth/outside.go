@@ -6,16 +6,18 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// A onebox has no logins, but may listen beyond loopback. It can then tell its callers apart only by their addresses.
+// A onebox has no authentication, but may listen on addresses other than loopback. In that case it can
+// distinguish callers only by their addresses.
 
-// outsideRights are the rights of a caller for whom Guard.IsOutside holds.
+// outsideRights are the rights of a caller whose address Guard.IsOutside reports as external.
 const outsideRights = acl.Read | acl.Write | acl.List | acl.Script
 
-// ErrOutside refuses administration to a caller for whom Guard.IsOutside holds.
+// ErrOutside is returned for an administrative request from a caller whose address Guard.IsOutside reports as
+// external.
 var ErrOutside = fmt.Errorf("%w: this onebox is administered only from its own machine or container, "+
 	"unless it is started with --remote-admin or ARION_ONEBOX_REMOTE_ADMIN=true", acl.ErrRefused)
 
-// Restricts reports whether the guard may refuse anything to the caller.
+// Restricts reports whether any access control applies to the caller.
 func (g *Guard) Restricts(c *Caller) bool { return g.On() || g.isOutsider(c) }
 
 func (g *Guard) isOutsider(c *Caller) bool {

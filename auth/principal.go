@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// Principal returns the caller for a user whom Kerberos has proven. It refuses the names that Arion gives
-// a meaning of its own: every machine of a realm may have a principal root/HOST.
+// Principal returns the Caller for a user who was authenticated by Kerberos. It rejects the user names that
+// Arion reserves, because every machine in a realm may have a principal named root/HOST.
 func Principal(user string, from net.Addr) (*Caller, error) {
 	if user == "" || user == cert.Root || user == acl.Anonymous {
 		return nil, errors.New("a Kerberos principal cannot log in as the reserved user " + user)
