@@ -37,11 +37,13 @@ func (p Provider) validate() error {
 	switch u, err := url.Parse(p.Issuer); {
 	case p == Provider{}:
 	case err != nil || u.Scheme != "https" || u.Host == "":
-		return fmt.Errorf("the issuer %q is no https address", p.Issuer)
+		return fmt.Errorf("the issuer %q is not an https URL", p.Issuer)
 	case p.Audience == "" || p.UserClaim == "":
-		return errors.New("a provider needs an audience and the claim that names the user")
+		return errors.New("an OIDC provider requires an audience and the name of the claim that identifies the user")
 	case len(mustText(p)) > maxProvider:
-		return fmt.Errorf("the settings of a provider have at most %d bytes; give only its own authority", maxProvider)
+		return fmt.Errorf(
+			"the OIDC provider's settings exceed the limit of %d bytes; include only the provider's own CA certificate",
+			maxProvider)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string {
 	if r.Node {
-		return fmt.Sprintf("only servers of the cluster may do that, and %s is none", r.User)
+		return fmt.Sprintf("this operation is reserved for the cluster's servers, and %s is not a server", r.User)
 	}
 	on, what := "the cluster", r.Want.String()
 	if r.Table != "" {
@@ -33,7 +33,7 @@ func (r *Refusal) Error() string {
 	}
 	text := fmt.Sprintf("the user %s lacks the right %s on %s; `grant` gives it", r.User, what, on)
 	if r.User == Anonymous {
-		text += ", and --cert shows who you are"
+		text += ", and --cert authenticates you"
 	}
 	return text
 }

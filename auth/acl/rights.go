@@ -61,7 +61,7 @@ func ParseRights(text string) (r Rights, err error) {
 	for _, name := range strings.Split(text, ",") {
 		i := slices.Index(rightNames, strings.ToLower(strings.TrimSpace(name)))
 		if i < 0 {
-			return 0, fmt.Errorf("%q is no right; there are %s", name, strings.Join(rightNames, ", "))
+			return 0, fmt.Errorf("unknown right %q; the valid rights are %s", name, strings.Join(rightNames, ", "))
 		}
 		r |= 1 << i
 	}

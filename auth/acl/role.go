@@ -87,7 +87,8 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	}
 	p, err := netip.ParsePrefix(text)
 	if err != nil {
-		return p, fmt.Errorf("%q is no network; say 10.1.0.0/16, or 10.1.2.3 for one address", text)
+		return p,
+			fmt.Errorf("invalid network %q; use CIDR notation such as 10.1.0.0/16, or a single address such as 10.1.2.3", text)
 	}
 	if p = p.Masked(); p.Addr().Is4In6() { // the addresses of callers are unmapped, and would never match
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
@@ -102,19 +103,19 @@ func (r *Rules) changeRole(c Change) error {
 	case known && c.Do == DoCreateRole:
 		return fmt.Errorf("%w %q", ErrRoleExists, c.Role)
 	case builtIn(c.Role) != 0:
-		return fmt.Errorf("the role %s %w; `role set` makes one that can be changed", c.Role, ErrBuiltIn)
+		return fmt.Errorf("the role %s %w and cannot be changed; create a custom role with `role set`", c.Role, ErrBuiltIn)
 	case !cert.NameForm.MatchString(c.Role):
-		return fmt.Errorf("%q is no name of a role", c.Role)
+		return fmt.Errorf("invalid role name %q", c.Role)
 	case !known && c.Do != DoSetRole && c.Do != DoCreateRole:
 		return fmt.Errorf("%w %q", ErrNoRole, c.Role)
 	case c.Do == DoSetRole && c.Rights == 0:
-		return errors.New("a role has at least one right")
+		return errors.New("a role must have at least one right")
 	case c.Do == DoDropRole:
 		return r.dropRole(c.Role, c.Force)
 	}
 	role.change(c)
 	if r.Roles[c.Role] = role; len(r.Roles) > MaxRoles {
-		return fmt.Errorf("there are %d roles already", MaxRoles)
+		return fmt.Errorf("the limit of %d roles has been reached", MaxRoles)
 	}
 	return role.validate()
 }
@@ -141,11 +142,11 @@ func (r *Role) change(c Change) {
 
 func (r *Role) validate() error {
 	if max(len(r.Privileges), len(r.From)) > maxOfUser {
-		return fmt.Errorf("a role has at most %d privileges and networks", maxOfUser)
+		return fmt.Errorf("a role can have at most %d privileges and as many networks", maxOfUser)
 	}
 	for _, p := range r.Privileges {
 		if AerospikeRoles[p.Name] == 0 || p.Tables == "" || !validPattern(p.Tables) || !validPattern(p.Part) {
-			return fmt.Errorf("%q is no privilege", p)
+			return fmt.Errorf("invalid privilege %q", p)
 		}
 	}
 	return nil
@@ -161,7 +162,7 @@ func (r *Rules) dropRole(role string, revoke bool) error {
 			continue
 		}
 		if !revoke {
-			return fmt.Errorf("%s has the role %s: revoke it first", name, role)
+			return fmt.Errorf("%s still has the role %s: revoke it first", name, role)
 		}
 		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), grants)
 		r.Users[name] = u

@@ -145,7 +145,7 @@ func strict(text string, v any) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("there is more text behind the JSON object; send one at a time")
+		return errors.New("unexpected text after the JSON object; send one object at a time")
 	}
 	return nil
 }
@@ -245,17 +245,18 @@ func (r *Rules) apply(c Change, number uint64) error {
 func (r *Rules) checkUser(c Change) error {
 	external := ValidExternal(c.User)
 	if !external && !cert.NameForm.MatchString(c.User) {
-		return fmt.Errorf("%q is no name of a user", c.User)
+		return fmt.Errorf("invalid user name %q", c.User)
 	}
 	switch _, known := r.Users[c.User]; {
 	case c.User == cert.Root:
-		return errors.New("root may do everything, with the certificate of that name alone")
+		return errors.New(
+			"the user root cannot be changed: it has all rights, and authenticates only with the certificate named root")
 	case !known && (c.Do == DoRevoke || c.Do == DoDropUser || c.Do == DoDropTokens || c.Do == DoNeedUser):
 		return fmt.Errorf("%w %q", ErrNoUser, c.User)
 	case known && c.Do == DoCreateUser:
 		return fmt.Errorf("%w %q", ErrUserExists, c.User)
 	case external && (c.Hash != "" || len(c.From) > 0):
-		return fmt.Errorf("%s is proven by the OIDC provider alone", c.User)
+		return fmt.Errorf("%s can only be authenticated by the OIDC provider", c.User)
 	}
 	return nil
 }
@@ -282,10 +283,10 @@ func (r *Rules) changeUser(c Change, number uint64) error {
 		return err
 	}
 	if r.Users[c.User] = u; len(r.Users) > MaxUsers {
-		return fmt.Errorf("there are %d users already", MaxUsers)
+		return fmt.Errorf("the limit of %d users has been reached", MaxUsers)
 	}
 	if max(len(u.Grants), len(u.From), len(u.Tokens)) > maxOfUser {
-		return fmt.Errorf("a user has at most %d grants, networks and tokens", maxOfUser)
+		return fmt.Errorf("a user can have at most %d grants, and as many networks and tokens", maxOfUser)
 	}
 	return nil
 }
@@ -357,7 +358,7 @@ func (r *Rules) Names() (names []string) {
 // change never writes into the user's slices: older rules share them.
 func (r *Rules) change(u *User, c Change) error {
 	if len(c.Hash) > hashLength || c.Do == DoAddToken && c.Hash == "" {
-		return errors.New("that is no hash of a password or token")
+		return errors.New("invalid password or token hash")
 	}
 	switch c.Do {
 	case DoCreateUser, DoNeedUser:
@@ -372,11 +373,11 @@ func (r *Rules) change(u *User, c Change) error {
 	case DoDropTokens:
 		dropped := func(hash string) bool { return c.Token == "" || c.Token == secrets.TokenID(hash) }
 		if c.Token != "" && !slices.ContainsFunc(u.Tokens, dropped) {
-			return fmt.Errorf("%s has no token of that id; `token list` shows them", c.User)
+			return fmt.Errorf("%s has no token with that ID; run `token list` to see the IDs", c.User)
 		}
 		u.Tokens = slices.DeleteFunc(slices.Clone(u.Tokens), dropped)
 	default:
-		return fmt.Errorf("%q is no change of the rules", c.Do)
+		return fmt.Errorf("unknown access rule change %q", c.Do)
 	}
 	return nil
 }
@@ -385,15 +386,15 @@ func (r *Rules) changeGrant(u *User, c Change) error {
 	grant := Granted{c.Role, c.Tables, c.Part}
 	switch _, known := r.Role(c.Role); {
 	case !known:
-		return fmt.Errorf("%w %q; there are %s", ErrNoRole, c.Role, strings.Join(r.RoleNames(), ", "))
+		return fmt.Errorf("%w %q; the available roles are %s", ErrNoRole, c.Role, strings.Join(r.RoleNames(), ", "))
 	case c.Do == DoRevoke && !c.Force && !slices.Contains(u.Grants, grant):
-		return fmt.Errorf("%s is not granted %s", c.User, grant)
+		return fmt.Errorf("%s does not have the grant %s", c.User, grant)
 	case c.Do == DoRevoke:
 		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), func(g Granted) bool { return g == grant })
 	case !validPattern(c.Part):
-		return fmt.Errorf("the part %q is neither a name nor a prefix and a star", c.Part)
+		return fmt.Errorf("invalid part %q: expected a name, or a prefix followed by *", c.Part)
 	case c.Tables == "" || !validPattern(c.Tables):
-		return fmt.Errorf("%q is neither a table nor the beginning of names and a star", c.Tables)
+		return fmt.Errorf("invalid table pattern %q: expected a table name, or a prefix followed by *", c.Tables)
 	default:
 		u.Grants = including(u.Grants, grant)
 	}
