@@ -1,6 +1,6 @@
 package acl
 
-// The release levels of features.
+// The release levels that features require.
 //
 // Deprecated: use package kv/release.
 const (

@@ -7,22 +7,22 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// Effective is what the grants of a user add up to under one version of the rules, in a form that is
-// quick to check. The zero Effective has no rights.
+// Effective holds the combined rights and quota of a user under one version of the rules, in a form that is
+// fast to check. The zero value has no rights.
 type Effective struct {
 	User   string
 	Quota  Quota
-	Fenced bool // a role gives nothing, because of the caller's address
+	Fenced bool // a granted role is disabled because it does not allow the caller's address
 	grants []grant
 }
 
-// Effective collects the grants of a user and its groups. A role that is not allowed from the
-// caller's address gives no rights, but its quota still counts.
+// Effective combines the grants of a user and of the user's groups. A role that does not allow the caller's
+// address contributes no rights, but its quota still applies.
 func (r *Rules) Effective(user string, groups []string, from netip.Addr) Effective {
 	return r.collect(user, groups, func(role Role) bool { return role.reachableFrom(from) })
 }
 
-// ofUser is Effective for an address that all roles allow.
+// ofUser is like Effective, but ignores the address restrictions of roles.
 func (r *Rules) ofUser(name string) *Effective {
 	return new(r.collect(name, nil, func(Role) bool { return true }))
 }
@@ -46,7 +46,8 @@ func (r *Rules) collect(user string, groups []string, allowed func(Role) bool) E
 	return s
 }
 
-// Anywhere reports whether one grant includes all the wanted rights, whichever tables it covers.
+// Anywhere reports whether any single grant includes all the wanted rights, regardless of which tables the
+// grant covers.
 func (s *Effective) Anywhere(want Rights) bool {
 	return slices.ContainsFunc(s.grants, func(held grant) bool { return held.rights&want == want })
 }
@@ -57,8 +58,8 @@ type grant struct {
 	rights       Rights
 }
 
-// add resolves one grant. A privilege of the role applies only where its own patterns overlap those
-// of the grant.
+// add resolves g and adds it to the grants. Each privilege of the role applies only where the privilege's
+// patterns overlap the patterns of g.
 func (s *Effective) add(g Granted, role Role) {
 	tables, part := patternOf(g.Tables), patternOf(g.Part)
 	if role.Rights != 0 {
@@ -73,9 +74,9 @@ func (s *Effective) add(g Granted, role Role) {
 	}
 }
 
-// on returns the rights that hold on all of a table, and those that hold on at least a part of it.
-// The table "" is the cluster, on which a grant for a part gives nothing. On a table,
-// such a grant gives no more than tableRights and partRights, whatever its role.
+// on returns the rights that apply to the whole table, and the rights that apply to at least a part of it.
+// The table name "" stands for the cluster, where a grant that is restricted to a part gives no rights. On a
+// table, such a grant gives at most tableRights and partRights, regardless of its role.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -90,15 +91,17 @@ func (s *Effective) on(table string) (whole, some Rights) {
 	return whole, whole | some
 }
 
-// partRights are those that make sense on a part. Drop truncates a set.
+// partRights are the rights that can be restricted to a part of a table. Drop is included because it allows
+// truncating a set.
 const partRights = Read | Write | Drop
 
-// tableRights concern no part, so a grant on any part gives them on the table. A script still needs Read or Write on
-// each of its keys.
+// tableRights are not tied to particular keys, so a grant on any part of a table gives them on the whole
+// table. A script still needs Read or Write on each key that it accesses.
 const tableRights = List | Script
 
-// Parts returns where in the table the wanted rights hold, and false if they are certain to hold
-// nowhere. The rights may come from grants on different parts, so Parts.Has has the last word.
+// Parts returns the parts of the table on which the user has the wanted rights. ok is false if there is
+// certainly no such part. If ok is true, the rights may still come from grants on different parts, so use
+// Parts.Has to check a particular name.
 func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 	whole, some := s.on(table)
 	if whole&want == want {
@@ -107,8 +110,9 @@ func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 	return Parts{s, table, want}, some&want == want
 }
 
-// Gains returns the rights to read and write that a user would newly have, on any part of a table, if the table
-// changed its name. The user may go on from this address, or from one that all roles allow.
+// Gains returns the read and write rights that a user would gain on any part of a table if the table were
+// renamed. It considers both the given address and an address that all roles allow, because the user could
+// connect from either afterwards.
 func (r *Rules) Gains(user string, groups []string, from netip.Addr, oldName, newName string) Rights {
 	here := r.Effective(user, groups, from)
 	anywhere := r.collect(user, groups, func(Role) bool { return true })
@@ -131,15 +135,15 @@ func (s *Effective) gains(oldName, newName string) (gained Rights) {
 	return gained
 }
 
-// May reports whether a user has all these rights on the cluster, on a table, or on one hash key,
-// set or key of it. The address lists of roles are taken to be met.
+// May reports whether a user has all the wanted rights on the cluster, on a table, or on one hash key, set or
+// key of a table. It ignores the address restrictions of roles.
 func (r *Rules) May(user string, want Rights, table, part string) bool {
 	parts, ok := r.ofUser(user).Parts(want, table)
 	return user == cert.Root || ok && parts.Has([]byte(part))
 }
 
-// QuotaOf is what the roles of a user add up to.
+// QuotaOf returns the combined quota of a user's roles.
 func (r *Rules) QuotaOf(user string) Quota { return r.ofUser(user).Quota }
 
-// LostOnPart returns those of the rights that a grant on a part of a table does not give.
+// LostOnPart returns the rights in r that have no effect in a grant that is restricted to a part of a table.
 func (r Rights) LostOnPart() Rights { return r &^ (partRights | tableRights) }

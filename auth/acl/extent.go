@@ -8,17 +8,19 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// Extent is Parts in a form that travels with a scan. Each page is filtered by the rights of its own moment, so only a
-// comparison with the first page shows that records have been left out.
+// Extent is a serialised form of Parts that is passed from one page of a scan to the next. Each page is
+// filtered by the rights that the user has at that time. Only a comparison with the first page's Extent can
+// therefore detect that records were omitted because a right was revoked.
 //
-// It is a list of patterns, each behind its length as a varint. The empty Extent is the whole table.
+// The encoding is a list of patterns, each preceded by its length as a varint. The empty Extent stands for
+// the whole table.
 type Extent string
 
-// ErrNarrowed ends a read of several pages whose Extent has shrunk.
+// ErrNarrowed is returned when the user loses access to a part of the table between the pages of a read.
 var ErrNarrowed = errors.New("the user has lost the right to read a part of the table since this read began, " +
 	"so its result would be incomplete; begin it anew")
 
-// Extent returns the patterns of the parts.
+// Extent returns the serialised form of p.
 func (p Parts) Extent() Extent {
 	if p.Whole() {
 		return ""
@@ -37,8 +39,8 @@ func (p Parts) Extent() Extent {
 	return Extent(text)
 }
 
-// Covers reports whether e has every name that an earlier Extent has. That one may have been cut off anywhere behind
-// its first byte, and only its whole patterns count.
+// Covers reports whether e includes every name that earlier includes. earlier may have been truncated
+// anywhere after its first byte, in which case only its complete patterns are compared.
 func (e Extent) Covers(earlier Extent) bool {
 	if e == "" || e == earlier {
 		return true

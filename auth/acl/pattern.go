@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// pattern matches one name, or all names with a prefix. It is written as the name, or as the
-// prefix and a star.
+// pattern matches either one name or all names with a given prefix. Its text form is the name, or the prefix
+// followed by "*".
 type pattern struct {
 	text   string
 	prefix bool
 }
 
-// patternOf takes the empty text for a star.
+// patternOf parses a pattern. The empty string is equivalent to "*".
 func patternOf(text string) pattern {
 	name, star := strings.CutSuffix(text, everything)
 	return pattern{name, star || text == ""}
@@ -40,7 +40,8 @@ func fits[T string | []byte](p pattern, name T) bool {
 // covers reports whether p matches every name that q matches.
 func (p pattern) covers(q pattern) bool { return fits(p, q.text) && (p.prefix || !q.prefix) }
 
-// intersect gives what both match. Two patterns are either nested or disjoint.
+// intersect returns a pattern for the names that both p and q match. Any two patterns are either nested or
+// disjoint.
 func (p pattern) intersect(q pattern) (_ pattern, overlap bool) {
 	if p.covers(q) {
 		return q, true
@@ -48,33 +49,34 @@ func (p pattern) intersect(q pattern) (_ pattern, overlap bool) {
 	return p, q.covers(p)
 }
 
-// Parts are the parts of one table on which a caller has some rights. What names a part depends on
-// the table's model: the hash key, the set, or the key. The zero Parts is the whole table.
+// Parts describes the parts of one table on which a caller has a given set of rights. Depending on the
+// table's model, a part is identified by a hash key, a set name or a key. The zero value stands for the whole
+// table.
 type Parts struct {
 	of    *Effective
 	table string
 	want  Rights
 }
 
-// Whole reports that nothing is left out.
+// Whole reports whether p covers the whole table.
 func (p Parts) Whole() bool { return p.of == nil }
 
-// Has reports whether a name is in the parts. It does not allocate.
+// Has reports whether p includes the given name. It does not allocate.
 func (p Parts) Has(name []byte) bool {
 	return p.where(func(part pattern) bool { return fits(part, name) })
 }
 
-// HasAll reports whether every name with a prefix is in the parts.
+// HasAll reports whether p includes every name that starts with prefix.
 func (p Parts) HasAll(prefix []byte) bool {
 	return p.where(func(part pattern) bool { return part.prefix && fits(part, prefix) })
 }
 
-// HasSome reports whether a name with a prefix can be in the parts.
+// HasSome reports whether p may include any name that starts with prefix.
 func (p Parts) HasSome(prefix []byte) bool {
 	return p.where(func(part pattern) bool { return fits(part, prefix) || strings.HasPrefix(part.text, string(prefix)) })
 }
 
-// where reports whether the grants on the chosen parts add up to the wanted rights.
+// where reports whether the grants whose part pattern satisfies chosen together give all the wanted rights.
 func (p Parts) where(chosen func(part pattern) bool) bool {
 	if p.Whole() {
 		return true
@@ -88,8 +90,8 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 	return have&p.want == p.want
 }
 
-// Digest tells different parts apart, and is 0 for the whole table. Clients store it, so it must not change between
-// releases.
+// Digest returns a hash that identifies p, or 0 for the whole table. Clients store the digest, so it must not
+// change between releases.
 func (p Parts) Digest() uint64 {
 	if p.Whole() {
 		return 0
@@ -98,7 +100,8 @@ func (p Parts) Digest() uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// Refusal is the error for a request outside the parts, which must not be the whole table.
+// Refusal returns the error for a request that accesses data outside p. It must not be called if p is the
+// whole table.
 func (p Parts) Refusal() error {
 	return &Refusal{User: p.of.User, Want: p.want, Table: p.table, Part: true}
 }

@@ -10,27 +10,29 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// Provider is an OpenID Connect provider whose tokens prove users. The zero Provider is none.
+// Provider is an OpenID Connect provider whose tokens authenticate users. The zero value means that no
+// provider is configured.
 type Provider struct {
 	Issuer      string `json:"issuer"`
 	Audience    string `json:"audience"`
 	UserClaim   string `json:"user_claim"`
 	GroupsClaim string `json:"groups_claim,omitempty"`
-	// Authority has the PEM certificates to trust for the issuer's address; empty: the system's.
+	// Authority contains the PEM certificates that are trusted when connecting to the issuer. If it is empty,
+	// the system's root certificates are used.
 	Authority string `json:"authority,omitempty"`
 }
 
-// Users and groups of the provider get grants under these prefixes. No other name has a colon, so
-// the provider cannot speak for root or for a local user.
+// The names of a provider's users and groups carry these prefixes in grants. No other name can contain a
+// colon, so a provider cannot impersonate root or a local user.
 const (
 	ExternalUser  = "oidc:"
 	ExternalGroup = "group:"
 )
 
-// maxExternal bounds the characters of a name after its prefix.
+// maxExternal is the maximum length in characters of an OIDC user or group name, excluding its prefix.
 const maxExternal = 200
 
-// maxProvider bounds its settings in bytes: room for a chain of certificates.
+// maxProvider is the maximum size in bytes of a provider's settings. It leaves room for a certificate chain.
 const maxProvider = 16 << 10
 
 func (p Provider) validate() error {
@@ -48,7 +50,7 @@ func (p Provider) validate() error {
 	return nil
 }
 
-// ValidExternal reports whether name is that of a provider's user or group, with its prefix.
+// ValidExternal reports whether name is a valid OIDC user or group name, including its prefix.
 func ValidExternal(name string) bool {
 	if !strings.HasPrefix(name, ExternalUser) && !strings.HasPrefix(name, ExternalGroup) {
 		return false

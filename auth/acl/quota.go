@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// Quota limits each user of a role on each server. 0 is no limit.
+// Quota contains the limits of a role. They apply separately to each user on each server. Zero means
+// unlimited.
 type Quota struct {
-	Reads       uint32 `json:"reads,omitempty"`  // requests a second
-	Writes      uint32 `json:"writes,omitempty"` // requests a second
-	Bytes       uint32 `json:"bytes,omitempty"`  // read and written, a second
+	Reads       uint32 `json:"reads,omitempty"`  // requests per second
+	Writes      uint32 `json:"writes,omitempty"` // requests per second
+	Bytes       uint32 `json:"bytes,omitempty"`  // bytes read and written per second
 	Connections uint32 `json:"connections,omitempty"`
 }
 
-// join takes the larger of two limits. A role that sets none does not lift that of another role.
+// join combines two quotas by taking the larger value of each limit. A role without a limit therefore does
+// not remove the limit of another role.
 func (q Quota) join(o Quota) Quota {
 	return Quota{max(q.Reads, o.Reads), max(q.Writes, o.Writes), max(q.Bytes, o.Bytes), max(q.Connections, o.Connections)}
 }
@@ -30,7 +32,7 @@ func (q Quota) String() string {
 	return strings.Join(limits, ", ")
 }
 
-// QuotaChange sets the limits of a Quota that are not nil.
+// QuotaChange is a partial update of a Quota. A nil field leaves that limit unchanged.
 type QuotaChange struct {
 	Reads       *uint32 `json:"reads,omitempty"`
 	Writes      *uint32 `json:"writes,omitempty"`

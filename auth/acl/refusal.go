@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// ErrRefused is what every *Refusal is.
+// ErrRefused matches every *Refusal in errors.Is.
 var ErrRefused = errors.New("not allowed")
 
-// Refusal says what somebody may not do.
+// Refusal is the error for an operation that a user is not authorised to perform.
 type Refusal struct {
 	User  string
-	Want  Rights // 0: anything
-	Table string // "": the cluster
+	Want  Rights // the required rights; 0 if any right would suffice
+	Table string // empty for the cluster
 	Part  bool   // the user has the rights on other parts of the table
-	Node  bool   // only nodes may
+	Node  bool   // the operation is reserved for the cluster's servers
 }
 
 func (r *Refusal) Error() string {
@@ -38,5 +38,5 @@ func (r *Refusal) Error() string {
 	return text
 }
 
-// Is makes it ErrRefused.
+// Is reports whether target is ErrRefused.
 func (r *Refusal) Is(target error) bool { return target == ErrRefused }

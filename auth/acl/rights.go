@@ -8,27 +8,29 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Rights is a set of things that one may do.
+// Rights is a set of permissions.
 type Rights uint16
 
-// The rights. Those from List on also exist on the whole cluster, which is the table "".
+// The individual rights. List and the rights after it can also apply to the cluster itself, which is
+// represented by the table name "".
 const (
-	Read     Rights = 1 << iota // records
-	Write                       // records
-	Create                      // tables of a name, also by recalling or renaming one
-	Drop                        // tables
-	List                        // see tables and their figures; of the cluster: nodes, metrics, settings
+	Read     Rights = 1 << iota // read records
+	Write                       // write records
+	Create                      // create a table with a given name, including by recall or rename
+	Drop                        // drop tables
+	List                        // view tables and their statistics; on the cluster, view nodes, metrics and settings
 	Metadata                    // change a table's settings, partitions and replicas
-	Control                     // run the cluster: nodes, repair, remote commands
-	Grant                       // users, roles and grants
-	Script                      // run the Lua scripts of Redis's clients
+	Control                     // operate the cluster: nodes, repair and remote commands
+	Grant                       // manage users, roles and grants
+	Script                      // run Lua scripts from Redis clients
 
 	all = Script<<1 - 1
 )
 
 var rightNames = []string{"read", "write", "create", "drop", "list", "metadata", "control", "grant", "script"}
 
-// ReleaseLevel is the level that a cluster needs for a change, since earlier builds reject rights that they do not know.
+// ReleaseLevel returns the minimum release level that a cluster needs to accept the change. Earlier releases
+// reject rights that they do not recognise.
 func (c Change) ReleaseLevel() (level int32) {
 	named := c.Rights
 	if c.Rules != nil {
@@ -45,7 +47,7 @@ func (c Change) ReleaseLevel() (level int32) {
 	return level
 }
 
-// String lists the names.
+// String returns the names of the rights, separated by commas.
 func (r Rights) String() string {
 	var names []string
 	for i, name := range rightNames {
@@ -56,7 +58,7 @@ func (r Rights) String() string {
 	return strings.Join(names, ",")
 }
 
-// ParseRights reads what String writes.
+// ParseRights parses a comma-separated list of rights, as returned by Rights.String.
 func ParseRights(text string) (r Rights, err error) {
 	for _, name := range strings.Split(text, ",") {
 		i := slices.Index(rightNames, strings.ToLower(strings.TrimSpace(name)))
@@ -77,7 +79,7 @@ func (r *Rights) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// BuiltIn are the roles that every cluster has.
+// BuiltIn maps the names of the built-in roles, which exist in every cluster, to their rights.
 var BuiltIn = map[string]Rights{
 	"viewer":   List,
 	"reader":   Read | List,

@@ -13,16 +13,17 @@ import (
 // Role is a set of rights that can be granted to users, optionally restricted to some networks and
 // limited by a quota.
 type Role struct {
-	// Rights hold on whatever the role is granted on.
+	// Rights apply to all the tables on which the role is granted.
 	Rights Rights `json:"rights,omitempty"`
-	// Privileges hold on their own tables, as far as the grant covers these.
+	// Privileges each name their own tables, and apply only to those that the grant also covers.
 	Privileges []Privilege `json:"privileges,omitempty"`
-	// From, unless empty, are the only networks from which the role gives anything.
+	// From restricts the role to callers in these networks. If it is empty, the role applies to all addresses.
 	From  []netip.Prefix `json:"from,omitempty"`
 	Quota Quota          `json:"quota,omitzero"`
 }
 
-// Privilege is one of AerospikeRoles on some tables. Tables and Part are as in Granted.
+// Privilege gives one of AerospikeRoles on the tables that match a pattern. Tables and Part have the same
+// meaning as in Granted.
 type Privilege struct {
 	Name   string `json:"name"`
 	Tables string `json:"tables"`
@@ -31,8 +32,8 @@ type Privilege struct {
 
 func (p Privilege) String() string { return Granted{p.Name, p.Tables, p.Part}.String() }
 
-// AerospikeRoles are the privileges of Aerospike's admin protocol. Its clients expect a built-in
-// role of the same name for each.
+// AerospikeRoles maps the privileges of the Aerospike admin protocol to rights. Aerospike clients expect each
+// privilege to exist as a built-in role of the same name too.
 var AerospikeRoles = map[string]Rights{
 	"user-admin":     Grant,
 	"sys-admin":      List | Metadata | Drop | Control,
@@ -46,7 +47,7 @@ var AerospikeRoles = map[string]Rights{
 	"truncate":       Drop,
 }
 
-// Why a change is refused, for protocols that have codes for it.
+// Errors for rejected changes. They allow a front to choose the matching error code of its protocol.
 var (
 	ErrNoUser     = errors.New("there is no user")
 	ErrUserExists = errors.New("there is already a user")
@@ -57,7 +58,7 @@ var (
 
 func builtIn(role string) Rights { return BuiltIn[role] | AerospikeRoles[role] }
 
-// Role finds a role, built in or not.
+// Role looks up a built-in or custom role by name.
 func (r *Rules) Role(name string) (role Role, found bool) {
 	if rights := builtIn(name); rights != 0 || r == nil {
 		return Role{Rights: rights}, rights != 0
@@ -66,7 +67,7 @@ func (r *Rules) Role(name string) (role Role, found bool) {
 	return role, found
 }
 
-// RoleNames lists BuiltIn and the custom roles, sorted.
+// RoleNames returns the sorted names of the roles in BuiltIn and of the custom roles.
 func (r *Rules) RoleNames() []string {
 	names := slices.Collect(maps.Keys(BuiltIn))
 	if r != nil {
@@ -80,7 +81,7 @@ func (r Role) reachableFrom(a netip.Addr) bool {
 	return len(r.From) == 0 || slices.ContainsFunc(r.From, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// ParseNetwork reads a network, or a single address.
+// ParseNetwork parses a network in CIDR notation, or a single IP address.
 func ParseNetwork(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
@@ -90,7 +91,7 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 		return p,
 			fmt.Errorf("invalid network %q; use CIDR notation such as 10.1.0.0/16, or a single address such as 10.1.2.3", text)
 	}
-	if p = p.Masked(); p.Addr().Is4In6() { // the addresses of callers are unmapped, and would never match
+	if p = p.Masked(); p.Addr().Is4In6() { // callers' addresses are unmapped, so an IPv4-mapped prefix would never match
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 	}
 	return p, nil
@@ -120,7 +121,8 @@ func (r *Rules) changeRole(c Change) error {
 	return role.validate()
 }
 
-// change never writes into the role's slices: older rules share them.
+// change applies c to the role. It never modifies the role's slices in place, because older versions of the
+// rules share them.
 func (r *Role) change(c Change) {
 	switch c.Do {
 	case DoCreateRole:
@@ -152,8 +154,8 @@ func (r *Role) validate() error {
 	return nil
 }
 
-// dropRole deletes a role. If users still have it, it revokes their grants or, without revoke,
-// fails.
+// dropRole deletes a role. If the role is still granted to users, dropRole revokes those grants when revoke
+// is set, and fails otherwise.
 func (r *Rules) dropRole(role string, revoke bool) error {
 	grants := func(g Granted) bool { return g.Role == role }
 	for _, name := range slices.Sorted(maps.Keys(r.Users)) {

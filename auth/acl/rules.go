@@ -15,37 +15,39 @@ import (
 	"github.com/arionkv/arion/auth/secrets"
 )
 
-// Limits of the rules, which every node holds in memory and gets anew with each change.
+// Size limits of the rules. Every node holds the rules in memory, and receives a full copy after each change.
 const (
 	MaxUsers  = 4096
 	MaxRoles  = 256
-	maxOfUser = 64 // grants, networks and tokens of a user, of each kind
+	maxOfUser = 64 // applies separately to a user's grants, networks and tokens
 )
 
-// Anonymous is the user name of an unauthenticated caller whose address is in no user's networks.
+// Anonymous is the user name of an unauthenticated caller whose address does not belong to any user's
+// networks.
 const Anonymous = "anonymous"
 
-// Rules say what users may do. They are never changed in place; nil are rules that grant
+// Rules define the users and roles of a cluster and their rights. Rules are immutable. A nil *Rules grants
 // nothing.
 type Rules struct {
 	Users map[string]User `json:"users,omitempty"`
-	Roles map[string]Role `json:"roles,omitempty"` // beside those built in
+	Roles map[string]Role `json:"roles,omitempty"` // custom roles, excluding the built-in ones
 	OIDC  Provider        `json:"oidc,omitzero"`
 
-	// numbers are by user; see NumberOf. Only Text writes them, so clients neither see nor choose them.
+	// numbers maps user names to user numbers; see NumberOf. Only Text serialises this field, so clients can
+	// neither see nor choose the numbers.
 	numbers map[string]uint64
 }
 
-// storedRules is the form of Text.
+// storedRules is the JSON structure that Rules.Text writes.
 type storedRules struct {
 	*Rules
 	Numbers map[string]uint64 `json:"numbers,omitempty"`
 }
 
-// User is a person or a program.
+// User is the account of a person or a program.
 type User struct {
 	Grants []Granted `json:"grants,omitempty"`
-	// From are networks whose callers are this user when they prove nothing else.
+	// From lists networks whose callers are treated as this user if they present no credentials.
 	From     []netip.Prefix `json:"from,omitempty"`
 	Password string         `json:"password,omitempty"` // see secrets.HashPassword
 	Tokens   []string       `json:"tokens,omitempty"`   // see secrets.HashToken
@@ -56,7 +58,8 @@ type User struct {
 type Granted struct {
 	Role   string `json:"role"`
 	Tables string `json:"tables"`
-	// Part, unless empty, is such a pattern of hash keys, sets or keys, by the table's model.
+	// Part optionally restricts the grant to the names that match a pattern of the same form as Tables.
+	// Depending on the table's model, the names are hash keys, sets or keys.
 	Part string `json:"part,omitempty"`
 }
 
@@ -67,7 +70,8 @@ func (g Granted) String() string {
 	return g.Role + " on " + g.Part + " of " + g.Tables
 }
 
-// Change is one change of the rules. Do says which, and the fields that belong to it are set.
+// Change describes one change to the rules. Do selects the operation, and only the fields that the operation
+// uses are set.
 type Change struct {
 	Do     string         `json:"do"`
 	User   string         `json:"user,omitempty"`
@@ -75,7 +79,7 @@ type Change struct {
 	Tables string         `json:"tables,omitempty"`
 	Rights Rights         `json:"rights,omitempty"`
 	From   []netip.Prefix `json:"from,omitempty"`
-	Hash   string         `json:"hash,omitempty"` // of a password or token
+	Hash   string         `json:"hash,omitempty"` // hash of a password or token
 	Rules  *Rules         `json:"rules,omitempty"`
 
 	Part       string      `json:"part,omitempty"`
@@ -84,42 +88,42 @@ type Change struct {
 	Quota      QuotaChange `json:"quota,omitzero"`
 	OIDC       Provider    `json:"oidc,omitzero"`
 	Steps      []Change    `json:"steps,omitempty"`
-	// Force lets DoDropRole revoke the role from its users, and lets DoRevoke succeed if the grant
-	// does not exist.
+	// Force makes DoDropRole revoke the role from its users, and makes DoRevoke succeed even if the grant does
+	// not exist.
 	Force bool `json:"force,omitempty"`
 }
 
-// What Change.Do may be.
+// The values of Change.Do.
 const (
-	DoGrant      = "grant"       // Role on Part of Tables to User, who is made if need be
-	DoRevoke     = "revoke"      // the same grant
-	DoFrom       = "from"        // networks of User, instead of those before
-	DoPassword   = "password"    // Hash; empty takes it away
-	DoAddToken   = "add-token"   // Hash
-	DoDropTokens = "drop-tokens" // Token of User, or all
-	DoDropUser   = "drop-user"   // with all that he has
-	DoSetRole    = "set-role"    // Role has Rights
-	DoDropRole   = "drop-role"   // that nobody has
-	DoAdd        = "add"         // users and roles of Rules whose names are free
+	DoGrant      = "grant"       // grant Role on Part of Tables to User, creating the user if necessary
+	DoRevoke     = "revoke"      // revoke Role on Part of Tables from User
+	DoFrom       = "from"        // replace the networks of User with From
+	DoPassword   = "password"    // set the password of User to Hash; an empty Hash removes it
+	DoAddToken   = "add-token"   // add the token Hash to User
+	DoDropTokens = "drop-tokens" // remove Token from User, or all tokens if Token is empty
+	DoDropUser   = "drop-user"   // delete User, including its grants and credentials
+	DoSetRole    = "set-role"    // set the Rights of Role
+	DoDropRole   = "drop-role"   // delete Role, which must not be granted to any user
+	DoAdd        = "add"         // import the users and roles in Rules whose names are not in use
 
-	DoCreateUser     = "create-user"     // User, who must be new
-	DoNeedUser       = "need-user"       // changes nothing, and fails unless User exists
-	DoCreateRole     = "create-role"     // Role, which must be new, with Rights, Privileges, From and Quota
-	DoRoleFrom       = "role-from"       // networks of Role, instead of those before
-	DoQuota          = "quota"           // Quota of Role
-	DoAddPrivileges  = "add-privileges"  // Privileges to Role
-	DoDropPrivileges = "drop-privileges" // Privileges from Role
-	DoProvider       = "provider"        // OIDC; the zero one takes it away
-	DoAll            = "all"             // all Steps, or none
+	DoCreateUser     = "create-user"     // create User, which must not exist
+	DoNeedUser       = "need-user"       // change nothing, but fail unless User exists
+	DoCreateRole     = "create-role"     // create Role, which must not exist, with Rights, Privileges, From and Quota
+	DoRoleFrom       = "role-from"       // replace the networks of Role with From
+	DoQuota          = "quota"           // update the Quota of Role
+	DoAddPrivileges  = "add-privileges"  // add Privileges to Role
+	DoDropPrivileges = "drop-privileges" // remove Privileges from Role
+	DoProvider       = "provider"        // set the provider to OIDC; the zero value removes it
+	DoAll            = "all"             // apply all Steps atomically
 )
 
 const (
-	patternLength = 255 // bytes, as a table's name
+	patternLength = 255 // in bytes; the same limit as for a table name
 	hashLength    = 256 // bytes
 	everything    = "*"
 )
 
-// ParseRules reads what Text writes. An empty text gives rules that grant nothing.
+// ParseRules parses the output of Rules.Text. An empty string yields rules that grant nothing.
 func ParseRules(text string) (*Rules, error) {
 	stored := storedRules{Rules: &Rules{}}
 	err := strict(text, &stored)
@@ -127,14 +131,14 @@ func ParseRules(text string) (*Rules, error) {
 	return stored.Rules, err
 }
 
-// ParseChange reads what Text writes. Unknown fields are an error, because ignoring one, such as a
-// restriction added by a newer release, would apply a different change.
+// ParseChange parses the output of Change.Text. Unknown fields are an error, because ignoring one, such as a
+// restriction added by a newer release, would apply a different change than intended.
 func ParseChange(text string) (c Change, err error) {
 	err = strict(text, &c)
 	return c, err
 }
 
-// strict decodes JSON, and fails rather than ignore any part of it.
+// strict decodes JSON into v, and rejects unknown fields and trailing data.
 func strict(text string, v any) error {
 	if text == "" {
 		return nil
@@ -150,7 +154,7 @@ func strict(text string, v any) error {
 	return nil
 }
 
-// Text writes the rules. Equal ones give equal texts.
+// Text serialises the rules as JSON. Equal rules produce identical output.
 func (r *Rules) Text() string {
 	if r == nil || len(r.Users)+len(r.Roles) == 0 && r.OIDC == (Provider{}) {
 		return ""
@@ -158,8 +162,8 @@ func (r *Rules) Text() string {
 	return mustText(storedRules{r, r.numbers})
 }
 
-// Shown returns a copy for display, in which a password hash is replaced by "set" and each token
-// hash by the token's id.
+// Shown returns a copy of the rules that is safe to display. Each password hash is replaced by "set", and
+// each token hash by the token's ID.
 func (r *Rules) Shown() *Rules {
 	if r == nil {
 		return nil
@@ -178,23 +182,24 @@ func (r *Rules) Shown() *Rules {
 	return shown
 }
 
-// Text writes the change.
+// Text serialises the change as JSON.
 func (c Change) Text() string { return mustText(c) }
 
 func mustText(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("auth: " + err.Error()) // plain values always encode
+		panic("auth: " + err.Error()) // encoding these types cannot fail
 	}
 	return string(b)
 }
 
-// With gives the rules after a change, or says why it makes no sense.
+// With returns the rules that result from applying c, or an error if the change is invalid.
 //
-// r is not modified. After an error the returned rules may be half changed and must be discarded.
+// r is not modified. After an error, the returned rules may be partially changed and must be discarded.
 func (r *Rules) With(c Change) (*Rules, error) { return WithNumbered(r, c, 0) }
 
-// WithNumbered is r.With, and gives a number to the users that the change creates. 0 stands for none.
+// WithNumbered is like r.With, but also assigns number to any users that the change creates. If number is 0,
+// no number is assigned.
 func WithNumbered(r *Rules, c Change, number uint64) (*Rules, error) {
 	next := &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r != nil {
@@ -204,13 +209,13 @@ func WithNumbered(r *Rules, c Change, number uint64) (*Rules, error) {
 	}
 	err := next.apply(c, number)
 	if len(next.numbers) == 0 {
-		next.numbers = nil // as ParseRules gives it
+		next.numbers = nil // match what ParseRules returns
 	}
 	return next, err
 }
 
-// NumberOf returns what tells a user from earlier users of the same name. It is 0 for a user who was created before
-// release.UserNumbers.
+// NumberOf returns a user's number, which distinguishes the user from earlier, deleted users with the same
+// name. The number is 0 for a user who was created before release.UserNumbers was enabled.
 func NumberOf(r *Rules, user string) (number uint64, exists bool) {
 	if r == nil {
 		return 0, false
@@ -241,7 +246,7 @@ func (r *Rules) apply(c Change, number uint64) error {
 	return r.changeUser(c, number)
 }
 
-// checkUser says why a change cannot be about the user that it names.
+// checkUser returns an error if the change cannot be applied to the user that it names.
 func (r *Rules) checkUser(c Change) error {
 	external := ValidExternal(c.User)
 	if !external && !cert.NameForm.MatchString(c.User) {
@@ -291,9 +296,9 @@ func (r *Rules) changeUser(c Change, number uint64) error {
 	return nil
 }
 
-// add imports the roles and users of others whose names are unused. It replays them as ordinary
-// changes, so that they are validated, and adds the roles first because grants refer to them. If a
-// role's name is taken, imported users get the existing role.
+// add imports the roles and users in others whose names are not yet in use. It applies them as ordinary
+// changes so that they are validated, and adds the roles first because grants refer to them. If a role name
+// is already in use, imported users are granted the existing role.
 func (r *Rules) add(others *Rules, number uint64) error {
 	free, _ := r.Free(others)
 	for _, name := range slices.Sorted(maps.Keys(free.Roles)) {
@@ -322,8 +327,9 @@ func (r *Rules) add(others *Rules, number uint64) error {
 	return nil
 }
 
-// Free compares others with r. free holds the users and roles whose names r does not use. taken
-// lists those that exist in both with different definitions. Identical ones are in neither.
+// Free compares others with r. free contains the users and roles in others whose names r does not use. taken
+// lists the users and roles that exist in both with different definitions. Identical entries appear in
+// neither result.
 func (r *Rules) Free(others *Rules) (free *Rules, taken []string) {
 	r, others = cmp.Or(r, &Rules{}), cmp.Or(others, &Rules{})
 	roles, takenRoles := freeOf("role", r.Roles, others.Roles)
@@ -343,7 +349,7 @@ func freeOf[T any](kind string, own, others map[string]T) (free map[string]T, ta
 	return free, taken
 }
 
-// Names are those of all roles and users, with the word in front.
+// Names returns the sorted names of all custom roles and users, each prefixed with "role " or "user ".
 func (r *Rules) Names() (names []string) {
 	for name := range r.Roles {
 		names = append(names, "role "+name)
@@ -355,7 +361,8 @@ func (r *Rules) Names() (names []string) {
 	return names
 }
 
-// change never writes into the user's slices: older rules share them.
+// change applies c to u. It never modifies the user's slices in place, because older versions of the rules
+// share them.
 func (r *Rules) change(u *User, c Change) error {
 	if len(c.Hash) > hashLength || c.Do == DoAddToken && c.Hash == "" {
 		return errors.New("invalid password or token hash")
@@ -401,8 +408,8 @@ func (r *Rules) changeGrant(u *User, c Change) error {
 	return nil
 }
 
-// including returns list with x appended if it is missing, which makes changes idempotent. It never
-// writes to the array behind list.
+// including returns list with x appended unless list already contains x, which makes changes idempotent. It
+// never writes to the underlying array of list.
 func including[T comparable](list []T, x T) []T {
 	if slices.Contains(list, x) {
 		return list
@@ -410,8 +417,9 @@ func including[T comparable](list []T, x T) []T {
 	return append(slices.Clip(list), x)
 }
 
-// Owner returns the user that an unauthenticated caller from this address counts as. The longest
-// matching prefix wins, and then the first name in sort order. Without a match it is Anonymous.
+// Owner returns the user that an unauthenticated caller from the given address is treated as. The user with
+// the longest matching network prefix is chosen, and ties go to the name that sorts first. If no network
+// matches, Owner returns Anonymous.
 func (r *Rules) Owner(from netip.Addr) string {
 	owner, bits := Anonymous, -1
 	for name, u := range r.Users {
@@ -424,7 +432,7 @@ func (r *Rules) Owner(from netip.Addr) string {
 	return owner
 }
 
-// PasswordOf is the hash of a user's password; empty if there is none.
+// PasswordOf returns the hash of a user's password, or "" if the user has no password.
 func (r *Rules) PasswordOf(user string) string {
 	if r == nil {
 		return ""
@@ -432,7 +440,7 @@ func (r *Rules) PasswordOf(user string) string {
 	return r.Users[user].Password
 }
 
-// Redacted is the text of a change without hashes and certificates.
+// Redacted returns the change as text, with hashes and certificates removed.
 func (c Change) Redacted() string {
 	var steps []string
 	for _, step := range c.Steps {
