@@ -48,7 +48,9 @@ type Authority struct {
 // authority. The CA key is written last, so an Init that failed earlier can be repeated.
 func Init(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, AuthorityKeyFile)); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s has an authority already; what it signed would be worth nothing with another one", dir)
+		return fmt.Errorf(
+			"%s already contains a certificate authority; replacing it would invalidate every certificate that it has signed",
+			dir)
 	}
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -85,7 +87,7 @@ func writeGossipKey(dir string) error {
 func OpenAuthority(dir string) (*Authority, error) {
 	key, err := os.ReadFile(filepath.Join(dir, AuthorityKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s holds no authority: `arion cert init` makes one", dir)
+		return nil, fmt.Errorf("%s contains no certificate authority: create one with `arion cert init`", dir)
 	}
 	if err != nil {
 		return nil, err
@@ -117,13 +119,13 @@ type Request struct {
 // that of the CA.
 func (a *Authority) Issue(dir string, r Request) error {
 	if !NameForm.MatchString(r.Name) {
-		return fmt.Errorf("%q is no name: 1 to 64 letters, digits and . _ @ - it takes", r.Name)
+		return fmt.Errorf("invalid name %q: use 1 to 64 letters, digits or the characters . _ @ -", r.Name)
 	}
 	if r.End.After(a.cert.NotAfter) {
 		r.End = a.cert.NotAfter
 	}
 	if !r.End.After(time.Now()) {
-		return fmt.Errorf("the certificate would end on %s, before it begins", r.End.Format(time.DateOnly))
+		return fmt.Errorf("the certificate's expiry date, %s, would be in the past", r.End.Format(time.DateOnly))
 	}
 	template := newTemplate(r.Name, r.End)
 	template.KeyUsage = x509.KeyUsageDigitalSignature

@@ -58,7 +58,7 @@ func readNodeNames(dir string) (nodeNames, error) {
 	}
 	names := strings.Fields(string(text))
 	if len(names) == 0 || slices.ContainsFunc(names, func(p string) bool { _, err := filepath.Match(p, ""); return err != nil }) {
-		return nil, fmt.Errorf("certificates: %s: each line is a pattern such as *.db.example.com", file)
+		return nil, fmt.Errorf("certificates: %s: each line must be a pattern such as *.db.example.com", file)
 	}
 	return names, nil
 }
@@ -81,8 +81,8 @@ func (n nodeNames) mustBeNode(chain []*x509.Certificate) error {
 	case p.Node:
 		return nil
 	case n == nil:
-		return fmt.Errorf("the certificate of %q is none of a node: its subject lacks OU=%s", p.Name, NodeUnit)
+		return fmt.Errorf("the certificate of %q is not a node certificate: its subject lacks OU=%s", p.Name, NodeUnit)
 	default:
-		return fmt.Errorf("the certificate of %q is none of a node: no pattern in %s matches", p.Name, NodesFile)
+		return fmt.Errorf("the certificate of %q is not a node certificate: no pattern in %s matches", p.Name, NodesFile)
 	}
 }

@@ -128,7 +128,7 @@ func readGossipKeys(path string) (keys [][]byte, err error) {
 	for _, line := range strings.Fields(string(text)) {
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(key) != GossipKeyLen {
-			return nil, fmt.Errorf("certificates: %s: each line is the base64 form of %d bytes", path, GossipKeyLen)
+			return nil, fmt.Errorf("certificates: %s: each line must be a base64-encoded key of %d bytes", path, GossipKeyLen)
 		}
 		keys = append(keys, key)
 	}
@@ -183,7 +183,7 @@ func (s *Store) Client() *tls.Config {
 		VerifyConnection:   func(cs tls.ConnectionState) error { return s.current().verifyNode(cs) },
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			f := s.current()
-			if err := f.valid(s.dir, time.Now(), "the clock here"); err != nil {
+			if err := f.valid(s.dir, time.Now(), "the local clock"); err != nil {
 				return nil, err
 			}
 			return &f.pair, nil
@@ -197,10 +197,10 @@ func (f *files) valid(dir string, now time.Time, clock string) error {
 	leaf := f.pair.Leaf
 	switch {
 	case now.After(leaf.NotAfter):
-		return fmt.Errorf("the certificate in %s ended at %s, and %s says %s: renew it with `arion cert`",
+		return fmt.Errorf("the certificate in %s expired at %s (%s shows %s): renew it with `arion cert`",
 			dir, leaf.NotAfter.Format(time.RFC3339), clock, now.UTC().Format(time.RFC3339))
 	case now.Before(leaf.NotBefore):
-		return fmt.Errorf("the certificate in %s begins at %s, and %s says %s",
+		return fmt.Errorf("the certificate in %s is not valid before %s (%s shows %s)",
 			dir, leaf.NotBefore.Format(time.RFC3339), clock, now.UTC().Format(time.RFC3339))
 	}
 	return nil
@@ -226,10 +226,10 @@ func readTrust(file string) (*files, error) {
 	f := &files{roots: x509.NewCertPool()}
 	ca, err := os.ReadFile(file)
 	if err == nil && !f.roots.AppendCertsFromPEM(ca) {
-		err = errors.New(file + " holds none")
+		err = errors.New(file + " contains no certificate")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the authority: %w", err)
+		return nil, fmt.Errorf("load the CA certificate: %w", err)
 	}
 	f.nodes, err = readNodeNames(filepath.Dir(file))
 	return f, err
@@ -243,7 +243,7 @@ func (f *files) verifyNode(cs tls.ConnectionState) error {
 		between.AddCert(c)
 	}
 	if _, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: f.roots, Intermediates: between}); err != nil {
-		return fmt.Errorf("the server's certificate: %w", err)
+		return fmt.Errorf("verify the server's certificate: %w", err)
 	}
 	return f.nodes.mustBeNode(cs.PeerCertificates)
 }
@@ -272,10 +272,10 @@ func (s *Store) Trouble() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.problem != nil {
-		return fmt.Errorf("the old certificate stays in use: %w", s.problem)
+		return fmt.Errorf("the old certificate remains in use: %w", s.problem)
 	}
 	if end := f.pair.Leaf.NotAfter; time.Until(end) < Soon {
-		return fmt.Errorf("the certificate in %s ends at %s: renew it with `arion cert`", s.dir, end.Format(time.RFC3339))
+		return fmt.Errorf("the certificate in %s expires at %s: renew it with `arion cert`", s.dir, end.Format(time.RFC3339))
 	}
 	return nil
 }
