@@ -67,7 +67,7 @@ func (e *Exchange) Step(response []byte) (challenge []byte, user string, err err
 		case choiceMessage:
 			user, err = e.takeChoice(response)
 		default:
-			err = errors.New("the exchange is over")
+			err = errors.New("the Kerberos exchange has already finished")
 		}
 		return err
 	})
@@ -123,13 +123,13 @@ func (e *Exchange) takeChoice(token []byte) (user string, err error) {
 	}
 	// The library's error is dropped, since it tells the right signature.
 	if ok, _ := choice.Verify(e.key, keyusage.GSSAPI_INITIATOR_SEAL); !ok {
-		return "", errors.New("the last message is not signed with the ticket's key")
+		return "", errors.New("the client's last message is not signed with the ticket's key")
 	}
 	if len(choice.Payload) < layersLen || choice.Payload[0] != noLayer {
-		return "", errors.New("the client wants a security layer, and none is offered")
+		return "", errors.New("the client requested a SASL security layer, which is not supported")
 	}
 	if as := string(choice.Payload[layersLen:]); as != "" && as != e.user && as != e.principal && !strings.HasPrefix(e.principal, as+"@") {
-		return "", fmt.Errorf("the client wants to act as %q", as)
+		return "", fmt.Errorf("the client asked to act as a different user, %q", as)
 	}
 	return e.user, nil
 }

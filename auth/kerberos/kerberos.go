@@ -50,7 +50,7 @@ func (a *Acceptor) keys() (*keytab.Keytab, error) {
 	keys := keytab.New()
 	// The library's error is dropped, since it quotes the file.
 	if guarded(func() error { return keys.Unmarshal(raw) }) != nil || len(keys.Entries) == 0 {
-		return nil, fmt.Errorf("%s is not a keytab, or holds no key", a.keytabFile)
+		return nil, fmt.Errorf("%s is not a keytab, or contains no keys", a.keytabFile)
 	}
 	return keys, nil
 }

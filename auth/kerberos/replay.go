@@ -13,7 +13,7 @@ const maxRemembered = 1_000_000
 
 var (
 	errReplay  = errors.New("the ticket's authenticator has been used before")
-	errTooMany = errors.New("too many tickets were shown in the last minutes to remember them all")
+	errTooMany = errors.New("the Kerberos replay cache is full: too many tickets were presented in the last few minutes")
 )
 
 // replayCache remembers authenticators for as long as their time could be accepted, which is

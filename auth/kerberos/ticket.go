@@ -45,7 +45,7 @@ func parseRequest(token []byte) (*messages.APReq, error) {
 	_, err := asn1.Unmarshal(token, &outer)
 	body, ok := bytes.CutPrefix(outer.Bytes, []byte(requestHead))
 	if err != nil || !ok || outer.Class != asn1.ClassApplication || outer.Tag != 0 {
-		return nil, errors.New("the token holds no Kerberos ticket")
+		return nil, errors.New("the token does not contain a Kerberos ticket")
 	}
 	req := new(messages.APReq)
 	err = req.Unmarshal(body)
@@ -67,11 +67,11 @@ func (a *Acceptor) verify(req *messages.APReq, from netip.Addr) error {
 	case now.After(ticket.EndTime): // the library would allow maxSkew more
 		return errExpired
 	case ticket.CRealm != req.Ticket.Realm: // the realm is not part of a user's name
-		return fmt.Errorf("the client is not of the service's realm %s", req.Ticket.Realm)
+		return fmt.Errorf("the client does not belong to the service's realm %s", req.Ticket.Realm)
 	case len(ticket.CName.NameString) == 0 || req.Authenticator.Cksum.CksumType != chksumtype.GSSAPI:
 		return errMalformed
 	case !slices.Contains(aes, req.Ticket.EncPart.EType) || !slices.Contains(aes, keyOf(req).KeyType):
-		return errors.New("the ticket's keys are not of AES")
+		return errors.New("the ticket does not use AES keys")
 	}
 	return a.seen.use(req.EncryptedAuthenticator.Cipher, now)
 }
