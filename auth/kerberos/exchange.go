@@ -14,16 +14,16 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// Exchange is the authentication of one client:
+// Exchange holds the state of one client's authentication. The messages are:
 //
 //	client                         server
 //	ticket and authenticator  ──►
-//	                          ◄──  the server's proof      only if the client asks for it
-//	nothing                   ──►
-//	                          ◄──  the security layers on offer, signed
-//	its choice, signed        ──►
+//	                          ◄──  server authentication      only if the client requests it
+//	empty message             ──►
+//	                          ◄──  offered security layers, signed
+//	chosen layer, signed      ──►
 //
-// It is not safe for concurrent use.
+// An Exchange is not safe for concurrent use.
 type Exchange struct {
 	acceptor *Acceptor
 	from     netip.Addr
@@ -35,7 +35,7 @@ type Exchange struct {
 	sequence        uint64
 }
 
-// message is one of the client's.
+// message identifies a message that the client sends during the exchange.
 type message uint8
 
 const (
@@ -48,13 +48,15 @@ const (
 const (
 	// Flags of a signed token (RFC 4121, section 4.2.2).
 	sentByAcceptor, acceptorSubkey = 1, 4
-	// noLayer is the bit for "no security layer" in the first of the layersLen bytes of an offer or a choice.
+	// noLayer is the bit that means "no security layer". It is in the first byte of the server's offer and of
+	// the client's choice, each of which has layersLen bytes.
 	noLayer, layersLen = 1, 4
 )
 
-// Step takes the client's next message. It returns either the next challenge, or the user whom the
-// exchange has proven: the first component of the principal, such as alice of alice/host@REALM. After an
-// error or a user, every further step fails. response is not kept.
+// Step processes the client's next message. It returns either the next challenge or, when the exchange is
+// complete, the authenticated user. The user is the first component of the principal, such as alice in
+// alice/host@REALM. Once Step has returned an error or a user, all further calls fail. Step does not retain
+// response.
 func (e *Exchange) Step(response []byte) (challenge []byte, user string, err error) {
 	awaited := e.awaited
 	e.awaited = noMessage
@@ -78,8 +80,8 @@ func (e *Exchange) Step(response []byte) (challenge []byte, user string, err err
 	return challenge, user, nil
 }
 
-// Principal returns the name in the client's ticket, for logs, or "" if none could be decrypted. It is
-// not proof of anything.
+// Principal returns the name in the client's ticket, or "" if no ticket could be decrypted. It is meant for
+// logging only: a non-empty result does not mean that the client is authenticated.
 func (e *Exchange) Principal() string { return e.principal }
 
 func (e *Exchange) takeTicket(token []byte) ([]byte, error) {
@@ -115,13 +117,14 @@ func (e *Exchange) offer() ([]byte, error) {
 	return offer.Marshal()
 }
 
-// takeChoice checks the last message, in which a client may also name whom it wants to act as.
+// takeChoice verifies the client's last message, which selects the security layer and may also name a user to
+// act as.
 func (e *Exchange) takeChoice(token []byte) (user string, err error) {
 	var choice gssapi.WrapToken
 	if err := choice.Unmarshal(unrotate(token), false); err != nil {
 		return "", err
 	}
-	// The library's error is dropped, since it tells the right signature.
+	// Discard the library's error, because it reveals the correct signature.
 	if ok, _ := choice.Verify(e.key, keyusage.GSSAPI_INITIATOR_SEAL); !ok {
 		return "", errors.New("the client's last message is not signed with the ticket's key")
 	}
@@ -134,8 +137,8 @@ func (e *Exchange) takeChoice(token []byte) (user string, err error) {
 	return e.user, nil
 }
 
-// unrotate undoes the right rotation of the bytes behind a token's header (RFC 4121, section 4.2.5), which
-// Heimdal and Windows use and the library ignores. It does not change token.
+// unrotate undoes the right rotation of the bytes after a token's header (RFC 4121, section 4.2.5). Heimdal
+// and Windows rotate these bytes, but gokrb5 ignores the rotation. unrotate does not modify token.
 func unrotate(token []byte) []byte {
 	const countAt = 6 // the offset of the rotation count, which the signature does not cover
 	if len(token) <= gssapi.HdrLen {

@@ -1,9 +1,9 @@
-// Package kerberos is the server's side of the SASL mechanism GSSAPI (RFC 4752) over Kerberos 5
-// (RFC 4121), by which Pegasus's clients for Java and C++ prove who they are. It needs only a keytab,
-// and never calls a KDC. It offers no security layer, so what follows the exchange is not encrypted.
+// Package kerberos implements the server side of the SASL mechanism GSSAPI (RFC 4752) over Kerberos 5 (RFC
+// 4121), which the Pegasus Java and C++ clients use to authenticate. It needs only a keytab, and never
+// contacts a KDC. It offers no security layer, so traffic after the exchange is not encrypted.
 //
-// The library gokrb5 decodes, decrypts and checks the messages. This package orders the steps
-// (exchange.go), decides which tickets count (ticket.go) and remembers those it has seen (replay.go).
+// The gokrb5 library decodes, decrypts and verifies the messages. This package sequences the steps
+// (exchange.go), decides which tickets are accepted (ticket.go) and detects replays (replay.go).
 package kerberos
 
 import (
@@ -16,21 +16,22 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 )
 
-// Mechanism is the name of the mechanism in SASL.
+// Mechanism is the SASL mechanism name.
 const Mechanism = "GSSAPI"
 
-// maxSkew is by how much the clocks of client, KDC and server may differ: the default of every KDC.
+// maxSkew is the maximum allowed clock difference between the client, the KDC and the server. The value is
+// the default of every KDC.
 const maxSkew = 5 * time.Minute
 
-// Acceptor checks tickets for the services of a keytab. It is safe for concurrent use.
+// Acceptor verifies tickets for the services in a keytab. It is safe for concurrent use.
 type Acceptor struct {
 	keytabFile string
 	now        func() time.Time
 	seen       replayCache
 }
 
-// NewAcceptor fails unless the file is a keytab with a key. The file is read again for each
-// ticket, so that keys can be rotated without a restart.
+// NewAcceptor returns an Acceptor for a keytab file, which must contain at least one key. The file is read
+// again for each ticket, so that keys can be rotated without a restart.
 func NewAcceptor(keytabFile string) (*Acceptor, error) {
 	a := &Acceptor{keytabFile: keytabFile, now: time.Now}
 	if _, err := a.keys(); err != nil {
@@ -39,7 +40,7 @@ func NewAcceptor(keytabFile string) (*Acceptor, error) {
 	return a, nil
 }
 
-// Begin starts the exchange with a client at an address.
+// Begin starts an exchange with the client at the given address.
 func (a *Acceptor) Begin(from netip.Addr) *Exchange { return &Exchange{acceptor: a, from: from} }
 
 func (a *Acceptor) keys() (*keytab.Keytab, error) {
@@ -48,17 +49,18 @@ func (a *Acceptor) keys() (*keytab.Keytab, error) {
 		return nil, fmt.Errorf("read the keytab: %w", err)
 	}
 	keys := keytab.New()
-	// The library's error is dropped, since it quotes the file.
+	// Discard the library's error, because it quotes the contents of the keytab.
 	if guarded(func() error { return keys.Unmarshal(raw) }) != nil || len(keys.Entries) == 0 {
 		return nil, fmt.Errorf("%s is not a keytab, or contains no keys", a.keytabFile)
 	}
 	return keys, nil
 }
 
-// errMalformed stands for a panic of the library, which trusts some of the lengths that it reads.
+// errMalformed is returned in place of a panic in gokrb5, which does not validate some of the lengths that it
+// reads.
 var errMalformed = errors.New("the message is malformed")
 
-// guarded runs f and returns a panic as errMalformed.
+// guarded calls f, and returns errMalformed if f panics.
 func guarded(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// maxRemembered bounds a generation of the replay cache, to about 50 MB. It admits 1,600 new
-// connections a second; only those with a valid ticket count.
+// maxRemembered limits the entries in one generation of the replay cache, which then takes about 50 MB. This
+// allows 1,600 new connections per second. Only connections with a valid ticket add an entry.
 const maxRemembered = 1_000_000
 
 var (
@@ -16,16 +16,18 @@ var (
 	errTooMany = errors.New("the Kerberos replay cache is full: too many tickets were presented in the last few minutes")
 )
 
-// replayCache remembers authenticators for as long as their time could be accepted, which is
-// 2*maxSkew at most. It keeps two generations of that age. The library's own cache is not used because it
-// is global, starts a goroutine that never ends, and lets two concurrent uses pass.
+// replayCache records authenticators for as long as their timestamps could be accepted, which is at most
+// 2*maxSkew. It keeps two generations, each of which covers that period. The cache in gokrb5 is not used
+// because it is global, starts a goroutine that never exits, and accepts two concurrent uses of the same
+// authenticator.
 type replayCache struct {
 	mu                sync.Mutex
-	since             time.Time // when current was begun
+	since             time.Time // when the current generation started
 	current, previous map[[sha256.Size]byte]struct{}
 }
 
-// use notes an encrypted authenticator, and fails if it is not new.
+// use records an encrypted authenticator. It fails if the authenticator has been used before or the cache is
+// full.
 func (c *replayCache) use(authenticator []byte, now time.Time) error {
 	sum := sha256.Sum256(authenticator)
 	c.mu.Lock()

@@ -32,7 +32,7 @@ const (
 	replyHead   = kerberosOID + "\x02\x00"
 )
 
-// aes lists the types of keys that are accepted. The others, RC4 and triple DES, are deprecated by RFC 8429.
+// aes lists the accepted key types. The other types, RC4 and triple DES, are deprecated by RFC 8429.
 var aes = []int32{
 	etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128, etypeID.AES256_CTS_HMAC_SHA384_192,
 }
@@ -49,11 +49,11 @@ func parseRequest(token []byte) (*messages.APReq, error) {
 	}
 	req := new(messages.APReq)
 	err = req.Unmarshal(body)
-	req.Ticket.DecryptedEncPart = messages.EncTicketPart{} // the library would take it from the wire, unencrypted
+	req.Ticket.DecryptedEncPart = messages.EncTicketPart{} // gokrb5 would accept this field unencrypted from the client
 	return req, err
 }
 
-// verify decrypts a request and decides whether it proves its client.
+// verify decrypts a request, and returns an error unless it authenticates the client.
 func (a *Acceptor) verify(req *messages.APReq, from netip.Addr) error {
 	keys, err := a.keys()
 	if err != nil {
@@ -64,9 +64,9 @@ func (a *Acceptor) verify(req *messages.APReq, from netip.Addr) error {
 	}
 	ticket, now := &req.Ticket.DecryptedEncPart, a.now()
 	switch {
-	case now.After(ticket.EndTime): // the library would allow maxSkew more
+	case now.After(ticket.EndTime): // gokrb5 would accept the ticket for another maxSkew
 		return errExpired
-	case ticket.CRealm != req.Ticket.Realm: // the realm is not part of a user's name
+	case ticket.CRealm != req.Ticket.Realm: // user names omit the realm, so only one realm is accepted
 		return fmt.Errorf("the client does not belong to the service's realm %s", req.Ticket.Realm)
 	case len(ticket.CName.NameString) == 0 || req.Authenticator.Cksum.CksumType != chksumtype.GSSAPI:
 		return errMalformed
@@ -76,7 +76,7 @@ func (a *Acceptor) verify(req *messages.APReq, from netip.Addr) error {
 	return a.seen.use(req.EncryptedAuthenticator.Cipher, now)
 }
 
-// keyOf returns the key with which the client of a verified request protects its further tokens.
+// keyOf returns the key that the client of a verified request uses to protect its subsequent tokens.
 func keyOf(req *messages.APReq) types.EncryptionKey {
 	if key := req.Authenticator.SubKey; len(key.KeyValue) > 0 {
 		return key
@@ -84,12 +84,13 @@ func keyOf(req *messages.APReq) types.EncryptionKey {
 	return req.Ticket.DecryptedEncPart.Key
 }
 
-// replyTo makes the token by which the server proves itself to a client that asks for it. The token names
-// a new key for the rest of the exchange, so that a recording of it is of no use at another server.
+// replyTo builds the token that authenticates the server to a client that requested mutual authentication.
+// The token carries a new key for the rest of the exchange, so that a recorded exchange cannot be replayed
+// against another server.
 func replyTo(req *messages.APReq) (token []byte, key types.EncryptionKey, err error) {
 	key = keyOf(req)
 	key.KeyValue = make([]byte, len(key.KeyValue))
-	_, _ = rand.Read(key.KeyValue) // never fails, see there
+	_, _ = rand.Read(key.KeyValue) // documented never to fail
 	auth := &req.Authenticator
 	part, err := marshalAs(asnAppTag.EncAPRepPart, messages.EncAPRepPart{CTime: auth.CTime, Cusec: auth.Cusec, Subkey: key, SequenceNumber: auth.SeqNumber})
 	if err != nil {
