@@ -9,29 +9,31 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// Scope says what the rights of a call must be held on, and which layer checks them.
+// Scope specifies where a caller must hold the rights for a call, and which layer checks them.
 type Scope uint8
 
-// The scopes. The zero one is for what is not in the table: nobody but nodes.
+// The scopes. The zero value applies to calls that are not listed in Calls, and allows only the cluster's own
+// servers.
 const (
-	ForNodes  Scope = iota // calls between servers
-	ForAll                 // says nothing, and changes nothing
-	OnTable                // on the table concerned, asked by who knows its name: the gate, or the meta service
-	OnCluster              // asked by the meta service
-	OnServer               // on the cluster, asked before the call runs
-	ByCommand              // on the cluster, see Command
+	ForNodes Scope = iota // calls between servers
+	ForAll                // open to everyone; the call reveals and changes nothing
+	// rights on the affected table, checked by the layer that resolves its name: the gate or the meta service
+	OnTable
+	OnCluster // rights on the cluster, checked by the meta service
+	OnServer  // rights on the cluster, checked before the call runs
+	ByCommand // rights on the cluster that depend on the command; see Command
 )
 
-// Need is what a call needs.
+// Need describes the rights that a call requires.
 type Need struct {
 	Scope Scope
-	Want  acl.Rights // 0 on a table: any right
+	Want  acl.Rights // with OnTable, 0 means that any right suffices
 }
 
-// Calls is what every framed call needs. docs/reference/security.md shows the same table.
+// Calls maps the name of each RPC to the rights that it requires. docs/reference/security.md contains the
+// same table.
 //
-// A call that is missing here has the zero Need, which admits only the cluster's own servers and
-// root.
+// A call that is missing here has the zero Need, which allows only the cluster's own servers and root.
 var Calls = map[string]Need{
 	frame.RPCGet:            {OnTable, acl.Read},
 	frame.RPCMultiGet:       {OnTable, acl.Read},
@@ -45,14 +47,15 @@ var Calls = map[string]Need{
 	frame.RPCMultiPut:       {OnTable, acl.Write},
 	frame.RPCRemove:         {OnTable, acl.Write},
 	frame.RPCMultiRemove:    {OnTable, acl.Write},
-	frame.RPCIncr:           {OnTable, acl.Read | acl.Write}, // these answer what is there
+	frame.RPCIncr:           {OnTable, acl.Read | acl.Write}, // these writes also return stored data
 	frame.RPCCheckAndSet:    {OnTable, acl.Read | acl.Write},
 	frame.RPCCheckAndMutate: {OnTable, acl.Read | acl.Write},
 	frame.RPCDuplicate:      {OnTable, acl.Write},
 	frame.RPCArionGet:       {OnTable, acl.Read},
 	frame.RPCArionScan:      {OnTable, acl.Read},
 	frame.RPCArionTxn:       {OnTable, acl.Read | acl.Write},
-	frame.RPCArionTransact:  {OnTable, acl.Read | acl.Write}, // at most: each hash key needs only what is done with it
+	// at most: each hash key requires only the rights for its own operations
+	frame.RPCArionTransact:  {OnTable, acl.Read | acl.Write},
 	frame.RPCArionOutcome:   {OnTable, acl.Write},
 	frame.RPCArionWipe:      {OnTable, acl.Write},
 	frame.RPCArionSelect:    {OnTable, acl.Read},
@@ -62,13 +65,14 @@ var Calls = map[string]Need{
 	frame.RPCArionUpdate:    {OnTable, acl.Write},
 	frame.RPCArionRange:     {OnTable, acl.Read},
 
-	frame.RPCQueryConfig:              {OnTable, 0},
-	frame.RPCArionMetas:               {OnTable, 0}, // on whichever table
-	frame.RPCCreateApp:                {OnTable, acl.Create},
-	frame.RPCDropApp:                  {OnTable, acl.Drop},
-	frame.RPCRecallApp:                {OnTable, acl.Create},
-	frame.RPCRenameApp:                {OnTable, acl.Create | acl.Drop}, // on both names
-	frame.RPCListApps:                 {OnTable, acl.List},              // shows those on which one has it
+	frame.RPCQueryConfig: {OnTable, 0},
+	frame.RPCArionMetas:  {OnTable, 0}, // any right on any table suffices
+	frame.RPCCreateApp:   {OnTable, acl.Create},
+	frame.RPCDropApp:     {OnTable, acl.Drop},
+	frame.RPCRecallApp:   {OnTable, acl.Create},
+	frame.RPCRenameApp:   {OnTable, acl.Create | acl.Drop}, // required on both the old and the new name
+	// returns only the tables on which the caller has this right
+	frame.RPCListApps:                 {OnTable, acl.List},
 	frame.RPCUpdateAppEnv:             {OnTable, acl.Metadata},
 	frame.RPCStartManualCompact:       {OnTable, acl.Metadata},
 	frame.RPCQueryManualCompactStatus: {OnTable, acl.List},
@@ -108,7 +112,7 @@ var Calls = map[string]Need{
 	frame.RPCQueryDiskInfo:      {OnServer, acl.List},
 	frame.RPCQueryReplicaInfo:   {OnServer, acl.List},
 	frame.RPCQueryAppInfo:       {OnServer, acl.List},
-	frame.RPCDetectHotkey:       {OnServer, acl.Control}, // shows keys
+	frame.RPCDetectHotkey:       {OnServer, acl.Control}, // the reply reveals keys
 	frame.RPCReplicaDiskMigrate: {OnServer, acl.Control},
 	frame.RPCAddNewDisk:         {OnServer, acl.Control},
 	frame.RPCArionStatus:        {OnServer, acl.List},
@@ -128,8 +132,8 @@ var Calls = map[string]Need{
 	frame.RPCArionForward:      {ForNodes, 0},
 }
 
-// commands lists the remote commands of single servers that require something other than the default,
-// Control on the cluster. The commands of the meta leader are declared with their rights in ops/metacmd.
+// commands lists the per-server remote commands that require something other than the default, which is
+// Control on the cluster. The meta leader's commands are declared with their rights in ops/metacmd.
 var commands = map[string]acl.Rights{
 	"help": acl.List, "server-info": acl.List, "server-stat": acl.List, "config-dump": acl.List,
 	"perf-counters": acl.List, "perf-counters-by-substr": acl.List, "perf-counters-by-prefix": acl.List, "perf-counters-by-postfix": acl.List,
@@ -137,31 +141,31 @@ var commands = map[string]acl.Rights{
 	"replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
 	"replica.compactions-waiting": acl.List, "replica.jobs": acl.List, "replica.index-use": acl.List,
 	"background-tasks": acl.List,
-	// A load reads any folder that the servers see, and writes any table.
+	// A bulk load can read any directory that is accessible to the servers, and write to any table.
 	"replica.ingest": acl.Control | acl.Read | acl.Write, "replica.bulk-loads": acl.List,
 }
 
-// Command is the right on the cluster that a remote command needs. It goes by the name alone, so
-// a command that needs only List must change nothing, whatever its arguments.
+// Command returns the rights on the cluster that a remote command requires. The result depends only on the
+// command's name, so a command that requires only List must not change anything, whatever its arguments.
 func Command(name string) acl.Rights { return cmp.Or(commands[name], acl.Control) }
 
-// Path is the right on the cluster that an HTTP path needs; 0: none.
+// Path returns the rights on the cluster that an HTTP path requires, or 0 if it requires none.
 func Path(path string) acl.Rights {
 	switch {
 	case path == "/healthz" || path == "/readyz":
-		return 0 // load balancers have no name
+		return 0 // load balancers do not authenticate
 	case path == "/" || ConsolePath(path):
-		return 0 // the console asks by itself
+		return 0 // the console does its own authorisation
 	case strings.HasPrefix(path, "/debug/"), changes[path]:
 		return acl.Control
 	}
 	return acl.List
 }
 
-// ConsolePath reports whether a path is a page of the web console or one of its calls.
+// ConsolePath reports whether a path belongs to the web console, either as a page or as an API call.
 func ConsolePath(path string) bool {
 	return strings.HasPrefix(path, "/console/") || strings.HasPrefix(path, "/api/v1/")
 }
 
-// changes are the paths that change something.
+// changes is the set of HTTP paths that modify state.
 var changes = map[string]bool{"/updateConfig": true, "/meta/app/start_compaction": true, "/meta/app/usage_scenario": true}
