@@ -58,7 +58,7 @@ func fetchKeys(ctx context.Context, c *http.Client, url string) ([]byte, error) 
 	}
 	var set struct{ Keys []json.RawMessage }
 	if resp.StatusCode != http.StatusOK || json.Unmarshal(document, &set) != nil || set.Keys == nil {
-		return nil, fmt.Errorf("the answer has no keys (status %s)", resp.Status)
+		return nil, fmt.Errorf("the response does not contain a key set (status %s)", resp.Status)
 	}
 	return document, nil
 }

@@ -44,7 +44,7 @@ type Verifier struct {
 func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 	tokens, err := v.discover(p)
 	if err != nil {
-		return auth.Identity{}, fmt.Errorf("ask %s: %w", p.Issuer, err)
+		return auth.Identity{}, fmt.Errorf("query the OIDC provider %s: %w", p.Issuer, err)
 	}
 	verified, err := tokens.Verify(context.Background(), token) // the client bounds the wait
 	if err != nil {
@@ -59,7 +59,7 @@ func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 	case user == "":
 		return auth.Identity{}, fmt.Errorf("the token lacks the claim %q", p.UserClaim)
 	case p.UserClaim == "email" && said && confirmed != true && confirmed != "true": // some providers send a string
-		return auth.Identity{}, fmt.Errorf("the provider has not verified the address %q", user)
+		return auth.Identity{}, fmt.Errorf("the OIDC provider has not verified the email address %q", user)
 	}
 	return auth.Identity{User: user, Groups: names(claims[p.GroupsClaim]), Expiry: verified.Expiry}, nil
 }
@@ -122,7 +122,7 @@ type spaced struct {
 
 func (s spaced) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" {
-		return nil, errors.New("keys are fetched by https only")
+		return nil, errors.New("OIDC keys can only be fetched over https")
 	}
 	if err := s.limit.Wait(r.Context()); err != nil {
 		return nil, err
