@@ -10,14 +10,16 @@ import (
 	"sync/atomic"
 )
 
-// maxKeysBytes bounds the document with a provider's keys, which has a few kilobytes.
+// maxKeysBytes limits the size of a provider's key set document, which is normally a few kilobytes.
 const maxKeysBytes = 1 << 20
 
-// lastKeys remembers the keys that a provider has served last. Each discovery makes a verifier without
-// keys, and the server that has them is often another than the one that is asked for discovery.
+// lastKeys caches the key set that a provider served most recently. Each discovery creates a new verifier
+// that has no keys yet. The keys often come from a different server than the discovery document, so fetching
+// them can fail even when discovery succeeds.
 type lastKeys struct{ document atomic.Pointer[[]byte] }
 
-// client returns one that fetches keys by next, and answers with the last ones if that fails.
+// client returns an HTTP client that fetches the key set through next, and falls back to the cached key set
+// if that fails.
 func (k *lastKeys) client(next *http.Client) *http.Client {
 	return &http.Client{Transport: keysTransport{k, next}}
 }
@@ -39,8 +41,9 @@ func (t keysTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// fetchKeys fails unless it gets a key set, so that the error page of a proxy does not replace one. A
-// set without keys is one: the provider has withdrawn all.
+// fetchKeys downloads a provider's key set. It fails if the response is not a key set, so that a proxy's
+// error page cannot replace the cached keys. An empty key set is valid: it means that the provider has
+// withdrawn all its keys.
 func fetchKeys(ctx context.Context, c *http.Client, url string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
