@@ -8,28 +8,33 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// depth is the capacity of a Bucket, about 52 days. Up to there a float64 counts nanoseconds exactly.
+// depth is the capacity of a Bucket in nanoseconds, about 52 days. A float64 represents every integer up to
+// this value exactly.
 const depth = 1 << 52
 
-// Bucket is a rate.Limiter for requests whose cost is known only afterwards, or exceeds any burst. The zero
-// Bucket has no debt, and is safe for concurrent use.
+// Bucket is a rate limiter for requests whose cost is only known afterwards, or may exceed any burst size.
+// The zero value has no debt, and is safe for concurrent use.
 //
-// A token is a nanosecond, so a request costs the time that its limit allots to it: 10 ms at 100 requests per
-// second. The limiter is deep enough to grant every cost, and the tokens that it lacks are the debt. Callers
-// decide by the debt before a request. Thus even a very large one is admitted, and those behind it pay.
+// One token is one nanosecond, so a request costs the share of time that its rate limit allows it: 10 ms at
+// 100 requests per second. The underlying rate.Limiter is large enough to grant any cost, and the tokens that
+// are missing from it are the debt. Callers admit or reject a request based on the debt before that request.
+// Even a very large request is therefore admitted, and later requests pay for it.
 type Bucket struct {
 	mu      sync.Mutex
 	limiter *rate.Limiter
-	// latest keeps the limiter's clock from going back, after which it would credit the same time twice.
+	// latest is the latest time passed to the limiter. It prevents the limiter's clock from going backwards,
+	// which would credit the same interval twice.
 	latest time.Time
 }
 
-// Cost returns what n units cost at a rate per second. It is negative if n is.
+// Cost returns the cost of n units at a rate of perSecond units per second. The cost is negative if n is
+// negative.
 func Cost(n, perSecond float64) time.Duration {
 	return time.Duration(max(-depth, min(n*float64(time.Second)/perSecond, depth)))
 }
 
-// Take returns the debt, and adds a Cost to it unless it exceeds maxDebt.
+// Take adds cost to the bucket's debt, unless the debt already exceeds maxDebt. It returns the debt before
+// the call, and whether cost was added.
 func (b *Bucket) Take(cost time.Duration, now time.Time, maxDebt time.Duration) (debt time.Duration, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -45,10 +50,11 @@ func (b *Bucket) Take(cost time.Duration, now time.Time, maxDebt time.Duration) 
 	return debt, debt <= maxDebt
 }
 
-// Add corrects the debt after a Take. A negative Cost is a refund, which earns no credit.
+// Add adjusts the debt after a call to Take. A negative cost is a refund, which cannot reduce the debt below
+// zero.
 func (b *Bucket) Add(cost time.Duration) { b.Take(cost, time.Time{}, math.MaxInt64) }
 
-// IdleSince reports whether the bucket has been unused and without debt since a time.
+// IdleSince reports whether the bucket has been unused and free of debt since t.
 func (b *Bucket) IdleSince(t time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,4 +1,5 @@
-// Package quota holds a user to the rates of an acl.Quota. Its Bucket also serves the throttles of tables.
+// Package quota enforces the rate limits of an acl.Quota for a user. Its Bucket type is also used for table
+// throttling.
 package quota
 
 import (
@@ -9,17 +10,17 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// burst is how much of a rate may be spent at once.
+// burst is the amount of a rate limit, measured in time, that can be used at once.
 const burst = time.Second
 
-// allowance is one rate of a quota, and is unlimited if that is 0. At 10 requests a second, an idle user can
-// send ten at once and then one every 100 ms.
+// allowance enforces one rate limit of a quota. It is unlimited if perSecond is 0. At 10 requests per second,
+// an idle user can send ten requests at once and then one every 100 ms.
 type allowance struct {
 	Bucket
 	perSecond uint32
 }
 
-// take charges n units unless the debt has reached a limit, and returns the debt before.
+// take charges n units unless the debt has reached limit. It returns the debt before the charge.
 func (a *allowance) take(n int, now time.Time, limit time.Duration) (debt time.Duration, ok bool) {
 	if a.perSecond == 0 {
 		return 0, true
@@ -27,20 +28,21 @@ func (a *allowance) take(n int, now time.Time, limit time.Duration) (debt time.D
 	return a.Take(Cost(float64(n), float64(a.perSecond)), now, limit-1)
 }
 
-// noLimit makes take charge whatever the debt is.
+// noLimit is a limit that makes take charge regardless of the debt.
 const noLimit = math.MaxInt64
 
-// Meter holds all connections of a user to the rates of a Quota. A nil Meter limits nothing.
+// Meter enforces the rate limits of a Quota across all connections of a user. A nil Meter imposes no limits.
 type Meter struct {
 	refused              *atomic.Uint64
 	reads, writes, bytes allowance
 	further              allowance // see Demand.Further
-	// retired is set once the guard has forgotten the meter. Callers then look up their user's next
-	// one, or old and new connections would have a quota each.
+	// retired is set when the guard has discarded this meter. Callers must then look up the user's new meter,
+	// because old and new connections would otherwise each get a full quota.
 	retired atomic.Bool
 }
 
-// NewMeter returns a Meter with full buckets, which counts the requests that it rejects in refused.
+// NewMeter returns a Meter whose buckets are full. The Meter increments refused for each request that it
+// rejects.
 func NewMeter(q acl.Quota, refused *atomic.Uint64) *Meter {
 	m := &Meter{refused: refused}
 	m.reads.perSecond = q.Reads
@@ -50,7 +52,8 @@ func NewMeter(q acl.Quota, refused *atomic.Uint64) *Meter {
 	return m
 }
 
-// furtherPerRead lets each read of a quota be a query that asks as many shards as a table has partitions by default.
+// furtherPerRead is the number of follow-up reads (see Demand.Further) that are allowed for each read in a
+// quota. It equals the default partition count, so each read can be a query that accesses that many shards.
 const furtherPerRead = 256
 
 func (m *Meter) requests(d Demand) *allowance {
@@ -63,21 +66,24 @@ func (m *Meter) requests(d Demand) *allowance {
 	return &m.reads
 }
 
-// Demand is what a request asks of a limit.
+// Demand describes how much of a rate limit a request needs.
 type Demand struct {
 	Write bool
-	// Further marks a read that its client calls a later step of a query. A Meter counts those apart from the reads.
+	// Further marks a read that the client has flagged as a follow-up step of a query. A Meter counts such
+	// reads separately from ordinary reads.
 	Further bool
-	// Requests and Bytes are what it counts as. With no Requests, a limit on their number does not concern it.
+	// Requests and Bytes are the amounts to charge. If Requests is 0, the limit on the request rate does not
+	// apply.
 	Requests, Bytes int
-	// Credit is the debt beyond the limit's burst up to which the request waits instead of being refused.
+	// Credit is how far the debt may exceed the limit's burst before the request is rejected. Within that
+	// margin, the request waits instead.
 	Credit time.Duration
-	// BytesPass has a Meter count the bytes whatever their debt is.
+	// BytesPass makes a Meter charge the bytes without ever rejecting the request because of the byte limit.
 	BytesPass bool
 }
 
-// Wait returns how long a request that was admitted at some debt has to wait. It leaves half of the burst to
-// requests without credit, which would otherwise all be refused for as long as a scan runs.
+// Wait returns how long a request must wait if it was admitted at the given debt. It reserves half of the
+// burst for requests without Credit, which would otherwise all be rejected while a scan is running.
 func (d Demand) Wait(debt, burst time.Duration) time.Duration {
 	if d.Credit == 0 {
 		return 0
@@ -85,13 +91,14 @@ func (d Demand) Wait(debt, burst time.Duration) time.Duration {
 	return max(0, debt-burst/2)
 }
 
-// Take counts a request of so many bytes, or reports false and counts nothing.
+// Take charges one request of the given size. If the quota is exceeded, it charges nothing and returns false.
 func (m *Meter) Take(write bool, bytes int, now time.Time) bool {
 	_, ok := m.Admit(Demand{Write: write, Requests: 1, Bytes: bytes}, now)
 	return ok
 }
 
-// Admit counts a demand and returns the time until its turn, or reports false and counts nothing.
+// Admit charges d and returns how long the request must wait. If the quota is exceeded, it charges nothing
+// and returns false.
 func (m *Meter) Admit(d Demand, now time.Time) (wait time.Duration, ok bool) {
 	if m == nil {
 		return 0, true
@@ -114,7 +121,7 @@ func (m *Meter) Admit(d Demand, now time.Time) (wait time.Duration, ok bool) {
 	return 0, false
 }
 
-// Refund undoes a Take, for a request that was not carried out.
+// Refund undoes a Take for a request that was not executed.
 func (m *Meter) Refund(write bool, bytes int) {
 	m.Cancel(Demand{Write: write, Requests: 1, Bytes: bytes})
 }
@@ -127,7 +134,7 @@ func (m *Meter) Cancel(d Demand) {
 	}
 }
 
-// BytesPerSecond returns the limit on bytes, which may be infinite.
+// BytesPerSecond returns the limit on bytes per second, or +Inf if there is no limit.
 func (m *Meter) BytesPerSecond() float64 {
 	if m == nil || m.bytes.perSecond == 0 {
 		return math.Inf(1)
@@ -135,15 +142,15 @@ func (m *Meter) BytesPerSecond() float64 {
 	return float64(m.bytes.perSecond)
 }
 
-// Answered counts the bytes of an answer. Later requests pay for an excess.
+// Answered charges the bytes of a response. If they exceed the limit, later requests are delayed or rejected.
 func (m *Meter) Answered(bytes int, now time.Time) {
 	if m != nil {
 		m.bytes.take(bytes, now, noLimit)
 	}
 }
 
-// RetireIfIdle retires a meter that has had no debt since a time, and reports whether it did. A new
-// meter allows exactly as much as such a one.
+// RetireIfIdle retires the meter if it has been unused and free of debt since the given time, and reports
+// whether it did so. Replacing such a meter with a new one does not change what the user is allowed to send.
 func (m *Meter) RetireIfIdle(since time.Time) bool {
 	idle := m.reads.IdleSince(since) && m.writes.IdleSince(since) &&
 		m.bytes.IdleSince(since) && m.further.IdleSince(since)
@@ -151,5 +158,5 @@ func (m *Meter) RetireIfIdle(since time.Time) bool {
 	return idle
 }
 
-// Retired reports whether the meter must be replaced.
+// Retired reports whether the meter has been retired and must be replaced.
 func (m *Meter) Retired() bool { return m != nil && m.retired.Load() }
