@@ -44,7 +44,7 @@ var bcryptBase64 = base64.NewEncoding("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklm
 // written out here because package bcrypt does not let its caller choose the salt.
 func Credential(password string) (string, error) {
 	if password == "" || len(password) > maxPassword {
-		return "", fmt.Errorf("a password has 1 to %d bytes", maxPassword)
+		return "", fmt.Errorf("a password must be 1 to %d bytes long", maxPassword)
 	}
 	salt, _ := bcryptBase64.DecodeString(aerospikeSalt) // a constant
 	key := append([]byte(password), 0)
