@@ -1,4 +1,4 @@
-// Package secrets encodes, hashes and checks passwords and tokens, for clients and servers alike.
+// Package secrets encodes, hashes and verifies passwords and tokens. It is used by both clients and servers.
 package secrets
 
 import (
@@ -14,12 +14,12 @@ import (
 	"golang.org/x/crypto/blowfish"
 )
 
-// A password is hashed twice. Credential applies bcrypt with a fixed salt, because that result is
-// all the server ever sees from an Aerospike client. It is as good as the password and must be kept
-// as secret. HashCredential then applies argon2id with a random salt, and only that hash is stored.
+// A password is hashed twice. Credential applies bcrypt with a fixed salt, because Aerospike clients send
+// only that hash, never the password. The credential is equivalent to the password and must be kept equally
+// secret. HashCredential then applies argon2id with a random salt, and only that hash is stored.
 
-// The cost of argon2id, of OWASP's recommendations: 19 MB, two passes. The hash says it, so
-// it can be raised.
+// The argon2id parameters follow OWASP's recommendation: 19 MB and two passes. Each hash records its
+// parameters, so they can be raised later.
 const (
 	argonMemoryKB = 19 << 10
 	argonPasses   = 2
@@ -27,26 +27,28 @@ const (
 	saltLen       = 16
 )
 
-// ErrUnproven is the one answer to a wrong password, token or name.
+// ErrUnproven is returned for every failed authentication, whether the password, the token or the user name
+// was wrong.
 var ErrUnproven = errors.New("wrong user, password or token")
 
 const (
-	// Aerospike's clients send a password as its bcrypt hash with this salt, always the same.
+	// aerospikeSalt is the fixed salt that Aerospike clients use to hash a password with bcrypt before sending
+	// it.
 	aerospikeSalt = "7EqJtq98hPqEX7fNZaFWoO"
 	bcryptCost    = 10
-	maxPassword   = 72 // bytes that bcrypt looks at
+	maxPassword   = 72 // bcrypt ignores any further bytes
 )
 
 var bcryptBase64 = base64.NewEncoding("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789").WithPadding(base64.NoPadding)
 
-// Credential returns the 60 characters that Aerospike's clients send in place of a password. Stored
-// hashes are made from these, so that one password serves every protocol. The algorithm is bcrypt,
-// written out here because package bcrypt does not let its caller choose the salt.
+// Credential returns the 60-character hash that Aerospike clients send instead of a password. Stored hashes
+// are derived from it, so that one password works for every protocol. The algorithm is bcrypt, which is
+// reimplemented here because package bcrypt does not let the caller choose the salt.
 func Credential(password string) (string, error) {
 	if password == "" || len(password) > maxPassword {
 		return "", fmt.Errorf("a password must be 1 to %d bytes long", maxPassword)
 	}
-	salt, _ := bcryptBase64.DecodeString(aerospikeSalt) // a constant
+	salt, _ := bcryptBase64.DecodeString(aerospikeSalt) // decoding this constant cannot fail
 	key := append([]byte(password), 0)
 	c, err := blowfish.NewSaltedCipher(key, salt)
 	if err != nil {
@@ -56,7 +58,7 @@ func Credential(password string) (string, error) {
 		blowfish.ExpandKey(key, c)
 		blowfish.ExpandKey(salt, c)
 	}
-	text := []byte("OrpheanBeholderScryDoubt") // bcrypt's, encrypted 64 times
+	text := []byte("OrpheanBeholderScryDoubt") // bcrypt's fixed plaintext, which is encrypted 64 times
 	for at := 0; at < len(text); at += blowfish.BlockSize {
 		for range 64 {
 			c.Encrypt(text[at:], text[at:])
@@ -65,7 +67,7 @@ func Credential(password string) (string, error) {
 	return fmt.Sprintf("$2a$%d$%s%s", bcryptCost, aerospikeSalt, bcryptBase64.EncodeToString(text[:23])), nil
 }
 
-// HashPassword gives what the rules keep of a password.
+// HashPassword returns the hash of a password in the form that the access rules store.
 func HashPassword(password string) (string, error) {
 	credential, err := Credential(password)
 	if err != nil {
@@ -74,22 +76,22 @@ func HashPassword(password string) (string, error) {
 	return HashCredential(credential), nil
 }
 
-// HashCredential is HashPassword for what Credential makes of a password.
+// HashCredential is like HashPassword, but takes the result of Credential instead of the password.
 func HashCredential(credential string) string {
 	salt := make([]byte, saltLen)
 	rand.Read(salt) // never fails
 	return encodeHash(salt, argon2.IDKey([]byte(credential), salt, argonPasses, argonMemoryKB, 1, argonKeyLen))
 }
 
-// encodeHash writes a hash in the PHC string format, which names its parameters.
+// encodeHash formats a hash in the PHC string format, which includes the hash parameters.
 func encodeHash(salt, key []byte) string {
 	b64 := base64.RawStdEncoding
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=1$%s$%s", argon2.Version, argonMemoryKB, argonPasses, b64.EncodeToString(salt), b64.EncodeToString(key))
 }
 
-// Matches reports whether hash is that of the credential. The cost parameters come from the hash.
-// If one is more than four times the current setting the hash is rejected unchecked, which bounds
-// the time and memory of a login.
+// Matches reports whether credential matches hash. The cost parameters are read from the hash. To limit the
+// time and memory that a login can use, a hash is rejected without checking if one of its parameters is more
+// than four times the current setting.
 func Matches(hash, credential string) bool {
 	var version, memory, passes uint32
 	parts := strings.Split(hash, "$")
@@ -114,12 +116,12 @@ func Matches(hash, credential string) bool {
 var NobodysHash = encodeHash(make([]byte, saltLen), make([]byte, argonKeyLen))
 
 const (
-	// TokenPrefix lets scanners find tokens that were published by mistake.
+	// TokenPrefix starts every token, so that secret scanners can detect tokens that were published by mistake.
 	TokenPrefix = "arion_"
 	tokenLen    = 32
 )
 
-// NewToken draws a token, and gives what the rules keep of it.
+// NewToken generates a random token, and returns it with the hash that the access rules store.
 func NewToken() (token, hash string, err error) {
 	secret := make([]byte, tokenLen)
 	rand.Read(secret) // never fails
@@ -134,7 +136,7 @@ func HashToken(token string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// TokenID names a token by its hash, in lists and to drop it.
+// TokenID derives a short identifier from a token's hash. The identifier is used to list and to drop tokens.
 func TokenID(hash string) string {
 	sum := sha256.Sum256([]byte(hash))
 	return fmt.Sprintf("%x", sum[:4])
