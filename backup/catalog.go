@@ -76,7 +76,7 @@ func readCatalog(ctx context.Context, at store.Store, name string) (plan.Catalog
 		return plan.Catalog{}, fmt.Errorf("%w: %s: %w", ErrDamaged, name, err)
 	}
 	if c.Format != catalogFormat {
-		return plan.Catalog{}, fmt.Errorf("%s has format %d, but this build only supports format %d; use a newer release",
+		return plan.Catalog{}, fmt.Errorf("%s has format %d, but this build supports only format %d; use the newer release",
 			name, c.Format, catalogFormat)
 	}
 	return c, nil

@@ -307,7 +307,7 @@ func readManifest(ctx context.Context, s store.Store, id string) (*Manifest, err
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName(id), err)
 	}
 	if m.Format != manifestFormat {
-		return nil, fmt.Errorf("backup %s has format %d, but this build only supports format %d; use a newer release", id,
+		return nil, fmt.Errorf("backup %s has format %d, but this build supports only format %d; use the newer release", id,
 			m.Format, manifestFormat)
 	}
 	if err := m.eachFile(func(_ *Table, _ *Shard, f *File) error { return f.check() }); err != nil {
