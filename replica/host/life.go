@@ -28,9 +28,9 @@ func (l Life) reported() []*arion.NodeLife {
 }
 
 // errOutdated is why a replica in an older copy of the node's directory stays closed.
-var errOutdated = errors.New("permanently closed: the replica is in an outdated copy of the node's directory or " +
-	"raft log, and may have lost votes and acknowledged writes; it will be rebuilt from the other replicas, or " +
-	"`shard recover` can rebuild the shard from it")
+var errOutdated = errors.New("permanently closed: the replica is in an older copy of the node's directory or raft " +
+	"log, and may have lost votes and acknowledged writes; it will be rebuilt from the other replicas, or `shard " +
+	"recover` can rebuild the shard from it")
 
 // noteLife calls Life.Accepted after the first answer that was obeyed. Until then the node has to
 // remember its earlier lives, because it does not know which of them the metas have recorded last.
@@ -64,7 +64,7 @@ func (h *Host) reportOutdated(s *slot, r *arion.ReplicaReport) {
 		end, err := h.o.LogEnd(s.assignment.Group, s.assignment.ReplicaID)
 		if err != nil {
 			h.log.WithError(err).WithField("shard",
-				s.id.String()).Warn("cannot read the log of a replica in an outdated copy of the node's directory")
+				s.id.String()).Warn("cannot read the log of a replica in an older copy of the node's directory")
 		}
 		s.end = &end
 	}
