@@ -39,7 +39,7 @@ func TestOutdatedStaysClosed(t *testing.T) {
 	h.converge()
 	h.wg.Wait()
 	require.NoError(t, h.Ready(), "nothing else is waited for")
-	require.Contains(t, h.Failed()[0], "outdated copy")
+	require.Contains(t, h.Failed()[0], "older copy")
 	r := h.Reports()[0]
 	require.Equal(t, arion.ReplicaState_LOST, r.State)
 	require.EqualValues(t, []int64{3, 40, 1000}, []int64{r.Term, r.AppliedIndex, r.WrittenUnixMs})
