@@ -77,17 +77,17 @@ func TestRefusedChanges(t *testing.T) {
 	r := with(t, acl.Change{Do: acl.DoSetRole, Role: "auditor", Rights: acl.List}, acl.Change{Do: acl.DoGrant, User: "ada", Role: "auditor", Tables: "*"})
 	before := r.Text()
 	for text, c := range map[string]acl.Change{
-		"there is no role":          {Do: acl.DoGrant, User: "ada", Role: "boss", Tables: "*"},
-		"is neither a table":        {Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
-		"is no name of a user":      {Do: acl.DoGrant, User: "a b", Role: "reader", Tables: "*"},
-		"root may do everything":    {Do: acl.DoPassword, User: "root", Hash: "x"},
-		"there is no user":          {Do: acl.DoDropUser, User: "bob"},
-		"is not granted":            {Do: acl.DoRevoke, User: "ada", Role: "reader", Tables: "*"},
-		"is built in":               {Do: acl.DoSetRole, Role: "reader", Rights: acl.Write},
-		"revoke it first":           {Do: acl.DoDropRole, Role: "auditor"},
-		"at least one right":        {Do: acl.DoSetRole, Role: "x"},
-		"no hash":                   {Do: acl.DoAddToken, User: "ada"},
-		"is no change of the rules": {Do: "deny", User: "ada"},
+		"there is no role":           {Do: acl.DoGrant, User: "ada", Role: "boss", Tables: "*"},
+		"is neither a table":         {Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
+		"invalid user name":          {Do: acl.DoGrant, User: "a b", Role: "reader", Tables: "*"},
+		"root cannot be changed":     {Do: acl.DoPassword, User: "root", Hash: "x"},
+		"there is no user":           {Do: acl.DoDropUser, User: "bob"},
+		"does not have the grant":    {Do: acl.DoRevoke, User: "ada", Role: "reader", Tables: "*"},
+		"is built in":                {Do: acl.DoSetRole, Role: "reader", Rights: acl.Write},
+		"revoke it first":            {Do: acl.DoDropRole, Role: "auditor"},
+		"at least one right":         {Do: acl.DoSetRole, Role: "x"},
+		"no hash":                    {Do: acl.DoAddToken, User: "ada"},
+		"unknown access rule change": {Do: "deny", User: "ada"},
 	} {
 		_, err := r.With(c)
 		require.ErrorContains(t, err, text)
@@ -96,7 +96,7 @@ func TestRefusedChanges(t *testing.T) {
 	_, err := acl.ParseChange(`{"do":"grant","user":"ada","until":"friday"}`)
 	require.ErrorContains(t, err, "until", "half a change is none")
 	_, err = acl.ParseRights("read,fly")
-	require.ErrorContains(t, err, `"fly" is no right`)
+	require.ErrorContains(t, err, `unknown right "fly"`)
 }
 
 // Users and roles of a backup come back, and never change those that are there.
@@ -121,7 +121,7 @@ func TestAdd(t *testing.T) {
 	require.Equal(t, saved.Users["bob"], next.Users["bob"])
 
 	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"root": {}}}})
-	require.ErrorContains(t, err, "root may do everything", "a backup is not believed more than a person")
+	require.ErrorContains(t, err, "root cannot be changed", "a backup is not believed more than a person")
 	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"x": {Grants: []acl.Granted{{Role: "boss", Tables: "*"}}}}}})
 	require.ErrorContains(t, err, "there is no role")
 }

@@ -77,7 +77,8 @@ func TestUsersOfTheSameNetwork(t *testing.T) {
 
 func TestWhatIsNotListedIsForFew(t *testing.T) {
 	r := with(t, grantOf("ada", "admin", "*"))
-	require.ErrorContains(t, guardOf(&r).Enter(&Caller{name: "ada"}, needs.Calls["a new call"]), "only servers")
+	require.ErrorContains(t, guardOf(&r).Enter(&Caller{name: "ada"}, needs.Calls["a new call"]),
+		"reserved for the cluster's servers")
 	require.Equal(t, acl.Control, needs.Command("a new command"))
 	require.Equal(t, acl.List, needs.Command("replica.clock"))
 	require.Equal(t, acl.Control, needs.Command("replica.set-clock-back"))
