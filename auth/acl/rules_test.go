@@ -81,19 +81,19 @@ func TestChangesThatWouldOpenAHole(t *testing.T) {
 		want string
 		Change
 	}{
-		{"provider alone", password("group:admins", "secret")},
-		{"provider alone", Change{Do: DoFrom, User: "oidc:ada", From: network("0.0.0.0/0")}},
-		{"root may", Change{Do: DoFrom, User: "root", From: network("0.0.0.0/0")}},
-		{"no name of a user", password("", "secret")},
-		{"no name of a user", password("root\n", "secret")},
-		{"neither a table", grantOf("ada", "reader", "")},
-		{"the part", Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "t", Part: "*.eu"}},
-		{"no privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", "", ""}}}},
-		{"no privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"admin", "*", ""}}}},
+		{"only be authenticated by the OIDC provider", password("group:admins", "secret")},
+		{"only be authenticated by the OIDC provider", Change{Do: DoFrom, User: "oidc:ada", From: network("0.0.0.0/0")}},
+		{"root cannot be changed", Change{Do: DoFrom, User: "root", From: network("0.0.0.0/0")}},
+		{"invalid user name", password("", "secret")},
+		{"invalid user name", password("root\n", "secret")},
+		{"invalid table pattern", grantOf("ada", "reader", "")},
+		{"invalid part", Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "t", Part: "*.eu"}},
+		{"invalid privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", "", ""}}}},
+		{"invalid privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"admin", "*", ""}}}},
 		{"already a role", Change{Do: DoAdd, Rules: &Rules{Roles: map[string]Role{"viewer": {Rights: all}}}}},
-		{"no token of that id", Change{Do: DoDropTokens, User: "ada", Token: "mistyped"}},
-		{"no https", Change{Do: DoProvider, OIDC: Provider{Issuer: "http://id", Audience: "a", UserClaim: "sub"}}},
-		{"needs an audience", Change{Do: DoProvider, OIDC: Provider{Issuer: "https://id", UserClaim: "sub"}}},
+		{"no token with that ID", Change{Do: DoDropTokens, User: "ada", Token: "mistyped"}},
+		{"not an https URL", Change{Do: DoProvider, OIDC: Provider{Issuer: "http://id", Audience: "a", UserClaim: "sub"}}},
+		{"requires an audience", Change{Do: DoProvider, OIDC: Provider{Issuer: "https://id", UserClaim: "sub"}}},
 	} {
 		_, err := r.With(c.Change)
 		require.ErrorContains(t, err, c.want)
@@ -109,7 +109,7 @@ func TestParseNetwork(t *testing.T) {
 	}
 	for _, text := range []string{"", "*", "localhost", "10.1/16", "10.0.0.0/33"} {
 		_, err := ParseNetwork(text)
-		require.ErrorContains(t, err, "is no network")
+		require.ErrorContains(t, err, "invalid network")
 	}
 }
 
