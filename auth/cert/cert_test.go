@@ -112,8 +112,8 @@ func testEndAndRenewal(t *testing.T) {
 	time.Sleep(2 * time.Second)
 
 	_, _, dialled := meet(t, node.Server(), ada.Client())
-	require.ErrorContains(t, dialled, "ended at")
-	require.ErrorContains(t, dialled, "the clock here says")
+	require.ErrorContains(t, dialled, "expired at")
+	require.ErrorContains(t, dialled, "the local clock shows")
 	_, served, _ := meet(t, node.Server(), &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
 	require.ErrorContains(t, served, "expired")
 
@@ -133,17 +133,17 @@ func testHalfAChange(t *testing.T) {
 	require.Len(t, node.GossipKeys(), 1)
 	require.NoError(t, os.WriteFile(filepath.Join(node.dir, KeyFile), []byte("half"), 0o600))
 	time.Sleep(lookEvery)
-	require.ErrorContains(t, node.Trouble(), "the old certificate stays in use")
+	require.ErrorContains(t, node.Trouble(), "the old certificate remains in use")
 	require.Equal(t, Peer{"n1", true}, node.Self())
 }
 
 func TestAuthorityIsMadeOnce(t *testing.T) {
 	a := authority(t)
-	require.ErrorContains(t, Init(a.dir), "has an authority already")
+	require.ErrorContains(t, Init(a.dir), "already contains a certificate authority")
 	_, err := OpenAuthority(t.TempDir())
 	require.ErrorContains(t, err, "arion cert init")
 	for _, name := range []string{"", "../n1", "a b", "-x"} {
-		require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: name, End: time.Now().Add(day)}), "is no name")
+		require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: name, End: time.Now().Add(day)}), "invalid name")
 	}
 }
 

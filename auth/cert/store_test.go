@@ -50,7 +50,7 @@ func TestWhoPassesForAServer(t *testing.T) {
 		require.Error(t, client.VerifyConnection(foreign), "an authority that comes along")
 	}
 	_, err = Believe(filepath.Join(a.dir, AuthorityKeyFile))
-	require.ErrorContains(t, err, "holds none")
+	require.ErrorContains(t, err, "contains no certificate")
 }
 
 func TestAuthorityIsReplacedWithoutARestart(t *testing.T) {
@@ -119,9 +119,9 @@ func TestDatesAndHostsOfACertificate(t *testing.T) {
 	s := issue(t, a, Request{Name: "n1", Node: true, Hosts: []string{"db.example", "10.0.0.1"}, End: now.AddDate(100, 0, 0)})
 	require.Equal(t, a.cert.NotAfter, s.End(), "the warning must come before the authority ends")
 	require.NoError(t, s.ValidForServer(now.Add(-clockSlack/2)))
-	require.ErrorContains(t, s.ValidForServer(now.Add(-2*clockSlack)), "begins at")
-	require.ErrorContains(t, s.ValidForServer(s.End().Add(time.Second)), "ended at")
-	require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: "ada", End: now}), "before it begins")
+	require.ErrorContains(t, s.ValidForServer(now.Add(-2*clockSlack)), "is not valid before")
+	require.ErrorContains(t, s.ValidForServer(s.End().Add(time.Second)), "expired at")
+	require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: "ada", End: now}), "would be in the past")
 
 	leaf := s.current().pair.Leaf
 	require.NoError(t, errors.Join(leaf.VerifyHostname("db.example"), leaf.VerifyHostname("10.0.0.1"), leaf.VerifyHostname("n1")))
