@@ -93,7 +93,7 @@ func TestTicketsOfARealKDC(t *testing.T) {
 			_, _, err := e.Step(token[:n])
 			require.Error(t, err, "%d bytes", n)
 			_, _, err = e.Step(token)
-			require.ErrorContains(t, err, "is over")
+			require.ErrorContains(t, err, "has already finished")
 		}
 		changed := bytes.Clone(token)
 		changed[len(changed)-1] ^= 1
@@ -116,7 +116,7 @@ func TestBadKeytabIsNamedAndNotQuoted(t *testing.T) {
 	for _, content := range []string{"", "secret", "\x05\x02", "\x05\x02\x00\x00\x01\x00secret"} {
 		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 		_, err = NewAcceptor(file)
-		require.EqualError(t, err, file+" is not a keytab, or holds no key")
+		require.EqualError(t, err, file+" is not a keytab, or contains no keys")
 	}
 }
 
