@@ -88,7 +88,7 @@ func TestLoginsDoNotFloodAProviderThatIsDown(t *testing.T) {
 // A provider's document or a redirect may name any address.
 func TestKeysAreNotFetchedInTheClear(t *testing.T) {
 	_, err := newClient("").Get("http://127.0.0.1:1/keys")
-	require.ErrorContains(t, err, "https only")
+	require.ErrorContains(t, err, "only be fetched over https")
 }
 
 // Providers differ in where they put name and groups, and in what form.
