@@ -57,7 +57,8 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 			if from.SkipBad && errors.Is(err, errUnfit) {
 				// the backup store itself is reachable
 				if _, gone := pegasus.Open(ctx, at, from.Backup, from.Table); gone == nil {
-					r.Log.WithError(err).WithField("shard", to.Name).WithField("partition", i).Error("partition of the backup is damaged and begins empty, as was asked for")
+					r.Log.WithError(err).WithField("shard", to.Name).WithField("partition",
+						i).Error("a partition of the backup is damaged; restoring it as empty, as requested")
 					err = nil
 				}
 			}

@@ -24,6 +24,6 @@ func (p Progress) between(fromMS, untilMS uint64, done string) func(stampMS uint
 		}
 		told = time.Now()
 		percent := 100 * (max(stampMS, fromMS) - fromMS) / (max(untilMS, fromMS+1) - fromMS)
-		return p(fmt.Sprintf("restores from a backup: %d %% of the archived changes %s", percent, done))
+		return p(fmt.Sprintf("restoring from a backup: %d %% of the archived changes %s", percent, done))
 	}
 }

@@ -77,7 +77,7 @@ func (p patientWriter) Write(b []byte) (int, error) {
 
 func (t Target) progress(ctx context.Context, done, total int64, of string) {
 	jobs.Progress(ctx, done, total)
-	t.Progress(fmt.Sprintf("restores from a backup: %d %% of %s", 100*done/max(total, 1), of))
+	t.Progress(fmt.Sprintf("restoring from a backup: %d %% of %s", 100*done/max(total, 1), of))
 }
 
 // Fetch downloads the backup into the replica's directory, which is the first stage of a restore.
