@@ -43,8 +43,9 @@ const (
 
 var (
 	errFenced      = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
-	errForgotten   = errors.New("its decision is too old to be found out")
-	errResultsLost = fmt.Errorf("%w: the transaction was done, but its results were lost with the answer of a leader", kv.ErrTimeout)
+	errForgotten   = errors.New("the transaction's outcome is too old to be determined")
+	errResultsLost = fmt.Errorf("%w: the transaction was committed, but its results were lost with the leader's reply",
+		kv.ErrTimeout)
 )
 
 // attempt is one try at a transaction, under an id of its own.

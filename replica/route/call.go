@@ -308,7 +308,8 @@ func (c *Call) prepare() (err error) {
 	return err
 }
 
-var errScans = fmt.Errorf("%w: orders, aggregates and plans of queries wait until the upgrade is finalized", kv.ErrInvalid)
+var errScans = fmt.Errorf("%w: ordering, aggregates and query plans are not available until the upgrade is finalized",
+	kv.ErrInvalid)
 
 // selectForAll returns q in a form that every server of the cluster reads.
 func (rt *Router) selectForAll(q *kv.Select) (*kv.Select, error) {
@@ -454,7 +455,7 @@ func (c *Call) answered(reply []byte) {
 	}
 }
 
-var errManyWipes = fmt.Errorf("%w: the shard holds too many wipes whose records are not deleted yet", kv.ErrBusy)
+var errManyWipes = fmt.Errorf("%w: the shard has too many wipes whose records have not been deleted yet", kv.ErrBusy)
 
 // failed handles the error of an attempt. byLeader says that it comes from a Pass, which has written the
 // audit log unless the call is to be retried.
@@ -506,7 +507,7 @@ func (c *Call) audit(err error) {
 func (c *Call) finish(err error) {
 	s := &c.state
 	if err != nil && c.wipes() && s.slot > 0 {
-		err = fmt.Errorf("%w: only a part of the table is known to be wiped, the slots below %04x; repeat the request (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
+		err = fmt.Errorf("%w: the table may be only partly wiped; the slots below %04x are done; repeat the request (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
 	}
 	if err != nil && s.doubt {
 		err = InDoubt(err)

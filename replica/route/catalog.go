@@ -77,7 +77,7 @@ func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef)
 	}
 	rt.auditLookup(ctx, who, ref, err)
 	if policyOf(load.Get).covers(err) {
-		return nil, fmt.Errorf("%w: the server has not heard from a meta server yet", kv.ErrBusy)
+		return nil, fmt.Errorf("%w: the server has not reached a meta server yet", kv.ErrBusy)
 	}
 	return t, err
 }

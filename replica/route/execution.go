@@ -64,7 +64,7 @@ func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 	}
 }
 
-var errOperand = fmt.Errorf("%w: the operation is malformed, or concerns more than one hash key", kv.ErrInvalid)
+var errOperand = fmt.Errorf("%w: the operation is malformed, or involves more than one hash key", kv.ErrInvalid)
 
 // slot returns the slot by which the operand of a Call is routed. It rejects what a Call cannot carry.
 func (o *operands) slot(op load.Op) (slot uint16, err error) {

@@ -85,7 +85,7 @@ func (r *receiver) Receive(reply []byte, err error) {
 	case err != nil:
 		c.failed(err, false)
 	case len(reply) >= affordFrom && !c.Op.Write() && !s.local.Afford(len(reply)):
-		c.finish(fmt.Errorf("%w: no memory for a reply of %d bytes", kv.ErrBusy, len(reply)))
+		c.finish(fmt.Errorf("%w: not enough memory for a reply of %d bytes", kv.ErrBusy, len(reply)))
 	default:
 		s.buf = append(s.buf[:0], reply...)
 		c.answered(s.buf)
@@ -184,7 +184,8 @@ func (r *remote) decode(now time.Time) error {
 		err = r.decodeOperand(operand)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: the leader cannot read the forwarded request, and may run another release: %w", kv.ErrInvalid, err)
+		return fmt.Errorf("%w: the leader cannot decode the forwarded request, and may be running a different release: %w",
+			kv.ErrInvalid, err)
 	}
 	if from, ok := r.from.Forwarded.(timed); ok && !from.Deadline().IsZero() {
 		h.Deadline = from.Deadline()
