@@ -20,23 +20,27 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// An attempt locks the hash keys of all shards but the last, and commits in that one. The client is answered then,
-// and the locks are rolled forward afterwards:
+// An attempt locks the hash keys in all shards except the last, and commits in the last shard. The client is
+// answered at that point, and the locks are rolled forward afterwards:
 //
 //	lock ─┐
 //	lock ─┼─► commit ─► answer ─► roll forward ─► close the monitor
 //	lock ─┘
 //
 // Invariants:
-//   - An attempt waits for a hash key only while all its locks are on lower ones, by slot and then by bytes, so there is no deadlock.
-//   - It never commits after a lock step went unanswered, which might arrive after the roll and lock again.
-//   - It sends its commit once. If that goes unanswered, a fence finds out the decision, or makes it.
+//   - An attempt waits for a hash key only if all the locks it holds are on lower keys, ordered by slot and
+//     then by bytes. This prevents deadlocks.
+//   - It never commits after a lock step has timed out, because that step could arrive after the roll forward
+//     and lock the key again.
+//   - It sends its commit only once. If the commit times out, a fence step either finds out the decision or
+//     aborts the attempt.
 
 const (
-	// attemptLifeSec gives the deadline of an attempt. It has room for clocks that differ, and holds up nobody.
+	// attemptLifeSec is the time from the start of an attempt to its deadline. It is long enough to allow for
+	// clock skew, and does not delay other transactions.
 	attemptLifeSec = 30
-	// holdSec is for how long the locks of an attempt are left alone. It is doubled, up to maxHoldDoublings
-	// times, after an attempt that was too slow.
+	// holdSec is how long an attempt's locks are held before others may abort the attempt. After an attempt
+	// that was too slow it is doubled, up to maxHoldDoublings times.
 	holdSec          = 2
 	maxHoldDoublings = 2
 )
@@ -48,32 +52,33 @@ var (
 		kv.ErrTimeout)
 )
 
-// attempt is one try at a transaction, under an id of its own.
+// An attempt is one try at running a transaction. Each attempt has its own ID.
 type attempt struct {
 	*coordination
 	gate.Attempt
 	to target
 
-	parts  []kv.Part // those of the coordination, or the planned ones
+	parts  []kv.Part // the coordination's parts, or the parts produced by the plan
 	places []uint16
-	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard,
-	// when walks are rehearsed, and when the results are too large to be stored.
+	// shares are locked first, and last is executed by the commit step. last is empty if the transaction's home
+	// is in another shard, if walks are rehearsed, or if the results are too large to be stored.
 	shares  []share
 	last    share
 	results []kv.PartResult
-	room    int // bytes of results
+	room    int // bytes still available for results
 
-	admitted atomic.Bool // a shard has taken a step, so no limit refuses the others
-	taken    []uint8     // for each part, how many steps with it the shards have taken
+	admitted atomic.Bool // a shard has accepted a step, so limits may not reject the remaining steps
+	taken    []uint8     // for each part, the number of steps containing it that shards have accepted
 
-	mu sync.Mutex // guards coordination.splits while shards are locked at once
+	mu sync.Mutex // guards coordination.splits while shards are locked in parallel
 }
 
-// share is the parts of one step. They are in one shard, which has several shares only in a batch.
+// A share is the range of parts that is sent in one step. All its parts are in the same shard. A shard has
+// more than one share only in a batch.
 type share struct {
 	from, to int
 	shard    key.Slots
-	locked   bool // or may be
+	locked   bool // the hash keys are, or may be, locked
 }
 
 func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
@@ -101,7 +106,7 @@ func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
 	default:
 		v, err = a.commit(ctx)
 	}
-	if len(co.doubtful) > 0 { // only this table can have the receipt
+	if len(co.doubtful) > 0 { // only this table can contain the receipt
 		co.client.OnlyTable = to.table
 	}
 	if len(v.Results) > shown && a.plan != nil {
@@ -110,11 +115,12 @@ func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
 	return v, err
 }
 
-// divide groups the parts by what this server knows of the shards. If that is out of date, a step is refused.
+// divide groups the parts into shares, using this server's view of the shards. If that view is out of date, a
+// shard will reject its step.
 func (a *attempt) divide() {
 	shards := a.rt.Shards(a.to.table)
 	var slots key.Slots
-	from, size := 0, 0 // of the last share
+	from, size := 0, 0 // start and size of the last share
 	for i, slot := range a.slots {
 		size += a.parts[i].Bytes()
 		if !slots.Has(slot) || !fitsOneStep(i+1-from, size) {
@@ -135,8 +141,9 @@ func (a *attempt) divide() {
 	}
 }
 
-// noteSplit learns from a step that its shard has refused as foreign. Shards are split in halves, so if its slots
-// have been parted, then at the highest bit in which they differ.
+// noteSplit infers a split point from a step that its shard rejected with kv.ErrForeign. Shards are split in
+// halves, so if the step's slots are now in different shards, the boundary is at the highest bit in which
+// they differ.
 func (a *attempt) noteSplit(s *kv.KeyStep, err error) {
 	if !errors.Is(err, kv.ErrForeign) || len(s.Parts) == 0 {
 		return
@@ -153,7 +160,7 @@ func (a *attempt) noteSplit(s *kv.KeyStep, err error) {
 	}
 }
 
-// prepare takes the locks. shown is the number of parts that the client knows of.
+// prepare acquires the locks. shown is the number of parts that are visible to the client.
 func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err error) {
 	if shown = len(a.parts); a.plan != nil {
 		if v, err = a.lockAll(ctx, append(a.sharesWith(shown), &a.last)); err != nil || v.Status != kv.OK {
@@ -170,7 +177,7 @@ func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err err
 	return shown, v, err
 }
 
-// sharesWith returns the shares that have a part whose place is below a number.
+// sharesWith returns the shares that contain a part whose index in the transaction is less than places.
 func (a *attempt) sharesWith(places int) (shares []*share) {
 	for i := range a.shares {
 		if g := &a.shares[i]; int(slices.Min(a.places[g.from:g.to])) < places {
@@ -180,7 +187,8 @@ func (a *attempt) sharesWith(places int) (shares []*share) {
 	return shares
 }
 
-// lockAll first tries all shards at once without waiting. Later attempts wait for one shard after the other.
+// lockAll locks the given shares. The first attempt tries all shards in parallel without waiting for locks.
+// Later attempts lock the shards one at a time, and wait.
 func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, error) {
 	if len(shares) > 1 && !a.patient {
 		return a.lockAtOnce(ctx, shares)
@@ -196,7 +204,8 @@ func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, err
 
 func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, error) {
 	replies, errs := make([]reply, len(shares)), make([]error, len(shares))
-	// The shares of one shard follow each other, so that other writes get in between. A failure leaves the rest unsent.
+	// Send the shares of one shard sequentially, so that other writes can run in between. Stop at the first
+	// failure.
 	lockShard := func(first int) {
 		for i := first; i < len(shares) && shares[i].shard == shares[first].shard; i++ {
 			replies[i], errs[i] = a.lock(ctx, shares[i], true, a.room/len(shares))
@@ -212,7 +221,7 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 		}
 	}
 	work.Wait()
-	for i, err := range slices.Clone(errs) { // a limit may have refused one share for the cost of the others
+	for i, err := range slices.Clone(errs) { // a limit may have rejected one share because of the cost of the others
 		if errors.Is(err, kv.ErrBusy) && !errors.Is(err, kv.ErrContended) && a.admitted.Load() {
 			work.Go(func() { lockShard(i) })
 		}
@@ -222,7 +231,8 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 	for i, g := range shares {
 		var retry *again
 		switch v, err := a.took(g, replies[i], errs[i]); {
-		case v.Fault == object.TooMuch && !a.pipeline: // perhaps only for its share
+		// perhaps the results only exceeded this share's portion of the limit
+		case v.Fault == object.TooMuch && !a.pipeline:
 			a.uneven = true
 			failure = &again{fmt.Errorf("%w: the results did not fit", kv.ErrBusy)}
 		case errors.As(err, &retry):
@@ -241,14 +251,14 @@ func (a *attempt) step(do kv.KeyAction, g *share) *kv.KeyStep {
 	}
 }
 
-// send runs a step that evaluates the parts of a share in the client's name.
+// send runs a step that evaluates the parts of a share on behalf of the client.
 func (a *attempt) send(ctx context.Context, s *kv.KeyStep, g *share) (reply, error) {
 	if len(s.Parts) == 0 {
 		return a.to.send(ctx, s)
 	}
 	as := a.client
 	switch {
-	case (a.contended > 0 || a.readsMuch || a.uneven) && a.paidFor(g): // repeating costs nothing
+	case (a.contended > 0 || a.readsMuch || a.uneven) && a.paidFor(g): // retries are not charged again
 		as.stage = gate.Free
 	case a.admitted.Load():
 		as.stage = max(as.stage, gate.Locking)
@@ -265,8 +275,8 @@ func (a *attempt) send(ctx context.Context, s *kv.KeyStep, g *share) (reply, err
 	return r, err
 }
 
-// paidFor reports whether the limits have counted the next step of a share in an earlier attempt. They refund a step
-// that is refused, as one that meets a lock is.
+// paidFor reports whether quotas and throttles have already charged for the share's next step in an earlier
+// attempt. A rejected step, such as one that finds a lock, is refunded and so does not count.
 func (a *attempt) paidFor(g *share) bool {
 	for i := g.from; i < g.to; i++ {
 		if a.taken[i] >= a.paid[i] {
@@ -287,7 +297,7 @@ func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (rep
 	return r, err
 }
 
-// aWrittenKey returns one of the hash keys that the attempt may change, or nil.
+// aWrittenKey returns one of the hash keys that the attempt may change, or nil if it changes none.
 func (a *attempt) aWrittenKey() [][]byte {
 	for i := range a.parts {
 		if a.parts[i].Writes() {
@@ -297,7 +307,7 @@ func (a *attempt) aWrittenKey() [][]byte {
 	return nil
 }
 
-// took evaluates the answer to a lock or a commit, and keeps its results.
+// took interprets the reply to a lock or commit step, and stores its results.
 func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
 	switch {
 	case errors.Is(err, kv.ErrTimeout), errors.Is(err, kv.ErrForeign), errors.Is(err, kv.ErrContended), errors.Is(err, kv.ErrOutdated):
@@ -322,7 +332,8 @@ func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
 	return r.Verdict, nil
 }
 
-// remembered returns the verdict of a receipt. One that a question has left fits any transaction.
+// remembered returns the verdict from a stored receipt, after checking its fingerprint. A receipt left by a
+// query for the outcome has no fingerprint, and matches any transaction.
 func (a *attempt) remembered(r reply) (kv.Verdict, error) {
 	if r.Repeated && r.Status != kv.Late && !mayHaveFingerprint(a.given, r.fingerprint) {
 		return kv.Verdict{}, kv.ErrIDReused
@@ -330,8 +341,8 @@ func (a *attempt) remembered(r reply) (kv.Verdict, error) {
 	return r.Verdict, nil
 }
 
-// preferUnmet follows a lock that has failed. If a part is invalid, the conditions in other shards may not have been
-// tested yet, and one that does not hold comes first.
+// preferUnmet chooses the verdict after a lock step has failed. If a part is invalid, the conditions in other
+// shards may not have been tested yet. preferUnmet tests them, because an unmet condition takes precedence.
 func (a *attempt) preferUnmet(ctx context.Context, failure kv.Verdict) (kv.Verdict, error) {
 	var tests kv.Transaction
 	var places []int
@@ -353,7 +364,8 @@ func (a *attempt) preferUnmet(ctx context.Context, failure kv.Verdict) (kv.Verdi
 	return kv.Verdict{Status: v.Status, Part: places[v.Part], Index: v.Index}, nil
 }
 
-// settle makes a failure the outcome of the id, unless that has one. Its own earlier success may be what has failed it.
+// settle stores a failure as the outcome of the transaction's ID, unless the ID already has an outcome. The
+// failure may have been caused by an earlier successful attempt at the same transaction.
 func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) {
 	if a.receipt == nil {
 		return v, nil
@@ -382,13 +394,15 @@ func (a *attempt) commitStep() *kv.KeyStep {
 	return s
 }
 
-// maxStoredResults is by how much the results of a commit may exceed its own size. A shard stores them for the retries
-// of the commit, but does not store the results of a lock. So a transaction that reads more locks all its parts.
+// maxStoredResults is how much larger than the commit step itself its results may be. A shard stores the
+// results of a commit for retries, but not the results of a lock step. A transaction that reads more than
+// this therefore locks all its parts.
 const maxStoredResults = 4 << 10
 
 var errReadsMuch = fmt.Errorf("%w: the results are too large to be stored", kv.ErrBusy)
 
-// limitStoredResults applies maxStoredResults to a commit, and reports whether that has lowered its limit.
+// limitStoredResults applies maxStoredResults to a commit step, and reports whether that lowered the step's
+// limit.
 func (a *attempt) limitStoredResults(s *kv.KeyStep) bool {
 	limit := uint32(maxStoredResults + s.Size())
 	hasRiders := a.to.riders != nil && len(*a.to.riders) > 0
@@ -407,7 +421,7 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 	case !errors.Is(err, kv.ErrTimeout) || !s.Writes():
 	case s.Alone && a.receipt == nil:
 		return kv.Verdict{}, err
-	case s.Alone: // the next attempt finds the receipt
+	case s.Alone: // the next attempt will find the receipt
 		a.doubtful = append(a.doubtful, a.ID)
 	default:
 		if r, err = a.to.fence(ctx, a.Attempt); err != nil {
@@ -415,7 +429,7 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 			return kv.Verdict{}, InDoubt(err)
 		}
 		if r.status != kv.OK && (time.Since(sent) > maxPatience || txn.Overdue(a.Deadline, r.nowSec)) {
-			a.doubtful = append(a.doubtful, a.ID) // its monitor may have come and gone
+			a.doubtful = append(a.doubtful, a.ID) // its monitor may have been created and already deleted
 			if a.receipt == nil {
 				a.release(kv.KeyRollBack)
 				return kv.Verdict{}, errForgotten
@@ -445,7 +459,7 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 	return v, nil
 }
 
-// lockedKeys returns copies of the hash keys that may be locked, by shard.
+// lockedKeys returns copies of the hash keys that may be locked, grouped by shard.
 func (a *attempt) lockedKeys() (byShard [][][]byte) {
 	var last key.Slots
 	for _, g := range append(slices.Clip(a.shares), a.last) {
@@ -463,7 +477,8 @@ func (a *attempt) lockedKeys() (byShard [][][]byte) {
 	return byShard
 }
 
-// release rolls the locks in the background. What fails is left to the leaders of their shards.
+// release rolls the locks forward or back in the background. If that fails, the leaders of the affected
+// shards clean up later.
 func (a *attempt) release(do kv.KeyAction) {
 	to, attempt, byShard := a.to, a.Attempt, a.lockedKeys()
 	if len(byShard) == 0 && do == kv.KeyRollBack {
@@ -477,7 +492,7 @@ func (a *attempt) release(do kv.KeyAction) {
 	})
 }
 
-// abandon goes on in the background with an attempt whose decision is not known.
+// abandon finishes, in the background, an attempt whose outcome is unknown.
 func (a *attempt) abandon() {
 	to, attempt, byShard := a.to, a.Attempt, a.lockedKeys()
 	go runContained(func() { to.finish(attempt, byShard) })

@@ -12,13 +12,14 @@ import (
 
 type callNameKey struct{}
 
-// WithCallName says what the audit log calls a request that FindTable refuses. The default is "find table".
+// WithCallName sets the name under which the audit log records a request that FindTable rejects. The default
+// is "find table".
 func WithCallName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, callNameKey{}, name)
 }
 
-// auditLookup logs a lookup that has failed because the caller has no right on the table. The request ends there, so
-// the gate never sees it.
+// auditLookup writes an audit log entry if a table lookup failed because the caller has no rights on the
+// table. Such a request never reaches the gate, which would otherwise log it.
 func (rt *Router) auditLookup(ctx context.Context, who *auth.Caller, ref TableRef, failure error) {
 	if !errors.Is(failure, kv.ErrForbidden) && !errors.Is(failure, ErrNoTable) {
 		return

@@ -17,99 +17,108 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Call is one operation on a table, which the router runs at the leader of its shard, on
-// this server or another. Rights, quota, throttling and the audit log apply once, at the leader and
-// in the client's name. See docs/design/0038-forwarding.md.
+// A Call is one operation on a table. The router runs it on the leader of the relevant shard, which may be
+// this server or another. Permissions, quotas, throttling and audit logging are applied once, at the leader,
+// on behalf of the client. See docs/design/0038-forwarding.md.
 //
-// A front fills in a Call for a table of records itself. For the other models it uses CallFor.
+// For a table of model records, a front fills in the Call itself. For the other models it uses CallFor.
 //
-// A Call can be started again once it is done, and then reuses its memory. It must not be copied,
-// and neither it nor its operand may be modified in between. Calls that are in flight together have no
-// order, since any of them may have to be retried.
+// A finished Call can be started again, and then reuses its memory. It must not be copied, and neither the
+// Call nor its operand may be modified while it is running. Concurrent Calls are not ordered, because any of
+// them may have to be retried.
 type Call struct {
 	Who   *auth.Caller
 	Peer  string // the client's address
 	Table TableRef
-	// Op is the kind of request, for statistics and rights. It also selects the operand.
+	// Op is the kind of request, for statistics and permission checks. It also determines which operand is
+	// used: Key, Write or Query.
 	Op load.Op
-	// Needs, unless 0, replaces the rights that Op requires.
+	// Needs, if non-zero, overrides the rights that Op requires.
 	Needs acl.Rights
 
-	// Stage decides how throttles and quotas treat the call. A call of CallFor has the stage of its request.
+	// Stage determines how throttles and quotas treat the call. A Call from CallFor uses the stage of its
+	// request instead.
 	Stage gate.Stage
 
 	// Key is the stored key of a point read.
 	Key []byte
-	// Write concerns one hash key. A *kv.Wipe is applied to the whole table, one shard after the other.
+	// Write must affect a single hash key. The exception is a *kv.Wipe, which is applied to the whole table,
+	// one shard at a time.
 	Write kv.Write
-	// Query concerns one hash key, or is a forward *kv.Range over any span. It must be one that
-	// kv.AppendQuery accepts. The router ignores its Want.As and does not modify it.
+	// Query must either read a single hash key, or be a forward *kv.Range over any span. kv.AppendQuery must be
+	// able to encode it. The router ignores its Want.As, and does not modify it.
 	Query kv.Query
-	// CountOnly asks for the number of a query's records instead of the records.
+	// CountOnly requests the number of matching records instead of the records themselves.
 	CountOnly bool
-	// MaxAge, unless 0, lets the nearest replica answer a read if it is so fresh.
+	// MaxAge, if non-zero, allows the nearest replica to serve a read if its data is at most this stale.
 	MaxAge time.Duration
-	// ID, unless zero, replaces the id that the router gives a write.
+	// ID, if non-zero, is used instead of the write ID that the router would generate.
 	ID kv.WriteID
-	// FixedID forbids correcting the time of ID, since a client may send that id again.
+	// FixedID prevents the router from adjusting the timestamp in ID, because the client may send the same ID
+	// again.
 	FixedID bool
-	// Riders go along with the write.
+	// Riders are sent along with the write; see kv.Riders.
 	Riders kv.Riders
 
-	// Deadline bounds the wait in queues, for a leader and for another server's reply; zero means Patience and
-	// AnswerTimeout. A write that this server has proposed itself is awaited regardless.
+	// Deadline limits how long the call waits in queues, for a leader, and for another server's reply. If it is
+	// zero, Patience and AnswerTimeout apply. A write that this server has already proposed is awaited even
+	// past the deadline.
 	Deadline time.Time
-	// Trace, if set, is the client's trace and span id.
+	// Trace, if set, is the client's trace ID and span ID.
 	Trace *[24]byte
-	// Afford, if set, reserves memory for a large result, or reports that there is none.
+	// Afford, if set, reserves memory for a large result. It returns false if none is available.
 	Afford func(bytes int) bool
-	// Done is called once by Start, on any goroutine and perhaps before Start returns. It must not block.
+	// Done is called exactly once for a call passed to Start, on any goroutine, and possibly before Start
+	// returns. It must not block.
 	Done func(*Call)
 
-	// Until, unless zero, is the time of the last attempt if that is before the Deadline. At least one is made.
+	// Until, if non-zero and earlier than Deadline, is the time after which no more retries start. At least one
+	// attempt is always made.
 	Until time.Time
-	// Stopped, if set, ends the attempts early by returning true.
+	// Stopped, if set, is checked before each retry. Returning true stops the retries.
 	Stopped func() bool
-	// Once says that the write can be repeated as it is when its outcome is unknown, so the router gives it no id.
-	// In either case the attempts are then extended to DoubtPatience.
+	// Once is set if the write is idempotent and can be resent unchanged when its outcome is unknown, so the
+	// router does not give it an ID. With either Once or an ID, an unknown outcome extends the retry period to
+	// DoubtPatience.
 	Once bool
-	// Busy says to wait for room as well as for a leader, for clients that never try again.
+	// Busy makes the router also retry when the server is busy, not just when there is no leader. It is for
+	// clients that never retry themselves.
 	Busy bool
-	// Rejection, if set, is the error of an attempt that the front has made itself. If it allows no
-	// retry, the call ends with it.
+	// Rejection, if set, is the error from an attempt that the front has already made. If that error is not
+	// retryable, the call fails with it.
 	Rejection error
-	// Known, if set, is the table, which then need not be looked up.
+	// Known, if set, is the table's description, which saves a lookup.
 	Known *Description
 
-	// Caller is set by CallFor only. It supplies the operand, and is given the result.
+	// Caller is set only by CallFor. It supplies the operand and receives the result.
 	Caller gate.Caller
 
 	Result
 
-	onlyTable int32 // unless 0, the id that Table must stand for
+	onlyTable int32 // if non-zero, the ID that Table is required to resolve to
 	state     callState
 }
 
-// Row is a record that a query has found.
+// A Row is a record returned by a query.
 type Row = kv.Row
 
-// Result is the answer to a Call. Its memory is valid until the Call is started again.
+// A Result is the response to a Call. Its memory is valid until the Call is started again.
 type Result struct {
-	// Err wraps kv.ErrTimeout if the outcome of a write is unknown, or if only a part of a wipe is done.
-	// After any other error nothing has been changed.
+	// Err wraps kv.ErrTimeout if the outcome of a write is unknown, or if a wipe was only partly applied. Any
+	// other error means that nothing was changed.
 	Err    error
 	Status kv.Status
 	// NowSec is the shard's clock, in seconds since key.EpochUnix.
 	NowSec uint32
-	// Leader is the address of the server that has answered, or "" for this one.
+	// Leader is the address of the server that answered, or "" for this server.
 	Leader string
 
-	Record  kv.Record  // of a point read
-	Outcome kv.Outcome // of a write
+	Record  kv.Record  // the result of a point read
+	Outcome kv.Outcome // the result of a write
 
-	// Rows and Count are those of a query. A range that has stopped at a limit or at the end of a shard
-	// is kv.Incomplete, perhaps without any rows. It continues with Next as its lower bound, or in
-	// reverse with Next and a zero byte as its upper bound. Next may be shown to the client.
+	// Rows and Count are the result of a query. A range that stopped at a limit or at the end of a shard has
+	// the status kv.Incomplete, and may have no rows. To continue it, use Next as the lower bound or, in
+	// reverse, Next followed by a zero byte as the upper bound. Next is safe to reveal to the client.
 	Rows  []Row
 	Count int
 	Next  []byte
@@ -119,8 +128,8 @@ type Result struct {
 	last []byte // see kv.Rows.Last
 }
 
-// Quiet returns a time for which no transaction had changed the hash key of a kv.Inspect when that was answered.
-// It is 0 if the leader is of a release without transactions.
+// Quiet returns a lower bound on how long the hash key of a kv.Inspect had gone unchanged by transactions
+// when the leader answered. It is 0 if the leader's release does not support transactions.
 func (r *Result) Quiet() time.Duration {
 	if len(r.Rows) != 1 {
 		return 0
@@ -128,7 +137,8 @@ func (r *Result) Quiet() time.Duration {
 	return time.Duration(r.Rows[0].Version) * time.Microsecond
 }
 
-// Unwritten is Quiet for writes of any kind. It is 0 if the leader is of a release without release.FewerTrips.
+// Unwritten is like Quiet, but covers writes of any kind. It is 0 if the leader's release does not have
+// release.FewerTrips.
 func (r *Result) Unwritten() time.Duration {
 	if len(r.Rows) != 1 {
 		return 0
@@ -136,43 +146,45 @@ func (r *Result) Unwritten() time.Duration {
 	return time.Duration(r.Rows[0].WriteTimeMS) * time.Millisecond
 }
 
-// callState is the router's part of a Call. Like a Pass, it belongs to one goroutine at a time.
+// callState is the router's private state in a Call. Like a Pass, it is owned by one goroutine at a time.
 type callState struct {
 	router *Router
 	local  execution
-	link   Link // made when the call is first forwarded
+	link   Link // created when the call is first forwarded
 
-	ends atomic.Uint32 // counts the times that the call was handed back; see goOn
+	ends atomic.Uint32 // number of times the call has been returned to its owner; see goOn
 
 	ctx      context.Context
 	blocking bool
-	done     chan struct{} // of a blocking call
+	done     chan struct{} // signals the end of a blocking call
 	deadline time.Time
 	retry    pacer
-	// doubt is set once an attempt at a write went unanswered. Later rejections do not clear it, because
-	// that attempt may still take effect.
+	// doubt is set once an attempt at a write has timed out. Later rejections do not clear it, because that
+	// attempt may still take effect.
 	doubt bool
-	// triedNearest is set once a read with a greatest age has had its attempt at the nearest replica.
+	// triedNearest is set once a read with a MaxAge has been tried on the nearest replica.
 	triedNearest bool
 
 	retries retryPolicy
 
 	request gate.Request // for the Pass at the leader
-	// header and callerQuery are those of a Caller. Call.Query is the part of callerQuery that can be sent.
+	// header and callerQuery are the request header and the query of a Caller. Call.Query is the part of
+	// callerQuery that can be sent to another server.
 	header      gate.Request
 	callerQuery kv.Query
 
 	table  *Description
 	slot   uint16
-	wipe   kv.Wipe // with the slots that are left
-	query  []byte  // encoded
-	leader string  // that was asked, "" for this server
-	known  string  // that gossip named at the time
+	wipe   kv.Wipe // its Slots are those not yet wiped
+	query  []byte  // the encoded query
+	leader string  // the server that was asked, or "" for this server
+	known  string  // the leader according to gossip when the request was sent
 	buf    []byte  // the request to another server, and then its reply
 }
 
-// Start begins calls and returns without waiting. Gets that this server can answer itself are looked
-// up together, and the writes for one shard share a log entry, so a front should pass those of a pipeline at once.
+// Start starts calls and returns without waiting for them. Gets that this server can serve itself are looked
+// up together, and writes to the same shard share a log entry, so a front should pass all pipelined calls at
+// once.
 func (rt *Router) Start(calls ...*Call) {
 	now := time.Now()
 	var b *gate.Burst
@@ -189,8 +201,9 @@ func (rt *Router) Start(calls ...*Call) {
 	}
 }
 
-// Do runs a call and returns its Err. It ignores Done. The end of ctx stops further attempts. The deadline of ctx
-// applies like the call's own, except to a call with a Caller, whose request has the deadline.
+// Do runs a call, waits for it, and returns its Err. It does not call Done. Cancelling ctx stops further
+// retries. The deadline of ctx applies in the same way as the call's own, except for a call with a Caller,
+// which uses the deadline of its request.
 func (rt *Router) Do(ctx context.Context, c *Call) error {
 	c.reset(ctx, rt, true)
 	if err := ctx.Err(); err != nil && c.Caller == nil {
@@ -229,10 +242,10 @@ func (c *Call) reset(ctx context.Context, rt *Router, blocking bool) {
 	c.Result = Result{Rows: c.Rows[:0], Outcome: kv.Outcome{Got: c.Outcome.Got[:0]}}
 }
 
-// maxIdleBuf bounds the buffers that are kept for the next call.
+// maxIdleBuf is the maximum capacity of a buffer that is kept for the next call.
 const maxIdleBuf = 64 << 10
 
-// reuse empties a buffer, and drops one that is too large to be kept.
+// reuse returns b emptied, or nil if b is too large to keep.
 func reuse(b []byte) []byte {
 	if cap(b) > maxIdleBuf {
 		return nil
@@ -278,7 +291,7 @@ func (c *Call) renewRetry(now time.Time) {
 	c.noteDoubt(c.Rejection)
 }
 
-// prepare checks the operand and finds its slot.
+// prepare validates the operand and determines its slot.
 func (c *Call) prepare() (err error) {
 	s := &c.state
 	if w, ok := c.Write.(*kv.Wipe); ok && c.Op.Write() {
@@ -311,7 +324,7 @@ func (c *Call) prepare() (err error) {
 var errScans = fmt.Errorf("%w: ordering, aggregates and query plans are not available until the upgrade is finalized",
 	kv.ErrInvalid)
 
-// selectForAll returns q in a form that every server of the cluster reads.
+// selectForAll returns q in a form that every server in the cluster can decode.
 func (rt *Router) selectForAll(q *kv.Select) (*kv.Select, error) {
 	if release.Scans.In(rt.gate.ReleaseLevel()) {
 		return q, nil
@@ -358,7 +371,8 @@ func (c *Call) attempt(now time.Time, b *gate.Burst) {
 	}
 }
 
-// lookupTime is how long a call with an Until waits for the meta servers even if it has no time for a second attempt.
+// lookupTime is the minimum time that a call with Until set waits for the meta servers to look up its table,
+// even if it has no time for a retry.
 const lookupTime = time.Second
 
 func (c *Call) awaitTable() {
@@ -376,10 +390,11 @@ func (c *Call) awaitTable() {
 	c.dispatch(t, time.Now(), nil)
 }
 
-// errReplaced ends a wipe, a query, a transaction or an unanswered write whose table has been replaced by another one half way.
+// errReplaced fails a wipe, query, transaction or timed-out write whose table was replaced by another while
+// the operation was in progress.
 var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
 
-// dispatch runs the call here if this server leads its shard or is about to, and else forwards it.
+// dispatch runs the call locally if this server leads its shard or is about to, and otherwise forwards it.
 func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	s := &c.state
 	if (c.wipes() && s.slot > 0 || s.doubt && s.table != nil) && t.ID != s.table.ID || c.onlyTable != 0 && t.ID != c.onlyTable {
@@ -401,7 +416,7 @@ func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	}
 	x := &s.local
 	x.operands, x.retries, x.countOnly, x.trace = c.operands(), s.retries, c.CountOnly, c.Trace
-	if x.query != nil { // the execution modifies it
+	if x.query != nil { // decode a copy, because the execution modifies the query
 		var err error
 		if x.query, err = x.queries.Decode(s.query); err != nil {
 			c.failed(fmt.Errorf("%w: %w", kv.ErrInvalid, err), false)
@@ -411,7 +426,8 @@ func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	x.enter(*r, now, b)
 }
 
-// serves reports whether a call for a slot is to be run on this server. During a split it waits here.
+// serves reports whether a call for slot should run on this server. This includes calls that must wait here
+// during a split.
 func (rt *Router) serves(t *Description, ref TableRef, slot uint16) bool {
 	route := rt.host.Route(t.ID)
 	if route == nil || route.Table != t && !ref.selects(route.Table) {
@@ -421,7 +437,7 @@ func (rt *Router) serves(t *Description, ref TableRef, slot uint16) bool {
 	return r != nil && (r.Leading() && r.Slots().Has(slot) || r.TakesOver() || r.HandsOver(slot))
 }
 
-// executed takes the result of an attempt on this server.
+// executed handles the result of an attempt on this server.
 func (c *Call) executed() {
 	x := &c.state.local
 	if x.err != nil {
@@ -431,7 +447,8 @@ func (c *Call) executed() {
 	c.answered(x.reply)
 }
 
-// answered decodes a reply, which must stay valid, and ends the call unless a wipe has to go on.
+// answered decodes a reply, which must remain valid afterwards. It then finishes the call, unless the call is
+// a wipe that must continue with the next shard.
 func (c *Call) answered(reply []byte) {
 	s := &c.state
 	end, err := c.decode(c.Op, c.Query, reply)
@@ -457,8 +474,8 @@ func (c *Call) answered(reply []byte) {
 
 var errManyWipes = fmt.Errorf("%w: the shard has too many wipes whose records have not been deleted yet", kv.ErrBusy)
 
-// failed handles the error of an attempt. byLeader says that it comes from a Pass, which has written the
-// audit log unless the call is to be retried.
+// failed handles the error from an attempt. byLeader is set if the error came from a Pass, which has already
+// written the audit log entry unless the call will be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
 	if !s.retries.covers(err) && !c.retime(err) && !c.outwaits(err) {
@@ -469,7 +486,7 @@ func (c *Call) failed(err error, byLeader bool) {
 		return
 	}
 	c.noteDoubt(err)
-	s.request.Followed = false // each call is retried on its own
+	s.request.Followed = false // each call is retried separately
 	c.goOn(func() {
 		if gate.Elsewhere(err) {
 			s.router.tables.refresh() // the table may have been dropped or renamed
@@ -488,7 +505,7 @@ func (c *Call) failed(err error, byLeader bool) {
 	})
 }
 
-// audit counts and logs a call that has ended without a verdict of its leader.
+// audit counts and logs a call that failed without a final answer from its leader.
 func (c *Call) audit(err error) {
 	s := &c.state
 	r, name := s.request, ""
@@ -519,7 +536,7 @@ func (c *Call) finish(err error) {
 	c.end(err)
 }
 
-// end hands the call back to its owner.
+// end returns the call to its owner.
 func (c *Call) end(err error) {
 	s := &c.state
 	c.Err, s.ctx = err, nil
@@ -532,7 +549,7 @@ func (c *Call) end(err error) {
 	}
 }
 
-// localClient is a Call as the Connection of its execution on this server.
+// localClient adapts a Call to the gate.Connection interface, for execution on this server.
 type localClient struct{ call *Call }
 
 func (c localClient) Peer() string          { return c.call.Peer }

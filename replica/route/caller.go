@@ -8,17 +8,18 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// CallFor returns a Call for a request that a Pass has rejected. Fronts whose clients route their own requests use
-// it when a client's routes are out of date. The front may set Until, Stopped, Once, Busy, Rejection and Known, runs
-// the call, and then calls Release.
+// CallFor returns a Call for a request that a Pass has rejected. Fronts whose clients do their own routing
+// use it when a client's routes are out of date. The front may set Until, Stopped, Once, Busy, Rejection and
+// Known. It then runs the call, and finally calls Release.
 //
-// The request is run again as it is, except that it is never Stale. Named, if set, selects the table. With
-// Onward a range is routed by its lower bound, and ends its page where that shard ends. A *kv.Drop goes to the shard
-// of the first slot, and is left with the end of that shard's slots.
+// The request is rerun unchanged, except that it is never Stale. Named, if set, selects the table. With
+// Onward, a range is routed by its lower bound, and its page ends at the end of that shard. A *kv.Drop goes
+// to the shard that owns its first slot, and is updated with the end of that shard's slots.
 //
-// The caller supplies the operand and is given the result as by a Pass, but on the goroutine of Do. An error is left
-// in Result.Err instead, and End is not called. The functions of a query run here, on the rows that the leader has
-// sent. A range leaves no cursor behind, even if it is Open: it is kv.Incomplete, and continues at Rows.Next.
+// The caller supplies the operand and receives the result as it would from a Pass, but on the goroutine that
+// calls Do. Errors are returned in Result.Err instead, and End is not called. A query's functions run on this
+// server, on the rows that the leader returned. A range never leaves a cursor open, even if it has Open set:
+// it ends with kv.Incomplete, and continues at Rows.Next.
 func (rt *Router) CallFor(r gate.Request, caller gate.Caller) *Call {
 	c := rt.calls.Get().(*Call)
 	c.Caller, c.state.header = caller, r
@@ -35,15 +36,16 @@ func (rt *Router) CallFor(r gate.Request, caller gate.Caller) *Call {
 	return c
 }
 
-// WhileNamed makes a Call of CallFor, whose request has a table's id, fail unless that table still has the name. The
-// leader checks it, so a server that has not heard of a swap cannot take a client to the wrong table.
+// WhileNamed makes a Call from CallFor, whose request identifies its table by ID, fail unless that table
+// still has the given name. The leader performs the check, so a server that has missed a table swap cannot
+// send a client to the wrong table.
 func (c *Call) WhileNamed(name string) { c.Table, c.onlyTable = Named(name), c.state.header.Table }
 
-// OnlyTable makes a Call fail with kv.ErrOutdated if its Table no longer stands for the one with this id. It keeps the
-// calls of one operation with one table.
+// OnlyTable makes the Call fail with kv.ErrOutdated if its Table no longer resolves to the table with this
+// ID. Use it to keep all calls of one operation on the same table.
 func (c *Call) OnlyTable(id int32) { c.onlyTable = id }
 
-// Release returns a Call of CallFor to its pool, without anything that belongs to its request.
+// Release clears all request data from a Call obtained from CallFor, and returns the Call to its pool.
 func (c *Call) Release() {
 	s := &c.state
 	c.Who, c.Key, c.Write, c.Query, c.Trace, c.Afford, c.CountOnly = nil, nil, nil, nil, nil, nil, false
@@ -54,14 +56,15 @@ func (c *Call) Release() {
 	s.router.calls.Put(c)
 }
 
-// takeOperand obtains the request and the operand of a call that has a Caller. If the call is not ready to be run,
-// it has an error or the status kv.Invalid.
+// takeOperand fetches the request and the operand from the call's Caller. If the call cannot be run, it
+// returns false, with either an error or the status set to kv.Invalid.
 func (c *Call) takeOperand() (ready bool, err error) {
 	s := &c.state
 	s.request = s.header
 	switch s.request.Stale = false; {
 	case c.Op.Write():
-		if c.Write, err = c.Caller.Write(); err == nil && !c.Write.Valid() { // it cannot be encoded, and a Pass answers it like this
+		// it cannot be encoded, so give the same result that a Pass would
+		if c.Write, err = c.Caller.Write(); err == nil && !c.Write.Valid() {
 			c.Outcome.Status = kv.Invalid
 			return false, nil
 		}
@@ -75,14 +78,15 @@ func (c *Call) takeOperand() (ready bool, err error) {
 		c.Query, s.request.Paged = withoutLocalParts(s.callerQuery)
 		want := kv.WantOf(s.callerQuery)
 		c.CountOnly = want != nil && want.As == nil
-		if _, ok := s.callerQuery.(*kv.Find); ok { // its slots are those of one shard, so the front must divide it anew
+		// a Find covers one shard's slots, so after a split the front must divide it again
+		if _, ok := s.callerQuery.(*kv.Find); ok {
 			s.retries &^= retrySplit
 		}
 	}
 	return err == nil, err
 }
 
-// deliver gives the result of a call to its Caller, if it has both.
+// deliver passes the call's result to its Caller. It does nothing if there is no Caller or the call failed.
 func (c *Call) deliver() {
 	switch {
 	case c.Caller == nil || c.Err != nil:

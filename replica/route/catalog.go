@@ -18,21 +18,22 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// Description is what a front may know of a table.
+// A Description is the information about a table that is available to fronts.
 type Description = table.Table
 
-// TableRef selects a table by its name, or by the value of a setting that no other table has.
+// A TableRef selects a table by its name, or by a setting value that is unique to that table.
 type TableRef struct {
-	Setting string // "" for the name
+	Setting string // "" to select by name
 	Value   string
 
-	id int32 // unless 0, selects the table instead
+	id int32 // if non-zero, selects the table by ID instead
 }
 
-// Named selects the table with a name.
+// Named returns a TableRef for the table with the given name.
 func Named(name string) TableRef { return TableRef{Value: name} }
 
-// WithSetting selects the table in which a setting has a value. Values are compared as text.
+// WithSetting returns a TableRef for the table in which the named setting has the given value. Values are
+// compared as text.
 func WithSetting(name, value string) TableRef { return TableRef{Setting: name, Value: value} }
 
 // String describes the table for messages.
@@ -60,16 +61,16 @@ func selects[T string | []byte](t *Description, setting, value T) bool {
 	return !t.Dropped && len(value) > 0 && t.Envs[string(setting)] == string(value)
 }
 
-// ErrNoTable says that no table matches a TableRef. Its class is kv.ErrUnknown.
+// ErrNoTable is returned if no table matches a TableRef. Its class is kv.ErrUnknown.
 var ErrNoTable error = &leaderError{"there is no table", kv.ErrUnknown}
 
-// FindTable returns a table, which need not have a replica on this node. It waits for the meta servers
-// only if it does not know the table, and otherwise takes no lock. The result must not be modified, and
-// may be some seconds old; a Call is not affected by that, because its leader checks the TableRef.
+// FindTable looks up a table, which need not have a replica on this node. It waits for the meta servers only
+// if the table is not cached, and otherwise takes no lock. The result must not be modified, and may be a few
+// seconds old. That does not affect Calls, because the leader checks the TableRef again.
 //
-// Errors wrap ErrNoTable, kv.ErrForbidden, kv.ErrInvalid if several tables match, or kv.ErrBusy if it is
-// not known whether there is such a table. They do not reveal tables on which the caller has no right.
-// A refusal is written to the audit log.
+// Errors wrap ErrNoTable, kv.ErrForbidden, kv.ErrInvalid if several tables match, or kv.ErrBusy if the
+// table's existence cannot be determined. They do not reveal tables on which the caller has no rights. Denied
+// lookups are written to the audit log.
 func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
 	t, err := rt.knownTable(who, ref, time.Now())
 	if t == nil && err == nil {
@@ -82,7 +83,8 @@ func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef)
 	return t, err
 }
 
-// RefindTable is FindTable for a caller who suspects that its result is out of date. It asks the meta servers.
+// RefindTable is like FindTable, but always asks the meta servers. Use it if an earlier result may be out of
+// date.
 func (rt *Router) RefindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
 	if _, err := rt.knownTable(who, ref, time.Now()); err != nil {
 		rt.auditLookup(ctx, who, ref, err)
@@ -91,14 +93,14 @@ func (rt *Router) RefindTable(ctx context.Context, who *auth.Caller, ref TableRe
 	return rt.fetchTable(ctx, who, ref)
 }
 
-// IsReplaced reports whether a call or a transaction has changed nothing because its TableRef has passed to another
-// table than the one that it had to stay with.
+// IsReplaced reports whether err means that a call or transaction changed nothing, because its TableRef now
+// resolves to a different table than the one it was bound to.
 func IsReplaced(err error) bool { return errors.Is(err, errReplaced) }
 
-// TableID returns the id of the table that has answered a successful call.
+// TableID returns the ID of the table that served a successful call.
 func (c *Call) TableID() int32 { return c.state.table.ID }
 
-// knownTable is FindTable without waiting. It returns neither a table nor an error if fetchTable is needed.
+// knownTable is like FindTable, but never waits. It returns nil, nil if fetchTable is needed.
 func (rt *Router) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {
 	switch {
 	case !rt.gate.Guard().On():
@@ -116,7 +118,7 @@ func (rt *Router) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*De
 	return rt.visible(who, ref, t)
 }
 
-// visible returns t, unless the caller may not know of it.
+// visible returns t if the caller is allowed to know that it exists, and otherwise an error.
 func (rt *Router) visible(who *auth.Caller, ref TableRef, t *Description) (*Description, error) {
 	if t != nil && ref.id != 0 {
 		if err := rt.gate.Knows(who, t.Name); errors.Is(err, kv.ErrForbidden) { // the text is for the audit log
@@ -129,8 +131,8 @@ func (rt *Router) visible(who *auth.Caller, ref TableRef, t *Description) (*Desc
 	return t, nil
 }
 
-// lookUp finds a table in what this node knows, or returns nil. What the node has been told about its own
-// replicas goes before the list of all tables, because it is kept up to date.
+// lookUp finds a table in this node's cached information, or returns nil. The descriptions of tables with
+// local replicas take precedence over the list of all tables, because they are kept up to date.
 func (rt *Router) lookUp(ref TableRef, now time.Time) (*Description, error) {
 	if ref.id != 0 {
 		if t := rt.replicated(ref.id); t != nil && ref.selects(t) {
@@ -162,7 +164,8 @@ func (rt *Router) lookUp(ref TableRef, now time.Time) (*Description, error) {
 	return t, nil
 }
 
-// fetchTable asks the meta servers. Only a list that was fetched during the call proves that there is no such table.
+// fetchTable looks up a table on the meta servers. Only a list fetched during this call can prove that the
+// table does not exist.
 func (rt *Router) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
 	list, err := rt.tables.all.Fresh(ctx, 0)
 	if err == nil {
@@ -178,27 +181,29 @@ func (rt *Router) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef
 	return rt.visible(who, ref, t)
 }
 
-// listLife is the age at which the use of the list of tables starts another fetch.
+// listLife is the age beyond which using the cached list of tables triggers a background refresh.
 const listLife = 5 * time.Second
 
-// catalog caches what the meta servers know of tables. Their last answer stays in use while they are down.
+// catalog caches table information from the meta servers. While they are down, it keeps using their last
+// response.
 type catalog struct {
 	peers Peers
-	self  string // address
-	// named and replicated return a table with a replica on this node, or nil.
+	self  string // this server's address
+	// named and replicated return the table with the given name or ID if it has a replica on this node, and
+	// otherwise nil.
 	named      func(name string) *Description
 	replicated func(id int32) *Description
 
 	all    cached.Value[*tableList]
-	last   atomic.Pointer[tableList] // the value of all, for readers that take no lock
-	routes sync.Map                  // *cached.Value[Routes] by table id
+	last   atomic.Pointer[tableList] // the current value of all, for lock-free readers
+	routes sync.Map                  // maps table IDs to *cached.Value[Routes]
 }
 
-// tableList is all tables at one moment. It is immutable.
+// A tableList is an immutable snapshot of all tables.
 type tableList struct {
 	fetched time.Time
 	byID    []*Description
-	tables  map[TableRef]*Description // nil where several match
+	tables  map[TableRef]*Description // nil for a TableRef that matches several tables
 }
 
 func (rt *Router) newCatalog(self string) *catalog {
@@ -235,7 +240,7 @@ func (c *catalog) fetch() (*tableList, error) {
 	return list, nil
 }
 
-// list returns the last list, or nil, and has an old one replaced in the background.
+// list returns the latest list of tables, or nil. If the list is old, it starts a background refresh.
 func (c *catalog) list(now time.Time) *tableList {
 	l := c.last.Load()
 	if l != nil && now.Sub(l.fetched) > listLife {
@@ -244,7 +249,7 @@ func (c *catalog) list(now time.Time) *tableList {
 	return l
 }
 
-// refresh has the list replaced in the background, unless it is very recent.
+// refresh starts a background refresh of the list, unless the list is very recent.
 func (c *catalog) refresh() { c.all.Peek(RouteLife) }
 
 func (l *tableList) find(ref TableRef) (*Description, error) {
@@ -258,7 +263,7 @@ func (l *tableList) find(ref TableRef) (*Description, error) {
 	return t, nil
 }
 
-// replicated returns a table of which this server has a replica, and nil for any other.
+// replicated returns the table with the given ID if this server has a replica of it, and nil otherwise.
 func (rt *Router) replicated(id int32) *Description {
 	if r := rt.host.Route(id); r != nil {
 		return r.Table

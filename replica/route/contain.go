@@ -2,7 +2,8 @@ package route
 
 import "github.com/arionkv/arion/internal/panics"
 
-// goOn continues a call on a new goroutine. A panic there ends the call, unless its owner has it back by then.
+// goOn continues a call on a new goroutine. A panic in step aborts the call, unless the call has already been
+// returned to its owner.
 func (c *Call) goOn(step func()) {
 	ends := c.state.ends.Load()
 	go func() {
@@ -15,7 +16,7 @@ func (c *Call) goOn(step func()) {
 	}()
 }
 
-// abort ends a call after a panic. Its Pass and its Link may be half used, so they are replaced.
+// abort fails a call after a panic. Its Pass and Link may be in an inconsistent state, so they are replaced.
 func (c *Call) abort() {
 	defer panics.Contain("router", nil)
 	s := &c.state
@@ -28,8 +29,8 @@ func (c *Call) abort() {
 	}
 }
 
-// runContained runs background work on transactions. What a panic leaves undone is found again by the leaders of the
-// shards, as after any other failure.
+// runContained runs background work for transactions, and recovers from any panic. The shard leaders later
+// find and finish whatever was left undone, as after any other failure.
 func runContained(work func()) {
 	defer panics.Contain("transaction", nil)
 	work()

@@ -11,20 +11,21 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// maxPageBytes bounds the keys and values of one result, so that it fits into a reply between servers.
+// maxPageBytes limits the total size of the keys and values in one result, so that it fits in a reply between
+// servers.
 const maxPageBytes = 16 << 20
 
-// operands are what a Call carries: a write, the stored key of a get, or a query. The others are nil.
+// operands holds the payload of a Call: a write, the stored key of a get, or a query. Only one field is set.
 type operands struct {
 	write kv.Write
 	key   []byte
 	query kv.Query
 }
 
-// execution takes a Call through a Pass at the leader. It encodes the result also for a Call of this
-// server, which gives the Call memory of its own and makes both cases behave alike.
+// An execution runs a Call through a Pass on the leader. It encodes the result even for a local Call, so that
+// the Call owns its result's memory, and local and forwarded calls behave identically.
 type execution struct {
-	gate.Connection // the Call itself, or the server that has forwarded it
+	gate.Connection // the local Call, or the server that forwarded it
 	pass            gate.Pass
 	router          *Router
 	done            func()
@@ -34,19 +35,19 @@ type execution struct {
 	countOnly bool
 	trace     *[24]byte
 	queries   kv.QueryDecoder
-	shardEnd  []byte // the upper bound of a range that was cut short
+	shardEnd  []byte // the upper bound of a range that was truncated at the end of the shard
 
 	reply []byte // see Result.decode
 	err   error
 }
 
-// bind makes the execution ready. done is called at the end of each run, with reply or err set.
+// bind initialises the execution. done is called at the end of each run, when either reply or err is set.
 func (x *execution) bind(rt *Router, c gate.Connection, done func()) {
 	x.pass.Bind(rt.gate, x)
 	x.router, x.Connection, x.done = rt, c, done
 }
 
-// enter runs the operands for which r is the header. b may be nil.
+// enter runs the execution's operands with the request header r. b may be nil.
 func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 	x.reply, x.err, x.shardEnd = reuse(x.reply), nil, nil
 	if route := x.router.host.Route(r.Table); route != nil && r.Onward {
@@ -66,7 +67,8 @@ func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 
 var errOperand = fmt.Errorf("%w: the operation is malformed, or involves more than one hash key", kv.ErrInvalid)
 
-// slot returns the slot by which the operand of a Call is routed. It rejects what a Call cannot carry.
+// slot returns the slot by which a Call's operand is routed. It returns an error for an operand that a Call
+// does not support.
 func (o *operands) slot(op load.Op) (slot uint16, err error) {
 	var ok bool
 	switch {
@@ -92,7 +94,7 @@ func (x *execution) Write() (kv.Write, error) { return x.write, nil }
 // Key implements gate.Caller.
 func (x *execution) Key() ([]byte, error) { return x.key, nil }
 
-// Query implements gate.Caller. It confines a range to the shard.
+// Query implements gate.Caller. It restricts a range to the shard's slots.
 func (x *execution) Query(shard key.Slots) (kv.Query, error) {
 	want := kv.WantOf(x.query)
 	if want != nil && !x.countOnly {
@@ -144,7 +146,7 @@ func (x *execution) Rows(rows kv.Rows) {
 	}
 }
 
-// Refuse implements gate.Caller. An error without a class gives no assurance about a write.
+// Refuse implements gate.Caller. If the error has no kv class, a write's outcome is reported as unknown.
 func (x *execution) Refuse(err error) {
 	if x.err = err; kv.Class(err) == nil && x.write != nil {
 		x.err = InDoubt(err)

@@ -9,13 +9,16 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// A receipt has a fingerprint, which tells the repetition of a transaction from another transaction with the same id.
-// A repetition may reach a server of another release, so the fingerprint of a request must not change.
+// A receipt contains a fingerprint, which distinguishes a retry of a transaction from a different transaction
+// with the same ID. A retry may reach a server that runs a different release, so a request's fingerprint must
+// never change.
 //
-// Updates have two: release 0.11 encodes the amount of "n += 19.90" as it was written, and later releases as 19.9.
+// Updates have two possible fingerprints: release 0.11 encodes the amount in "n += 19.90" as written, whereas
+// later releases encode it as 19.9.
 
-// fingerprintOf leaves out when records expire, which a client may derive from its clock each time. It also leaves
-// out when conditions are tested, which depends on the release level.
+// fingerprintOf returns the fingerprint of a transaction's parts. It ignores expiry times, which a client may
+// recompute from its clock for each retry. It also ignores the point at which conditions are tested, which
+// depends on the release level.
 func fingerprintOf(parts []kv.Part) uint64 {
 	parts = withConditionsFirst(parts)
 	for _, p := range parts {
@@ -27,7 +30,7 @@ func fingerprintOf(parts []kv.Part) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// fingerprintToStore returns the fingerprint that the release of a level computes.
+// fingerprintToStore returns t's fingerprint as computed at the given release level.
 func fingerprintToStore(t *kv.Transaction, level int32) uint64 {
 	if level <= release.Queries.Level() {
 		if written := t.PartsAsWritten(); written != nil {
@@ -37,13 +40,13 @@ func fingerprintToStore(t *kv.Transaction, level int32) uint64 {
 	return fingerprintOf(t.Parts)
 }
 
-// mayHaveFingerprint reports whether any release gives a transaction the stored fingerprint.
+// mayHaveFingerprint reports whether any release could have computed the fingerprint stored for t.
 func mayHaveFingerprint(t *kv.Transaction, stored uint64) bool {
 	return stored == fingerprintOf(t.Parts) || stored == fingerprintOf(t.PartsAsWritten()) ||
 		stored == fingerprintOf(normalised(t.Parts))
 }
 
-// normalised returns the parts of a client of release 0.11 as a later client sends them.
+// normalised converts parts from a release 0.11 client to the form that later clients send.
 func normalised(parts []kv.Part) []kv.Part {
 	parts = kv.CloneParts(parts)
 	for _, p := range parts {

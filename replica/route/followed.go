@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// markFollowed marks each write after which calls has another one for the same shard; see gate.Request.Followed.
-// It considers only the table of the first call. A mark that an outdated route makes wrong costs a brief wait.
+// markFollowed marks each write in calls that is followed by another write to the same shard; see
+// gate.Request.Followed. It considers only calls to the same table as the first call. If an outdated route
+// causes a wrong mark, the only cost is a brief wait.
 func (rt *Router) markFollowed(calls []*Call, now time.Time) {
 	if len(calls) < 2 || !slices.ContainsFunc(calls, func(c *Call) bool { return c.Op.Write() }) {
 		return
@@ -18,7 +19,7 @@ func (rt *Router) markFollowed(calls []*Call, now time.Time) {
 	if t == nil || err != nil {
 		return
 	}
-	var later []key.Slots // the shards of the writes behind the present one
+	var later []key.Slots // the shards of the writes after the current one
 	for _, c := range slices.Backward(calls) {
 		if !c.Op.Write() || c.wipes() || c.Table != ref {
 			continue

@@ -15,19 +15,21 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// A read with a greatest age gets one attempt at the nearest replica, and otherwise goes to the leader. Replicas learn
-// how fresh they are by asking the leader what it has applied:
+// A read with a MaxAge is tried once on the nearest replica, and then goes to the leader. Replicas determine
+// how stale they are by asking the leader for its applied index:
 //
 //	question: table id │ slot │ view          answer: index, or nothing
 const appliedTopic = "applied"
 
-// Distances is implemented by Peers that measure the round trips to other servers.
+// Distances is implemented by Peers that measure round-trip times to other servers.
 type Distances interface {
-	// Nearest returns one of the nearest of the servers, or the leader while none is known to answer.
+	// Nearest returns one of the servers with the lowest latency. It returns leader if none of them is known to
+	// be responding.
 	Nearest(leader string, followers []string) string
 }
 
-// nearest returns where a read with a greatest age goes first: here, to another server, or for neither to the leader.
+// nearest chooses where a read with a MaxAge is tried first: on this server if here is set, otherwise at
+// address. If neither is set, the read goes to the leader.
 func (c *Call) nearest(t *Description) (here bool, address string) {
 	s, rt := &c.state, c.state.router
 	if s.request.MaxAge == 0 || s.triedNearest {
@@ -48,13 +50,15 @@ func (c *Call) nearest(t *Description) (here bool, address string) {
 	return false, distances.Nearest(routes.Leaders[at], routes.Followers[at])
 }
 
-// followersLife is how long the followers of a shard count as known. An outdated one only costs a read an attempt.
+// followersLife is how long the list of a shard's followers is cached. An outdated entry costs a read only
+// one extra attempt.
 const followersLife = 5 * time.Second
 
-// followerTimeout bounds the wait for a follower, after which the leader is asked.
+// followerTimeout is how long a read waits for a follower before it goes to the leader instead.
 const followerTimeout = time.Second
 
-// maxAge returns the greatest age of the call's read, which is 0 until all servers know of such reads.
+// maxAge returns the maximum staleness allowed for the call's read. It returns 0 until all servers support
+// such reads.
 func (c *Call) maxAge(rt *Router) time.Duration {
 	if c.MaxAge <= 0 || c.Op.Write() || !release.BoundedReads.In(rt.host.ReleaseLevel()) {
 		return 0
@@ -78,8 +82,8 @@ func (rt *Router) leadersIndex(ctx context.Context, r *host.Replica) (index uint
 	return index, err == nil && n > 0
 }
 
-// appendView appends what a follower must have in common with its leader. One that has missed a swap or a denial of
-// reads must not answer for the table.
+// appendView appends the state on which a follower must agree with its leader. A follower that has missed a
+// table swap, or a setting that denies reads, must not serve reads for the table.
 func appendView(dst []byte, r *host.Replica) []byte {
 	t := r.Table()
 	return fmt.Appendf(dst, "%d %d %s %s %t %t", r.Group(), t.RouteID(), t.Name, t.Settings.Redis.Database, t.Dropped, t.Settings.Deny.Reads)
@@ -99,7 +103,8 @@ func (rt *Router) answerApplied(question []byte) []byte {
 	return nil
 }
 
-// confirmedIndex returns an index that covers all writes which were acknowledged before the call, if r leads.
+// confirmedIndex returns a log index that covers all writes acknowledged before the call. ok is false if r is
+// not the leader.
 func confirmedIndex(r *host.Replica) (index uint64, ok bool) {
 	confirmed := make(chan error, 1)
 	r.ReadBarrier(func(err error) { confirmed <- err })

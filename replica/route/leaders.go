@@ -11,36 +11,36 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// Cluster is what a server has heard of the others.
+// Cluster provides this server's gossip information about the other servers.
 type Cluster interface {
-	// EachReport calls f with the latest gossip about each serving replica, of this node too.
+	// EachReport calls f with the latest gossip report for each serving replica, including those on this node.
 	EachReport(f func(Report))
-	// Address is the rpc address of a node; "" if it is not known.
+	// Address returns the RPC address of a node, or "" if it is unknown.
 	Address(node int64) string
 }
 
-// Report is what a replica says of its shard.
+// A Report is one replica's view of its shard, as spread by gossip.
 type Report struct {
 	Table, Shard  int32
 	Node, Replica int64
-	Leader, Term  int64 // Leader is a replica id, 0 if none is known
+	Leader, Term  int64 // Leader is a replica ID, or 0 if no leader is known
 	Slots         key.Slots
 }
 
-// Shard describes a shard's slots and leader. It may be out of date, in which case the named server
-// refuses the request.
+// Shard describes a shard's slots and leader. It may be out of date, in which case the listed leader rejects
+// the request.
 type Shard struct {
 	Slots  key.Slots
-	Leader string // address; "" if that is this server, or not known
-	// Copy numbers the replica on this node, counting on from the leader's so that all nodes
-	// agree; 0 if it leads or there is none.
+	Leader string // the leader's address; "" if it is this server or unknown
+	// Copy is the number of this node's replica, counting from the leader so that all nodes agree on the
+	// numbering. It is 0 if this node is the leader or has no replica.
 	Copy int
 }
 
-// Shards returns those of a table in the order of their slots. Do not modify them.
+// Shards returns a table's shards in slot order. The result must not be modified.
 func (rt *Router) Shards(table int32) []Shard { return rt.directory.of(table) }
 
-// ShardAt returns the shard that has a slot; the zero Shard if none is known.
+// ShardAt returns the shard that owns slot, or the zero Shard if it is unknown.
 func (rt *Router) ShardAt(table int32, slot uint16) Shard {
 	for _, s := range rt.Shards(table) {
 		if s.Slots.Has(slot) {
@@ -53,17 +53,18 @@ func (rt *Router) ShardAt(table int32, slot uint16) Shard {
 const (
 	// directoryLife is the minimum time for which the directory is cached.
 	directoryLife = 20 * time.Millisecond
-	// directoryRest extends that time to a multiple of what the rebuild took, which bounds its CPU
-	// share in a large cluster.
+	// directoryRest extends the directory's cache time to this multiple of the time that its rebuild took. This
+	// limits the CPU spent on rebuilds in a large cluster.
 	directoryRest = 10
-	// maxDirectoryLife stays well below the time of an election.
+	// maxDirectoryLife is the maximum time for which the directory is cached. It is well below the duration of
+	// an election.
 	maxDirectoryLife = 250 * time.Millisecond
 )
 
-// directory finds leaders without the meta servers: by raft for shards with a replica here,
-// and by gossip for all others.
+// directory finds shard leaders without the meta servers. It uses raft's state for shards with a local
+// replica, and gossip for all others.
 type directory struct {
-	self    int64 // node
+	self    int64 // this node's ID
 	cluster Cluster
 	local   func(func(table, shard int32, r *host.Replica))
 
@@ -92,15 +93,15 @@ func (d *directory) of(table int32) []Shard {
 
 type shardID struct{ table, shard int32 }
 
-// group is a shard as all its replicas describe it.
+// A group is the merged view of a shard from the reports of all its replicas.
 type group struct {
 	slots             key.Slots
 	leader, term      int64
-	replicas, initial map[int64]int64 // node by replica id: of those that report, and of the first members
+	replicas, initial map[int64]int64 // replica ID to node ID, for the reporting replicas and for the initial members
 }
 
-// groups merges the gossip reports by shard and adds what the local replicas know from raft. A
-// shard for which there is no report is left out.
+// groups merges the gossip reports by shard, and adds the raft state of the local replicas. Shards without
+// any report are omitted.
 func (d *directory) groups() map[shardID]*group {
 	groups := map[shardID]*group{}
 	d.cluster.EachReport(func(r Report) {
@@ -110,14 +111,14 @@ func (d *directory) groups() map[shardID]*group {
 			groups[shardID{r.Table, r.Shard}] = g
 		}
 		g.replicas[r.Replica] = r.Node
-		g.slots.To = min(g.slots.To, r.Slots.To) // splits only take away
+		g.slots.To = min(g.slots.To, r.Slots.To) // splits only shrink a shard
 		g.learn(r.Leader, r.Term)
 	})
 	d.local(func(table, shard int32, r *host.Replica) {
 		if g := groups[shardID{table, shard}]; g != nil {
 			leader, term, _ := r.Leader()
 			g.learn(leader, int64(term))
-			for _, m := range r.InitialMembers() { // gossip takes seconds to come together after a start
+			for _, m := range r.InitialMembers() { // gossip takes seconds to converge after startup
 				g.initial[m.ReplicaID] = m.NodeID
 			}
 		}
@@ -125,17 +126,17 @@ func (d *directory) groups() map[shardID]*group {
 	return groups
 }
 
-// learn keeps the leader of the newest term that had one.
+// learn records leader if it is from the newest term known to have had a leader.
 func (g *group) learn(leader, term int64) {
 	if leader != 0 && term >= g.term {
 		g.leader, g.term = leader, term
 	}
 }
 
-// describe reduces a group to this node's view of it. Replicas are numbered in the order of their
-// ids, starting at the leader and wrapping around. With the replicas 3, 5 and 8 and 5 leading, 8 is
-// copy 1 and 3 is copy 2. Nodes that have heard the same gossip thus claim different columns of
-// Aerospike's partition map without talking to each other.
+// describe returns this node's view of a group. Replicas are numbered in ID order, starting at the leader and
+// wrapping around. For example, if the replicas are 3, 5 and 8, and 5 leads, then 8 is copy 1 and 3 is copy 2.
+// Nodes with the same gossip information therefore claim different columns of Aerospike's partition map,
+// without coordinating.
 func (d *directory) describe(g *group) Shard {
 	out := Shard{Slots: g.slots}
 	if node := cmp.Or(g.replicas[g.leader], g.initial[g.leader]); node != d.self {
@@ -146,15 +147,15 @@ func (d *directory) describe(g *group) Shard {
 	switch {
 	case mine < 0:
 	case from < 0:
-		out.Copy = mine + 1 // nobody has led yet: clients are to find somebody nevertheless
+		out.Copy = mine + 1 // no leader yet, but clients should still find a server
 	default:
 		out.Copy = (mine - from + len(ids)) % len(ids)
 	}
 	return out
 }
 
-// OtherHolders returns the advertised addresses of the other servers that have a replica of a slot, sorted. It
-// goes through all gossip, so it is not for the path of a request.
+// OtherHolders returns the sorted, advertised addresses of the other servers that have a replica of slot. It
+// scans all gossip reports, so it should not be used on the request path.
 func (rt *Router) OtherHolders(table int32, slot uint16) []string {
 	return rt.directory.otherHolders(table, slot)
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// Move is a request whose shard this server has led, and leads no more.
+// A Move describes a request for a shard that this server used to lead, but no longer does.
 type Move struct {
-	Request gate.Request // as CallFor needs it
+	Request gate.Request // in the form that CallFor expects
 	Table   *Description
-	At      time.Time // when the leadership was given up
+	At      time.Time // when this server stopped being the leader
 }
 
-// Moved reports whether a request was refused because this server has given up the leadership of
-// its shard, and when it did. It consults the host's record of past leaderships, so it works even
-// after the replica has left the node.
+// Moved reports whether a request was rejected because this server is no longer the leader of its shard, and
+// when the leadership ended. It uses the host's history of leaderships, so it works even after the replica
+// has been removed from the node.
 //
-// It is false for refusals that the new leader would repeat, and for callers who may not know of
-// the table.
+// It returns false for rejections that the new leader would repeat, and for callers who are not allowed to
+// know that the table exists.
 func (rt *Router) Moved(r gate.Request, refusal error) (m Move, ok bool) {
 	if !gate.Elsewhere(refusal) {
 		return m, false
@@ -34,23 +34,24 @@ func (rt *Router) Moved(r gate.Request, refusal error) (m Move, ok bool) {
 		if !slots.Valid() || !led.Slots.Has(slot) {
 			continue
 		}
-		meant := led.Table.Settings.Deny.Reconfigure || led.Leading && errors.Is(refusal, kv.ErrForeign) // any leader would say so
+		// any leader would reject the request too
+		meant := led.Table.Settings.Deny.Reconfigure || led.Leading && errors.Is(refusal, kv.ErrForeign)
 		r.Table, r.Slots = led.Table.ID, slots
 		return Move{r, led.Table, led.Until}, !meant && rt.gate.Knows(r.Who, led.Table.Name) == nil
 	}
 	return m, false
 }
 
-// Addressed is a table of records as a client addresses it.
+// Addressed is a table of model records, with the route that corresponds to the ID a client uses for it.
 type Addressed struct {
 	host.Route
-	// LedUntil is the last moment at which this node led one of its shards; zero if it never did.
+	// LedUntil is the last time at which this node led one of the table's shards, or zero if it never did.
 	LedUntil time.Time
 }
 
-// Addressed finds a table of records by one of its ids, also if its replicas have left this node. It
-// is false for callers who may not know of the table, and while the table's settings make every
-// server send readers away.
+// Addressed finds a table of model records by any of its IDs, even if its replicas have been removed from
+// this node. It returns false if the caller is not allowed to know that the table exists, or if the table's
+// settings make every server reject reads.
 func (rt *Router) Addressed(who *auth.Caller, id int32) (a Addressed, ok bool) {
 	for _, led := range rt.host.PastTenures(id) {
 		if led.Until.After(a.LedUntil) {

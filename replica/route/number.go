@@ -10,11 +10,13 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// numberTopic asks for the number of the table with an id. Both are decimal.
+// numberTopic is the topic of questions that ask for a table's number, given its ID. Both are sent as decimal
+// text.
 const numberTopic = "table number"
 
-// NumberOf returns the random number of a table. A Description has it only on a server with a replica of the table.
-// Other servers ask the meta servers, and a leader while those are down.
+// NumberOf returns a table's number, which is a random identifier. A Description contains the number only on
+// servers that have a replica of the table. Other servers ask the meta servers, or a shard leader if the meta
+// servers are down.
 func (rt *Router) NumberOf(ctx context.Context, t *Description) (int64, error) {
 	if t.Number != 0 {
 		return t.Number, nil

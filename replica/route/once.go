@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// NewID returns an id for a write that is first sent now, or none while the cluster's release level has no ids.
+// NewID returns an ID for a write that is first sent at now. It returns the zero ID if the cluster's release
+// level does not support write IDs.
 func (rt *Router) NewID(now time.Time) kv.WriteID {
 	if !release.WriteIDs.In(rt.host.ReleaseLevel()) {
 		return kv.WriteID{}
@@ -20,8 +21,8 @@ func (rt *Router) NewID(now time.Time) kv.WriteID {
 	return rt.ids.Next(rt.gate.NowMS(now), DoubtPatience+AnswerTimeout)
 }
 
-// identify gives a write an id unless it has one, so that it can be retried when it goes unanswered. Its TTLs go
-// along, for the leader to count.
+// identify assigns an ID to a write that has none, so that it can be retried safely after a timeout. It also
+// attaches the write's TTLs, so that the leader can compute the expiry times.
 func (c *Call) identify(now time.Time) {
 	s := &c.state
 	if s.request.ID.IsZero() && c.Op.Write() && !c.Once && !settlesItself(c.Write) {
@@ -32,20 +33,21 @@ func (c *Call) identify(now time.Time) {
 	}
 	if !s.request.ID.IsZero() {
 		s.retries |= retryUnanswered
-		if c.FixedID { // a proxy may have repeated the client's request, and does not say so
+		if c.FixedID { // a proxy may have retried the client's request without marking it as a retry
 			s.request.ID.Retry = true
 		}
 	}
 }
 
-// settlesItself reports whether the coordinator of a transaction has a way of its own to deal with a step that goes
-// unanswered: it gives up a lock, reads again, or finds the receipt.
+// settlesItself reports whether w is a transaction step whose coordinator handles timeouts itself, by
+// abandoning a lock, repeating a read or looking up the receipt.
 func settlesItself(w kv.Write) bool {
 	s, ok := w.(*kv.KeyStep)
 	return ok && (s.Do != kv.KeyCommit || !s.Writes() || len(s.Receipt) > 0)
 }
 
-// retime follows a refusal of the id's time, and reports whether the call can go on by the shard's clock.
+// retime handles a rejection of the write ID's timestamp. If it is safe, it resets the timestamp using the
+// shard's clock, and returns true so that the call is retried.
 func (c *Call) retime(refusal error) bool {
 	s := &c.state
 	untimely, ok := errors.AsType[*kv.UntimelyError](refusal)
@@ -56,15 +58,16 @@ func (c *Call) retime(refusal error) bool {
 	return true
 }
 
-// outwaits reports whether a write that may have been done goes on after a refusal that would end a first attempt. A
-// full disk or a denial says nothing about the earlier attempt, and may end before the call's time does.
+// outwaits reports whether a write with an unknown outcome should be retried after an error that would be
+// final for a first attempt. A full disk or a deny setting does not reveal whether the earlier attempt was
+// applied, and may clear before the call's deadline.
 func (c *Call) outwaits(refusal error) bool {
 	s := &c.state
 	return s.doubt && s.retries&retryBusy != 0 && (errors.Is(refusal, kv.ErrNoSpace) || errors.Is(refusal, kv.ErrDenied))
 }
 
-// noteDoubt follows each failed attempt. Once one at a write has gone unanswered, the attempts are extended, and stay
-// with the table that may have the outcome.
+// noteDoubt is called after each failed attempt. Once an attempt at a write has timed out, it extends the
+// retry period, and binds the retries to the table that may hold the outcome.
 func (c *Call) noteDoubt(err error) {
 	s := &c.state
 	if !c.Op.Write() || s.doubt || !errors.Is(err, kv.ErrTimeout) {
@@ -75,7 +78,8 @@ func (c *Call) noteDoubt(err error) {
 	if s.request.ID.IsZero() {
 		return
 	}
-	if step, ok := c.Write.(*kv.KeyStep); !ok || step.Alone { // whoever holds locks must not wait for others
+	// a transaction that holds locks must not wait for busy servers
+	if step, ok := c.Write.(*kv.KeyStep); !ok || step.Alone {
 		s.retries |= retryBusy
 	}
 	if !s.deadline.IsZero() && s.deadline.Before(s.retry.Until) {
@@ -88,8 +92,8 @@ func (rt *Router) NowMS() uint64 { return rt.gate.NowMS(time.Now()) }
 
 var idleOp = object.AppendOp(nil, object.TypeOf, 0, 0)
 
-// SettleRider finds out what has become of a request that another server was to carry out as a rider. If it is not
-// done, it never will be. table is the id of the table that the request was about.
+// SettleRider determines the outcome of a request that another server was supposed to execute as a rider. If
+// done is false, the request is guaranteed never to be executed. table is the ID of the request's table.
 func (rt *Router) SettleRider(as Client, table int32, hashKey []byte, id kv.WriteID) (reply []byte, done bool, _ error) {
 	c := Call{
 		Who: as.Who, Peer: as.Peer, Table: as.Table, onlyTable: table, Op: load.Txn, Stage: gate.Free,

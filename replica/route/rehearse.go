@@ -16,15 +16,18 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// This file keeps the walks of large hash keys out of apply. The attempt locks all its keys with the other
-// operations, has the walks rehearsed (object.Rehearsal), and then commits without any part.
+// This file keeps scans of large hash keys (walks) out of apply, where they would block the shard. The
+// attempt first locks all its keys, running only the other operations. It then runs the walks as ordinary
+// reads under those locks (object.Rehearsal), and finally sends a commit step with no parts.
 
 const (
-	// rehearsalsAtOnce bounds the memory of results that turn out not to fit.
+	// rehearsalsAtOnce is the number of rehearsals that run in parallel. It limits the memory used by results
+	// that turn out to be too large.
 	rehearsalsAtOnce = 4
-	// After maxRehearsals have failed, apply takes over.
+	// After maxRehearsals rehearsals have failed, the walks are run in apply instead.
 	maxRehearsals = 2
-	// largePatience takes the place of Patience. It allows for an attempt with each length of the locks.
+	// largePatience replaces Patience for transactions on large hash keys. It is long enough for one attempt
+	// with each lock duration.
 	largePatience = 20 * time.Second
 )
 
@@ -34,19 +37,20 @@ func anyLarge(parts []kv.Part) bool {
 
 var errNoRehearsal = fmt.Errorf("%w: a large hash key could not be read under its lock", kv.ErrBusy)
 
-// largePart is a part as the client has given it, and its index there.
+// A largePart is a Large part in its original form, together with its index in the client's transaction.
 type largePart struct {
 	kv.Part
 	place int
 }
 
-// setWalksAside takes the walks out of the parts that are Large, and returns those parts.
+// setWalksAside removes the walk operations from the parts that are marked Large, and returns those parts in
+// their original form.
 func (a *attempt) setWalksAside() (large []largePart) {
 	if a.failedRehearsals >= maxRehearsals || !anyLarge(a.parts) {
 		return nil
 	}
 	a.parts = slices.Clone(a.parts)
-	a.fenced = max(a.fenced, 1) // for longer locks: a walk of a million fields can take a second
+	a.fenced = max(a.fenced, 1) // use longer locks, because a walk over a million fields can take a second
 	for i, p := range a.parts {
 		if p.Large {
 			large = append(large, largePart{p, int(a.places[i])})
@@ -59,7 +63,8 @@ func (a *attempt) setWalksAside() (large []largePart) {
 	return large
 }
 
-// rehearse completes the results of large parts, whose hash keys must be locked.
+// rehearse runs the walks of the large parts as reads, and merges them into the results. The parts' hash keys
+// must be locked.
 func (a *attempt) rehearse(ctx context.Context, large []largePart) (kv.Verdict, error) {
 	for some := range slices.Chunk(large, rehearsalsAtOnce) {
 		var reads errgroup.Group
@@ -88,7 +93,7 @@ func (a *attempt) rehearsePart(ctx context.Context, p largePart) error {
 	c := a.rt.calls.Get().(*Call)
 	defer c.Release()
 	c.Who, c.Peer, c.Table, c.Trace, c.Op, c.onlyTable = a.client.Who, a.client.Peer, a.client.Table, a.client.Trace, load.MultiGet, a.to.table
-	c.Stage = gate.Locking // its lock has passed the limits on reads
+	c.Stage = gate.Locking // the lock step has already been admitted by the read limits
 	c.Query = &kv.Inspect{Ops: object.Rehearsal(p.Ops, result.Results), Want: kv.Want{HashKey: p.HashKey}}
 	if err := a.rt.Do(ctx, c); err != nil {
 		return err
@@ -103,8 +108,9 @@ func (a *attempt) rehearsePart(ctx context.Context, p largePart) error {
 	return nil
 }
 
-// rehearsalError decides how the transaction goes on. A rehearsal fails if the leader is of an earlier release, if
-// records have gone since the lock, or if the read has met a limit. A read that times out leaves nothing in doubt.
+// rehearsalError determines whether the transaction is retried after a failed rehearsal. A rehearsal fails if
+// the leader runs an earlier release, if records have disappeared since they were locked, or if the read hit
+// a limit. A read that timed out can also be retried safely, because it changed nothing.
 func (a *attempt) rehearsalError(err error) error {
 	switch {
 	case errors.Is(err, errNoRehearsal), errors.Is(err, kv.ErrTooLarge):

@@ -10,28 +10,28 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// Peers is the router's way to the other servers. Package peer implements it.
+// Peers is the router's interface to the other servers. Package peer implements it.
 type Peers interface {
-	// NewLink returns a Link whose results go to r.
+	// NewLink returns a Link that delivers its results to r.
 	NewLink(r Receiver) Link
 	// Tables asks the meta servers for all tables that clients can use.
 	Tables() ([]*Description, error)
-	// Routes asks the meta servers for the servers of a table, and leaves Routes.Table nil. The error is
-	// ErrNoTable if there is none.
+	// Routes asks the meta servers which servers hold a table's shards. It leaves Routes.Table nil. It returns
+	// ErrNoTable if the table does not exist.
 	Routes(table string) (Routes, error)
 }
 
-// Link carries requests to Router.Serve of other servers, one at a time.
+// A Link sends requests, one at a time, to Router.Serve on other servers.
 type Link interface {
-	// Send does not wait, and does not keep the request.
+	// Send sends a request without waiting for the reply. It does not retain request.
 	Send(address string, request []byte, timeout time.Duration)
 }
 
-// Receiver takes the results of a Link. Its methods must not block.
+// A Receiver receives the results of a Link. Its methods must not block.
 type Receiver interface {
-	// Receive is called once for each request. The reply is valid during the call only. An error wraps
-	// kv.ErrTimeout if the request may have been run, kv.ErrNotLeader if the server was not reached, and
-	// kv.ErrBusy if too many requests wait for it.
+	// Receive is called once for each request. reply is valid only during the call. An error wraps
+	// kv.ErrTimeout if the request may have been executed, kv.ErrNotLeader if the server was unreachable, and
+	// kv.ErrBusy if too many requests are already waiting for that server.
 	Receive(reply []byte, err error)
 	// Abandon reports whether to stop waiting for a slow reply.
 	Abandon() bool
@@ -40,12 +40,12 @@ type Receiver interface {
 // CallReceiver is the Receiver of a forwarded Call. A Link uses it to keep reads from waiting behind writes.
 type CallReceiver interface {
 	Receiver
-	// Writes reports whether the present request is a write.
+	// Writes reports whether the current request is a write.
 	Writes() bool
 }
 
-// forward sends the call to the leader of its shard. Gossip names it, or else the meta servers do. Unless nearest is
-// empty, the call goes there instead.
+// forward sends the call to the leader of its shard, as known from gossip or else from the meta servers. If
+// nearest is not empty, the call is sent there instead.
 func (c *Call) forward(now time.Time, nearest string) {
 	s := &c.state
 	rt := s.router
@@ -72,10 +72,10 @@ func (c *Call) forward(now time.Time, nearest string) {
 	s.link.Send(s.leader, s.buf, timeout)
 }
 
-// receiver is a Call as the Receiver of its Link.
+// receiver adapts a Call to the Receiver interface, for its Link.
 type receiver Call
 
-// affordFrom is the size from which the reply to a read is charged to the client's memory.
+// affordFrom is the minimum size at which the reply to a read is charged to the client's memory.
 const affordFrom = 32 << 10
 
 // Receive implements Receiver.
@@ -95,31 +95,33 @@ func (r *receiver) Receive(reply []byte, err error) {
 // Writes implements CallReceiver.
 func (r *receiver) Writes() bool { return r.Op.Write() }
 
-// Abandon implements Receiver. A leader that is only slow is waited for, since a request that was sent
-// again would queue up behind itself.
+// Abandon implements Receiver. It keeps waiting for a leader that is merely slow, because a resent request
+// would only queue up behind the original.
 func (r *receiver) Abandon() bool {
 	s := &r.state
 	now := s.router.ShardAt(s.table.ID, s.slot).Leader
 	return s.ctx.Err() != nil || now != s.known && now != s.leader
 }
 
-// Forwarded is a request that another server has sent through its Link. The sender must be a server of
-// the cluster, because the request says who its client is.
+// Forwarded is a request that another server has sent through a Link. The sender must be a server of this
+// cluster, because the client identity in the request is trusted.
 type Forwarded interface {
 	Overdrawn() bool
 	Afford(bytes int) bool
 	Queue(task func())
-	// Payload is the request. It is valid until Answer.
+	// Payload returns the encoded request. It is valid until Answer is called.
 	Payload() []byte
-	// Answer sends the reply, and does not keep it. wrote says that a write may have been applied, so the
-	// sender must not be told otherwise if the reply cannot be sent.
+	// Answer sends the reply, and does not retain it. wrote is set if a write may have been applied. In that
+	// case, if the reply cannot be sent, the sender must not receive an error that implies the write failed.
 	Answer(reply []byte, wrote bool)
 }
 
-// timed is a Forwarded that knows its deadline better than its payload does, having counted the time in buffers.
+// timed is implemented by a Forwarded whose deadline is more accurate than the one in its payload, because it
+// accounts for the time spent in buffers.
 type timed interface{ Deadline() time.Time }
 
-// Serve runs forwarded requests that have arrived together. It does not wait, and forwards none again.
+// Serve runs forwarded requests that arrived together. It does not wait for them, and never forwards them
+// again.
 func (rt *Router) Serve(requests ...Forwarded) {
 	now := time.Now()
 	var b *gate.Burst
@@ -136,7 +138,7 @@ func (rt *Router) Serve(requests ...Forwarded) {
 	}
 }
 
-// remote is the execution of another server's Call.
+// A remote is the execution of a Call that another server has forwarded.
 type remote struct {
 	execution
 	pool   *sync.Pool
@@ -145,7 +147,8 @@ type remote struct {
 	writes kv.Decoder
 }
 
-// sender is the Connection of a remote. It has the memory of the other server, and the address of its client.
+// sender is the gate.Connection of a remote. It uses the forwarding server's memory budget, but reports the
+// original client's address.
 type sender struct {
 	Forwarded
 	client []byte
@@ -173,7 +176,7 @@ func (r *remote) serve(now time.Time, b *gate.Burst) {
 	r.enter(r.head.Request, now, b)
 }
 
-// decode fills in the head and the execution.
+// decode decodes the request into r.head and r.execution.
 func (r *remote) decode(now time.Time) error {
 	rt, h := r.router, &r.head
 	operand, err := h.decode(r.from.Payload(), now)
@@ -191,7 +194,7 @@ func (r *remote) decode(now time.Time) error {
 		h.Deadline = from.Deadline()
 	}
 	if route := rt.host.Route(h.Table); route != nil && len(h.value) > 0 && !selects(route.Table, h.setting, h.value) {
-		return kv.ErrUnknown // the sender looks the table up again
+		return kv.ErrUnknown // makes the sender look up the table again
 	}
 	if r.retries, r.countOnly, r.trace = h.retries, h.countOnly, h.trace; h.Routed {
 		_, err = r.slot(h.Op)

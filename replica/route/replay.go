@@ -9,13 +9,14 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A front's query may hold functions and an encoder, which cannot be sent. The leader therefore runs the rest
-// of it, and this file applies them to the rows that come back.
+// A front's query may contain functions and an encoder, which cannot be sent to another server. The leader
+// therefore runs the query without them, and this file applies them to the returned rows.
 
-// filteredRows is the least number of rows that the leader is asked for when a filter is applied here.
+// filteredRows is the minimum number of rows requested from the leader when a filter is applied locally.
 const filteredRows = 1024
 
-// withoutLocalParts returns the query for the leader. paged says that its pages may be empty.
+// withoutLocalParts returns the part of query that can be sent to the leader. paged is set if its pages may
+// be empty.
 func withoutLocalParts(query kv.Query) (_ kv.Query, paged bool) {
 	unfiltered := func(w kv.Want) kv.Want {
 		if w.NoValues = false; w.MaxRows > 0 {
@@ -38,7 +39,7 @@ func withoutLocalParts(query kv.Query) (_ kv.Query, paged bool) {
 	return query, false
 }
 
-// replay returns what a Pass would have made of the query.
+// replay converts the result into the rows that a Pass would have returned for query.
 func (r *Result) replay(query kv.Query) kv.Rows {
 	rows := kv.Rows{Status: r.Status, Next: bytes.Clone(r.Next)}
 	switch q := query.(type) {
@@ -67,7 +68,7 @@ func (r *Result) replayRange(q *kv.Range, rows *kv.Rows) {
 	}
 }
 
-// replayFind takes rows whose keys are index entries; see entryEncoder.
+// replayFind replays a kv.Find. The keys of the result's rows are index entries; see entryEncoder.
 func (r *Result) replayFind(q *kv.Find, rows *kv.Rows) {
 	var last []byte
 	left := r.encode(&q.Want, false, rows, func(row *Row) ([]byte, bool) {
@@ -84,8 +85,9 @@ func (r *Result) replayFind(q *kv.Find, rows *kv.Rows) {
 	rows.Last = bytes.Clone(last)
 }
 
-// encode passes the rows to want.As in the order in which they were read. filter, if set, selects them and
-// returns their keys. The limits then apply here, and encode returns the first row that they have left out.
+// encode passes the rows to want.As in the order in which they were read. filter, if set, selects rows and
+// returns their keys. In that case the limits of want are applied here, and encode returns the first row that
+// was cut off by them.
 func (r *Result) encode(want *kv.Want, reverse bool, rows *kv.Rows, filter func(*Row) ([]byte, bool)) (left *Row) {
 	if want.As == nil {
 		rows.Count, rows.CountOnly = r.Count, true
@@ -107,7 +109,8 @@ func (r *Result) encode(want *kv.Want, reverse bool, rows *kv.Rows, filter func(
 		}
 		if wanted {
 			encoded := want.As.AppendRecord(nil, k, &row.Record)
-			out, rows.Bytes = append(out, encoded), rows.Bytes+max(len(k)+len(row.Value), len(encoded)/2) // as package read counts
+			// counted in the same way as in package read
+			out, rows.Bytes = append(out, encoded), rows.Bytes+max(len(k)+len(row.Value), len(encoded)/2)
 		}
 	}
 	if reverse {
@@ -131,8 +134,8 @@ func (e encodedRows) AppendTo(dst []byte) []byte {
 
 func (encodedRows) Release() {}
 
-// entryEncoder is the filter and the encoder of a kv.Find at the leader. The key of each row is its index
-// entry: the indexed value, followed by the stored key.
+// entryEncoder serves as the filter and encoder of a kv.Find on the leader. It sets each row's key to its
+// index entry: the indexed value followed by the stored key.
 type entryEncoder struct {
 	kv.RowEncoder
 	entry []byte
