@@ -52,7 +52,7 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 		kv.UseOwnRules(txn, c.front.gate.ReleaseLevel())
 		return txn, nil
 	}
-	return nil, fmt.Errorf("%w: no txn: %v", kv.ErrInvalid, err)
+	return nil, fmt.Errorf("%w: the request is not a valid txn: %v", kv.ErrInvalid, err)
 }
 
 // readWipe decodes the rule of a wipe. The gate fills in the slots, and the reply reports their end

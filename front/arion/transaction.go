@@ -57,7 +57,7 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 		return t, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
 	if t.Pipeline || slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return p.Blind || len(p.Ops) > 0 }) {
-		return t, fmt.Errorf("%w: a client's transaction may have only conditions and mutations", kv.ErrInvalid)
+		return t, fmt.Errorf("%w: a client's transaction may contain only conditions and mutations", kv.ErrInvalid)
 	}
 	return t, t.Check()
 }
