@@ -14,15 +14,17 @@ import (
 )
 
 const (
-	// maxPage bounds the changes of one answer, and maxWait how long one is waited for.
+	// maxPage is the maximum size of the changes in one reply, in bytes. maxWait is the longest time that a
+	// request waits for a change.
 	maxPage = 4 << 20
 	maxWait = 30 * time.Second
-	// maxPiece is the size beyond which an answer ends within a version, so that it fits a frame.
+	// maxPiece is the size above which the changes of a single version are split across replies, so that each
+	// reply fits in a frame.
 	maxPiece = 16 << 20
 )
 
-// changes serves a long poll of the change feed. It waits on a goroutine of its own so that the
-// connection can go on with other requests.
+// changes handles a long poll of the change feed. It waits in a separate goroutine, so that the connection
+// can continue to serve other requests.
 func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 	go func() {
 		defer req.Rescue()

@@ -14,11 +14,12 @@ import (
 	"github.com/arionkv/arion/replica/changefeed"
 )
 
-// consumers serves a request about consumer groups. It waits for the log on a goroutine of its own.
+// consumers handles a consumer group request. It runs in a separate goroutine, because it waits for the raft
+// log.
 func (f *Front) consumers(req *rpc.Request, arg *arion.ConsumersRequest) {
 	call := &changefeed.GroupCall{Who: req.Who(), Table: req.AppID}
 	if json.Unmarshal(arg.Request, &call.Request) != nil {
-		call.Do = "" // which is refused once the caller's rights are checked
+		call.Do = "" // rejected as invalid after the caller's rights have been checked
 	}
 	go func() {
 		defer req.Rescue()

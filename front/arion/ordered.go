@@ -19,11 +19,12 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// maxRangeBytes bounds the keys and values of one reply to a range call.
+// maxRangeBytes is the maximum total size of the keys and values in one reply to a range call.
 const maxRangeBytes = 1 << 20
 
-// orderedRequest adapts a call on an ordered table to gate.Caller. Clients need not know the slot of a
-// partition, so it is taken from the frame header and written into the keys.
+// orderedRequest adapts a call on an ordered table to gate.Caller. Clients do not have to know which slot a
+// partition has: the front derives the slot from the partition index in the frame header and writes it into
+// the keys.
 type orderedRequest struct {
 	*rpc.Request
 	pass gate.Pass
@@ -58,14 +59,15 @@ func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 	if !terms.ID.IsZero() {
 		u.Once = kv.Once{}
 	}
-	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 { // clients need not have the right time
+	// use the server's clock, since the client's may be wrong
+	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 {
 		u.Once.UntilMS = f.inventory.ClockMS(req.AppID, req.PartitionIndex) + route.OnceMS
 	}
 	f.enterOrdered(&orderedRequest{Request: req, update: u}, gate.Request{Op: gate.OpOfUpdate(u.Steps), Terms: terms})
 }
 
-// isText reports whether all keys that an update stores are UTF-8: a list that met another one
-// could not be sent to clients of Oxia.
+// isText reports whether all keys that an update stores are valid UTF-8. A list result that contained an
+// invalid key could not be sent to Oxia clients.
 func isText(u *kv.Update) bool {
 	var buf []byte
 	text := func(ordered []byte) bool {
@@ -82,8 +84,8 @@ func isText(u *kv.Update) bool {
 	return true
 }
 
-// rangeOp infers the kind of read from the fields that are set: a session heartbeat, a lookup of
-// several keys, a get (no upper bound) or a scan. ok is false for a malformed request.
+// rangeOp infers the type of read from the fields that are set: a session heartbeat, a multi-key lookup, a
+// get (no upper bound) or a scan. ok is false if the request is malformed.
 func rangeOp(arg *arion.RangeRequest) (op load.Op, ok bool) {
 	switch {
 	case len(arg.Lower) < key.RowPrefixLen:
@@ -125,7 +127,8 @@ func (f *Front) readRange(req *rpc.Request, arg *arion.RangeRequest) {
 		c.query = &kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: want}
 	}
 	r := gate.Request{Op: op, Heartbeat: arg.Renew, Wait: arg.Wait}
-	if op == load.Scan && arg.MaxRows != 1 { // any page of a listing may be a later one; a single row is a get of the nearest key
+	// a page may continue an earlier listing, but a single row is just a nearest-key get
+	if op == load.Scan && arg.MaxRows != 1 {
 		r.Stage = gate.Resumed
 	}
 	f.enterOrdered(c, r)

@@ -10,9 +10,11 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// RPC_ARION_SELECT takes and returns a blob; see docs/formats/select.md.
+// The request and the reply of RPC_ARION_SELECT are both blobs, in the format that docs/formats/select.md
+// describes.
 
-// decodeSelect reads the request before it enters the gate, since its stage and its rights depend on it.
+// decodeSelect decodes a select before the request enters the gate, because its admission stage and the
+// required rights depend on the contents.
 func (c *nativeRequest) decodeSelect(r *gate.Request) {
 	var arg base.Blob
 	c.malformed = c.Request.Decode(&arg)

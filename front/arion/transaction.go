@@ -19,11 +19,12 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// maxPatience bounds the work for a client that may be long gone. One that still waits sends its request again.
+// maxPatience is the maximum time spent on one transaction request, since the client may have disconnected
+// long ago. A client that is still waiting resends its request.
 const maxPatience = 30 * time.Second
 
-// RegisterTransactions adds the calls for transactions across hash keys to m. Unlike the other calls they need not
-// reach a leader, since the router of any server coordinates them.
+// RegisterTransactions registers the handlers for transactions across hash keys with m. Unlike other calls,
+// these do not have to be sent to a leader, because the router on any server can coordinate them.
 func RegisterTransactions(m *rpc.Mux, router *route.Router) {
 	m.Handle(frame.RPCArionTransact, rpc.Decoding(arion.NewTransactRequest, func(req *rpc.Request, arg *arion.TransactRequest) {
 		t, err := decodeTransaction(arg.Transaction)
@@ -49,8 +50,9 @@ func RegisterTransactions(m *rpc.Mux, router *route.Router) {
 	}))
 }
 
-// decodeTransaction aliases b. It rejects what only a server may set: Blind would lower the rights that a part needs,
-// and Pipeline raise the limit.
+// decodeTransaction decodes and validates a client's transaction. The result aliases b. Fields that only
+// servers may set are rejected: Blind would reduce the rights that a part requires, and Pipeline would raise
+// the size limit.
 func decodeTransaction(b []byte) (kv.Transaction, error) {
 	t, err := kv.DecodeTransaction(b)
 	if err != nil {
@@ -62,7 +64,8 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 	return t, t.Check()
 }
 
-// coordinate answers a request with the verdict of run, which blocks until the request's deadline at most.
+// coordinate calls run and replies to req with the resulting verdict. The context passed to run expires at
+// the request's deadline, or after maxPatience if that is sooner.
 func coordinate(req *rpc.Request, table string, writes bool, run func(context.Context, route.Client) (kv.Verdict, error)) {
 	defer req.Rescue()
 	patience := maxPatience
@@ -72,7 +75,7 @@ func coordinate(req *rpc.Request, table string, writes bool, run func(context.Co
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	v, err := run(ctx, route.Client{Who: req.Who(), Peer: req.Remote, Table: route.Named(table), Trace: req.TraceParent()})
-	if errors.Is(err, kv.ErrTooLarge) { // Check has tested the other limits, and a leader's refusal comes without a text
+	if errors.Is(err, kv.ErrTooLarge) { // Check has ruled out the other limits, and the leader's error has no message
 		err = fmt.Errorf("%w: the values for one hash key exceed the table's %s", kv.ErrTooLarge, setting.MaxValueSize)
 	}
 	if err != nil {
@@ -87,8 +90,8 @@ func coordinate(req *rpc.Request, table string, writes bool, run func(context.Co
 	}
 }
 
-// reject puts an error that the caller must correct into the body, where it can have a text. Any other goes into the
-// frame's header, by which clients decide to retry.
+// reject replies to req with err. An error that the caller must fix goes in the reply body, which can hold a
+// message. Any other error goes in the frame header, which clients use to decide whether to retry.
 func reject(req *rpc.Request, err error) {
 	c := kvcode.CodeOf(err)
 	if errors.Is(err, kv.ErrTransactionLevel) {
@@ -96,7 +99,8 @@ func reject(req *rpc.Request, err error) {
 	}
 	switch {
 	case errors.Is(err, kv.ErrCannotTell):
-		// Clients before 0.9.0 take any code in the body for a definite failure, but a missing verdict for an unknown outcome.
+		// Reply with OK and no verdict. Clients older than 0.9.0 treat any error code in the body as a definite
+		// failure, but treat a missing verdict as an unknown outcome.
 		req.Reply(&arion.TransactResponse{Err: base.ErrorCodeOf(code.OK), Hint: kv.Detail(err), Verdict: []byte{}})
 	case c == code.NotImplemented, c == code.InvalidParameters, c == code.InvalidData, c == code.ACLDeny:
 		req.Reply(&arion.TransactResponse{Err: base.ErrorCodeOf(c), Hint: kv.Detail(err), Verdict: []byte{}})
