@@ -33,7 +33,8 @@ type resultJSON struct {
 // batch runs several operations. All of them are checked before the first one runs.
 func (r *request) batch(ctx context.Context) error {
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
-		return errInvalid.because("a batch takes its conditions as if_version in its operations, not as headers")
+		return errInvalid.because(
+			"a batch does not accept If-Match or If-None-Match headers; set if_version on its operations instead")
 	}
 	body, err := r.body()
 	if err != nil {
@@ -68,11 +69,12 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	for _, o := range ops {
 		switch {
 		case len(o.hashKey) == 0 || !bytes.Equal(o.hashKey, txn.HashKey):
-			return errInvalid.because("all operations of an atomic batch must have the same hash key, which must not be empty; POST transaction takes several")
+			return errInvalid.because("all operations in an atomic batch must have the same hash key, which must not be " +
+				"empty; use POST transaction for multiple hash keys")
 		case o.kind == kv.KindPatch:
-			return errInvalid.because("an atomic batch cannot have an update; use a transaction")
+			return errInvalid.because("an atomic batch cannot contain an update; use a transaction")
 		case o.kind == kv.KindAdd:
-			return errInvalid.because("an atomic batch cannot increment; use POST transaction")
+			return errInvalid.because("an atomic batch cannot contain an increment; use POST transaction")
 		}
 		for _, c := range o.conditions {
 			if err := guard(txn, c); err != nil {
@@ -88,7 +90,7 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	case c.Status == kv.Unmet:
 		return unmet(txn.If)
 	case c.Status != kv.OK:
-		return errTooLarge.because("the batch reads or writes more than one transaction may; nothing was written")
+		return errTooLarge.because("the batch exceeds the read or write limit for one transaction; nothing was written")
 	case len(c.Outcome.Got) != kv.CountKind(txn.Then, kv.KindGet):
 		return errIDReused
 	}
@@ -132,7 +134,8 @@ func guard(txn *kv.Txn, c kv.Condition) error {
 		holds = filter.Match(row)
 	}
 	if !holds {
-		return errPrecondition.because("a condition does not hold after an earlier write of the batch; nothing was written")
+		return errPrecondition.because(
+			"a condition does not hold after an earlier write in the same batch; nothing was written")
 	}
 	return nil
 }

@@ -52,11 +52,12 @@ type boundedList[T any] []T
 // thirty times its size in memory.
 func (l *boundedList[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if start, err := d.ReadToken(); err != nil || start.Kind() != '[' {
-		return errors.Join(err, errors.New("an array is expected"))
+		return errors.Join(err, errors.New("expected an array"))
 	}
 	for *l = (boundedList[T]{}); d.PeekKind() != ']'; {
 		if len(*l) == maxOperations {
-			return errTooLarge.because("a request holds at most %d operations, and as many conditions", maxOperations)
+			return errTooLarge.because("a request can contain at most %d operations, and the same number of conditions",
+				maxOperations)
 		}
 		*l = append(*l, *new(T))
 		if err := jsonv2.UnmarshalDecode(d, &(*l)[len(*l)-1]); err != nil {
@@ -79,9 +80,10 @@ func unmarshal(body []byte, into any) error {
 			return errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
 		}
 		if e.JSONPointer.LastToken() == "value" {
-			return errInvalid.because(`%s must be a string; a put takes any JSON as "document"`, e.JSONPointer)
+			return errInvalid.because(`%s must be a string; to put arbitrary JSON, use "document"`, e.JSONPointer)
 		}
-		return errInvalid.because("the body has a value of the wrong type or form at %q; see /api/v1/openapi.yaml", e.JSONPointer)
+		return errInvalid.because("the body has a value of the wrong type or format at %q; see /api/v1/openapi.yaml",
+			e.JSONPointer)
 	}
 	if err != nil {
 		return errInvalid.because("the body is not valid JSON: %v", err)
@@ -122,7 +124,7 @@ func rejectNull(body []byte) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(body))
 	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
 		if token.Kind() == 'n' && d.StackDepth() <= memberDepth {
-			return errInvalid.because("the body has null at %q; give a value, or leave the member out", d.StackPointer())
+			return errInvalid.because("the body has null at %q; specify a value or omit the member", d.StackPointer())
 		}
 	}
 	return nil
@@ -135,7 +137,7 @@ func (j *operationJSON) value() (value []byte, given bool, _ error) {
 		return value, given, err
 	}
 	if given {
-		return nil, true, errInvalid.because("give a value or a document, not both")
+		return nil, true, errInvalid.because("specify a value or a document, not both")
 	}
 	err = j.Document.Compact()
 	return *j.Document, true, err
@@ -157,15 +159,15 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 	case o.kind == 0:
 		return nil, errInvalid.because("op must be get, put, update, delete or increment, not %q", j.Op)
 	case !hasHashKey || !hasSortKey:
-		return nil, errInvalid.because(`hash_key and sort_key must both be given; the empty key is ""`)
+		return nil, errInvalid.because(`hash_key and sort_key are both required; use "" for an empty key`)
 	case hasValue != (o.kind == kv.KindPut):
-		return nil, errInvalid.because("a put needs a value or a document, and no other operation takes one")
+		return nil, errInvalid.because("a put requires a value or a document, and other operations do not accept one")
 	case (j.By != nil || j.Decimal) && o.kind != kv.KindAdd:
-		return nil, errInvalid.because("only an increment takes by and decimal")
+		return nil, errInvalid.because("by and decimal are only valid for an increment")
 	case (j.Create || j.Return) && o.kind != kv.KindPatch:
-		return nil, errInvalid.because("only an update takes create and return")
+		return nil, errInvalid.because("create and return are only valid for an update")
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
-		return nil, errInvalid.because("only a put or an increment takes a ttl")
+		return nil, errInvalid.because("ttl is only valid for a put or an increment")
 	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > gateway.MaxTTL):
 		return nil, errInvalid.because("ttl must be from 1 to %d seconds", gateway.MaxTTL)
 	}

@@ -17,12 +17,12 @@ import (
 // A login lifts that rule only if logins are checked, since a page can send any Authorization header.
 func refuseWebPages(r *http.Request, loginsChecked bool) error {
 	if site := r.Header.Get("Sec-Fetch-Site"); has(r, "Origin") || site != "" && site != "none" {
-		return errForbidden.because("records are not served to web pages: call them from a program, or use the console")
+		return errForbidden.because("records are not served to web pages: access them from a program, or use the console")
 	}
 	logsIn := loginsChecked && r.Header.Get("Authorization") != ""
 	if mayBeBrowser(r) && !hostname.IsAddress(r.Host) && !logsIn {
-		return errForbidden.because("this request looks like a browser's by its User-Agent, Referer or Accept-Language, " +
-			"and browsers must name the server by its IP address or as localhost")
+		return errForbidden.because("this request appears to come from a browser, based on its User-Agent, Referer or " +
+			"Accept-Language header; browsers must address the server by its IP address or as localhost")
 	}
 	return nil
 }

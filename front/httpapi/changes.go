@@ -76,7 +76,8 @@ func (r *feedRequest) serveOn(ctx context.Context, t *route.Description, serve f
 	const tries = 3
 	for range tries {
 		if t.Settings.Model != setting.ModelRecords {
-			return errInvalid.because("HTTP serves the changes of tables of the model records, and %q has another", r.table)
+			return errInvalid.because(
+				"the HTTP change feed only supports tables of the model records, and %q has a different model", r.table)
 		}
 		attempt := *r
 		attempt.id = t.ID
@@ -119,7 +120,7 @@ func (r *feedRequest) parseFilter() error {
 	}
 	r.departures, err = r.params.flag("departures")
 	if r.departures && r.filter == nil {
-		return errInvalid.because("departures needs where")
+		return errInvalid.because("the departures parameter requires where")
 	}
 	return err
 }
@@ -165,10 +166,10 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 		err = errUnavailable.because("the shard is being split; try again")
 	}
 	if err == nil && r.filter != nil && !a.Changes.Filtered {
-		err = errNotSupported.because("the shard's leader is of a release that cannot filter changes")
+		err = errNotSupported.because("the shard's leader runs an older release that cannot filter changes")
 	}
 	if err == nil && r.departures && a.Changes.Place == nil {
-		err = errNotSupported.because("the shard's leader is of a release that cannot report departures")
+		err = errNotSupported.because("the shard's leader runs an older release that cannot report departures")
 	}
 	return a.Changes, err
 }
@@ -276,7 +277,7 @@ func (r *feedRequest) add(c *feed.Change, within key.Slots, at feed.Position, pl
 	parts := r.cursor.Ranges.Pending(nil, group.Overlap(c.Concerns(), within), at.Version, place)
 	size := len(parts) * (bytesPerChange + len(c.Key) + len(c.Value) + len(c.Old))
 	if !r.afford(min(2*size, maxBody)) { // once more as JSON; even the smallest server must be able to send any change
-		return errUnavailable.because("the server's memory for answers is in use; try again")
+		return errUnavailable.because("the server has no memory available for the response; try again")
 	}
 	r.bytes += size
 	for _, slots := range parts {
