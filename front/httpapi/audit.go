@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// callName is the request's method and path, without the keys of a record.
+// callName returns the request's method and path for the audit log. Record keys are removed from the path.
 func (r *request) callName() string {
 	path := r.http.URL.EscapedPath()
 	table, rest, _ := strings.Cut(strings.TrimPrefix(path, listen.RecordsPath), "/")
@@ -19,12 +19,13 @@ func (r *request) callName() string {
 	return r.http.Method + " " + path
 }
 
-// auditRefusal logs a request that is refused before it reaches the router.
+// auditRefusal writes an audit log entry for a request that is rejected before it reaches the router.
 func (r *request) auditRefusal(err error) {
 	r.gate.Guard().Audit(r.who, auth.Event{Remote: r.http.RemoteAddr, Call: r.callName(), Table: r.table, Err: err})
 }
 
-// nameForAudit names a request that the router is going to refuse. Others are spared the cost.
+// nameForAudit adds the request's name to ctx for the audit log, if the router is going to deny the request.
+// Allowed requests skip this to avoid the cost.
 func (r *request) nameForAudit(ctx context.Context) context.Context {
 	if r.gate.Guard().May(r.who, 0, r.table) == nil {
 		return ctx

@@ -14,15 +14,16 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// resultsJSON is the answer to a batch.
+// resultsJSON is the response body of a batch.
 type resultsJSON struct {
-	// Failed counts the operations that were not carried out, or may not have been. A get that finds
-	// no record has been carried out.
+	// Failed is the number of operations that failed or whose outcome is unknown. A get that finds no record
+	// does not count as failed.
 	Failed  int          `json:"failed"`
 	Results []resultJSON `json:"results"`
 }
 
-// resultJSON is the result of one operation, with the status that a request of its own would have had.
+// resultJSON is the result of one operation in a batch. Status is the HTTP status that the operation would
+// have returned as a separate request.
 type resultJSON struct {
 	Status int    `json:"status"`
 	Code   string `json:"code,omitempty"`
@@ -30,7 +31,7 @@ type resultJSON struct {
 	valueJSON
 }
 
-// batch runs several operations. All of them are checked before the first one runs.
+// batch handles a batch request. It validates all operations before it runs any of them.
 func (r *request) batch(ctx context.Context) error {
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
 		return errInvalid.because(
@@ -63,7 +64,8 @@ func (r *request) batch(ctx context.Context) error {
 	return nil
 }
 
-// runAtomically runs the operations as one transaction, if all their conditions hold.
+// runAtomically runs the operations as a single transaction on one hash key. Nothing is written unless all of
+// their conditions hold.
 func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
 	txn := &kv.Txn{HashKey: ops[0].hashKey}
 	for _, o := range ops {
@@ -99,7 +101,7 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	for i := range got {
 		size += len(got[i].Value)
 	}
-	if !r.afford(size) && !txn.Changes() { // a batch that has written must be answered
+	if !r.afford(size) && !txn.Changes() { // a batch that has already written must return its result
 		return errNoMemory
 	}
 	for i, o := range ops {
@@ -116,8 +118,9 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	return nil
 }
 
-// guard is kv.TransactionBuilder.Guard for an atomic batch. That has only puts and deletes, so a record that it has
-// written is known, and is tested here.
+// guard adds condition c to an atomic batch, like kv.TransactionBuilder.Guard. The only writes in an atomic
+// batch are puts and deletes, so if the batch has already written the record, its state is known and guard
+// evaluates the condition immediately.
 func guard(txn *kv.Txn, c kv.Condition) error {
 	last := kv.LastChange(txn.Then, c.SortKey)
 	if last == nil || c.NamesVersion() {
@@ -125,7 +128,7 @@ func guard(txn *kv.Txn, c kv.Condition) error {
 		return nil
 	}
 	row := expr.Row{HashKey: txn.HashKey, SortKey: c.SortKey, Value: last.Value, Absent: last.Kind == kv.KindRemove}
-	holds := row.Absent // as version 0 requires
+	holds := row.Absent // version 0 means that the record must not exist
 	if c.Test == kv.IfMatch {
 		filter, err := expr.DecodeFilter(c.Operand)
 		if err != nil {

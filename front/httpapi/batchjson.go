@@ -12,16 +12,16 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// maxOperations is the most that a batch holds.
+// maxOperations is the maximum number of operations in a batch.
 const maxOperations = 1000
 
-// batchJSON is the body of a batch.
+// batchJSON is the request body of a batch.
 type batchJSON struct {
 	Atomic     bool                       `json:"atomic"`
 	Operations boundedList[operationJSON] `json:"operations"`
 }
 
-// operationJSON is one operation of a batch. See recordJSON for the pairs of members.
+// operationJSON is one operation in a batch. See recordJSON for the pairs of text and base64 members.
 type operationJSON struct {
 	Op            string  `json:"op"`
 	HashKey       *string `json:"hash_key"`
@@ -45,11 +45,12 @@ type operationJSON struct {
 	Decimal  bool            `json:"decimal"`
 }
 
-// boundedList is an array of at most maxOperations elements. It is nil only if its member is absent.
+// boundedList is a JSON array of at most maxOperations elements. It is nil only if the member is absent; an
+// empty array gives an empty, non-nil list.
 type boundedList[T any] []T
 
-// UnmarshalJSONFrom stops at maxOperations, since a body of empty objects would otherwise take
-// thirty times its size in memory.
+// UnmarshalJSONFrom fails as soon as the array exceeds maxOperations. Without this limit, a body full of
+// empty objects would use thirty times its size in memory.
 func (l *boundedList[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if start, err := d.ReadToken(); err != nil || start.Kind() != '[' {
 		return errors.Join(err, errors.New("expected an array"))
@@ -68,14 +69,14 @@ func (l *boundedList[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// unmarshal reads a body. Unlike encoding/json, the parser refuses repeated members and invalid
-// Unicode, either of which would store something other than what was sent.
+// unmarshal parses a JSON request body. Unlike encoding/json, it rejects duplicate members and invalid
+// Unicode, because either would store different data from what the client sent.
 func unmarshal(body []byte, into any) error {
 	err := jsonv2.Unmarshal(body, into, jsonv2.RejectUnknownMembers(true))
 	if f, ok := errors.AsType[failure](err); ok {
 		return f
 	}
-	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // its own text names Go's types
+	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // replace the library's message, which mentions Go types
 		if errors.Is(e, jsonv2.ErrUnknownName) {
 			return errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
 		}
@@ -112,11 +113,13 @@ func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err er
 	return ops, b.Atomic, nil
 }
 
-// memberDepth is the depth of the members of an operation or a condition. Documents and parameters lie deeper.
+// memberDepth is the JSON nesting depth of the members of an operation or a condition. Anything deeper is
+// inside a document or an expression's arguments.
 const memberDepth = 3
 
-// rejectNull names the place of the first null in valid JSON. The parser takes null for a member that is left
-// out, so a version that a program has failed to read would make a write unconditional.
+// rejectNull returns an error with the location of the first null in body, which must be valid JSON. Nulls
+// inside documents and arguments are allowed. The parser treats null as an omitted member, so a client that
+// sent a null version by mistake would otherwise make an unconditional write.
 func rejectNull(body []byte) error {
 	if !bytes.Contains(body, []byte("null")) {
 		return nil
@@ -130,7 +133,7 @@ func rejectNull(body []byte) error {
 	return nil
 }
 
-// value returns the value of a put. A document is stored without its white space.
+// value returns the value to store for a put. Insignificant whitespace is removed from a document.
 func (j *operationJSON) value() (value []byte, given bool, _ error) {
 	value, given, err := fromMembers("value", j.Value, j.ValueBase64)
 	if j.Document == nil {

@@ -9,15 +9,18 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// batchConcurrency is how many operations of a batch are in flight, so that they share log entries and lookups.
+// batchConcurrency is the maximum number of a batch's operations in flight. Running them concurrently lets
+// them share log entries and lookups.
 const batchConcurrency = 128
 
-// maxReturningBytes bounds the values that a batch's updates in flight may return. They are charged only afterwards.
+// maxReturningBytes limits the total size of the values that a batch's in-flight updates can return. The
+// limit is needed because these values are charged to the memory budget only after they arrive.
 const maxReturningBytes = 32 << 20
 
-// runEach runs the operations independently, all on one table. Those on the same record run in their order.
+// runEach runs the operations of a non-atomic batch independently, all against the same table. Operations on
+// the same record run in request order.
 func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
-	writes := map[string]int{} // by hash key
+	writes := map[string]int{} // write count per hash key
 	for i, o := range ops {
 		if o.kind != kv.KindGet {
 			o.id = r.writeID(o.hashKey, i, writes[string(o.hashKey)])
@@ -41,18 +44,18 @@ func concurrencyOf(ops []*operation, t *route.Description) int {
 	return batchConcurrency
 }
 
-// batchRun is a batch in progress. It names operations by their indexes.
+// batchRun is the state of a non-atomic batch in progress. Operations are identified by their index in ops.
 type batchRun struct {
 	*request
 	ops      []*operation
 	outcomes []outcome
 	errs     []error
 
-	next     []int // the following operation on the same record, or 0
-	ready    []int // operations that may start
+	next     []int // for each operation, the next operation on the same record, or 0
+	ready    []int // operations that are ready to start
 	inFlight map[*route.Call]int
 	done     chan *route.Call
-	owed     int // bytes that updates have returned, and for which there was no memory
+	owed     int // bytes of returned values that did not fit in the memory budget yet
 }
 
 func (b *batchRun) runAll(ctx context.Context, concurrency int) {
@@ -81,7 +84,8 @@ func (b *batchRun) chainByRecord() {
 	}
 }
 
-// startReady starts as many operations as there is room for, together.
+// startReady starts as many ready operations as the concurrency limit allows, and passes them to the router
+// in one call.
 func (b *batchRun) startReady(ctx context.Context) {
 	var calls []*route.Call
 	done := b.done
@@ -121,8 +125,8 @@ func (b *batchRun) collect(c *route.Call) {
 	b.finish(i, err)
 }
 
-// pay takes memory for a returned value and for what is owed, and reports whether there was enough. An update that has
-// been applied keeps its value either way.
+// pay reserves memory for a returned value of the given size, plus any earlier shortfall, and reports whether
+// it succeeded. An update that has already been applied returns its value even if the reservation fails.
 func (b *batchRun) pay(bytes int) bool {
 	b.owed += bytes
 	if b.afford(b.owed) {
@@ -131,7 +135,8 @@ func (b *batchRun) pay(bytes int) bool {
 	return b.owed == 0
 }
 
-// finish ends an operation, and lets the next one on its record start unless it is held up.
+// finish records the result of operation i and marks the next operation on the same record as ready. If i is
+// a write whose error blocks later operations (see holdsUp), those operations fail instead.
 func (b *batchRun) finish(i int, err error) {
 	b.errs[i] = err
 	for later := b.next[i]; later != 0; later = b.next[later] {

@@ -7,14 +7,15 @@ import (
 	"github.com/arionkv/arion/internal/hostname"
 )
 
-// refuseWebPages keeps web pages from using a visitor's browser to reach records.
+// refuseWebPages prevents web pages from using a visitor's browser to access records.
 //
-// Browsers mark every write with an Origin header, and every request to a secure origin with
-// Sec-Fetch-Site. That leaves reads over plain HTTP. A page of another origin cannot see their
-// answers, unless it has pointed its own domain at this server (DNS rebinding). So a request that
-// may come from a browser must name the server by its address, while programs may use any name.
+// Browsers send an Origin header with every write, and Sec-Fetch-Site with every request to a secure origin,
+// so those requests are easy to reject. That leaves reads over plain HTTP. A page from another origin cannot
+// see the responses, unless it points its own domain at this server (DNS rebinding). A request that may come
+// from a browser must therefore address the server by IP address. Other programs may use any host name.
 //
-// A login lifts that rule only if logins are checked, since a page can send any Authorization header.
+// A request with credentials is exempt from that rule, but only if logins are checked, because a page can
+// send an arbitrary Authorization header.
 func refuseWebPages(r *http.Request, loginsChecked bool) error {
 	if site := r.Header.Get("Sec-Fetch-Site"); has(r, "Origin") || site != "" && site != "none" {
 		return errForbidden.because("records are not served to web pages: access them from a program, or use the console")
@@ -27,9 +28,10 @@ func refuseWebPages(r *http.Request, loginsChecked bool) error {
 	return nil
 }
 
-// mayBeBrowser relies on Accept-Language, which every browser sends and no script can remove. Node's
-// fetch sends it too, but with a Sec-Fetch-Mode, which scripts cannot set and which browsers send
-// only together with Sec-Fetch-Site.
+// mayBeBrowser reports whether r may have been sent by a web browser. It relies on Accept-Language, which
+// every browser sends and scripts cannot remove. Node.js's fetch also sends that header, but is recognised
+// because it sends Sec-Fetch-Mode without Sec-Fetch-Site. Browsers always send those two headers together,
+// and scripts cannot set them.
 func mayBeBrowser(r *http.Request) bool {
 	if has(r, "Sec-Fetch-Mode") && !has(r, "Sec-Fetch-Site") {
 		return false
@@ -37,11 +39,13 @@ func mayBeBrowser(r *http.Request) bool {
 	return has(r, "Accept-Language") || has(r, "Referer") || strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
-// has also counts a header that is empty. The name must be canonical.
+// has reports whether r contains the header, even with an empty value. The header name must be in canonical
+// form.
 func has(r *http.Request, header string) bool { return len(r.Header[header]) > 0 }
 
-// forbidInterpretation tells browsers and proxies not to run, embed or keep an answer. A stored value
-// may be anybody's HTML or script, and is served from the same origin as the console.
+// forbidInterpretation sets headers that stop browsers and proxies from executing, embedding or caching a
+// response. A stored value can contain untrusted HTML or scripts, and it is served from the same origin as
+// the console.
 func forbidInterpretation(h http.Header) {
 	h["Cache-Control"] = noStore
 	h["Content-Security-Policy"] = sandbox
@@ -49,7 +53,7 @@ func forbidInterpretation(h http.Header) {
 	h["X-Content-Type-Options"] = noSniff
 }
 
-// All answers share these values of headers.
+// Header values that are shared by all responses.
 var (
 	noStore    = []string{"no-store"}
 	sandbox    = []string{"sandbox; default-src 'none'; frame-ancestors 'none'"}

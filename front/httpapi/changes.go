@@ -19,41 +19,44 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// A request for changes reads one page of each shard, beginning with the shard that is furthest behind, until the
-// answer is full. While there are none it goes round again. The server keeps nothing between requests.
+// A change feed request reads one page from each shard until the response is full, starting with the shard
+// that is furthest behind. If there are no changes, it polls the shards again. The server keeps no state
+// between requests.
 
 const (
 	defaultChanges, maxChanges = 100, 10_000
 	defaultWaitSec, maxWaitSec = 5, 15
-	// maxChangesBytes ends an answer, and bytesPerChange sizes a page for the changes that are wanted.
+	// maxChangesBytes is the size at which a response is full. bytesPerChange is the estimated size of a
+	// change, which is used to convert the requested number of changes to a page size.
 	maxChangesBytes = 4 << 20
 	bytesPerChange  = 512
-	// The pause between two rounds doubles from the first of these to the second.
+	// The pause between polling rounds starts at firstRoundPause and doubles up to lastRoundPause.
 	firstRoundPause, lastRoundPause = 20 * time.Millisecond, 320 * time.Millisecond
 )
 
-// feedRequest is a request about a table's changes.
+// feedRequest is the state of a request to one of a table's change feed endpoints.
 type feedRequest struct {
 	*request
-	id         int32 // of the table
+	id         int32 // table ID
 	start      group.Start
 	limit      int
 	waitEnd    time.Time
 	filter     *expr.Filter
 	departures bool
-	lost       bool // the worker has found changes lost
+	lost       bool // the worker reports that changes were lost
 	failure    string
 
-	cursor   feedCursor // behind changes
+	cursor   feedCursor // position after the last entry in changes
 	changes  []changeJSON
-	bytes    int       // of changes
-	silent   []string  // servers that have let a call time out
-	lookedUp time.Time // when the meta servers were last asked for the table
+	bytes    int       // total size of changes
+	silent   []string  // servers to which a call has timed out
+	lookedUp time.Time // time of the last table lookup on the meta servers
 }
 
 type feedMethod func(*feedRequest, context.Context) error
 
-// onFeed makes an endpoint of a method of feedRequest.
+// onFeed wraps a method of feedRequest as an endpoint. The endpoint looks up the table and parses the
+// parameters and the body before it calls serve.
 func onFeed(serve feedMethod, params ...string) endpoint {
 	return endpoint{params: params, serve: func(r *request, ctx context.Context) error {
 		t, err := r.router.FindTable(ctx, r.who, route.Named(r.table))
@@ -71,7 +74,8 @@ func onFeed(serve feedMethod, params ...string) endpoint {
 	}}
 }
 
-// serveOn serves the request from one table. If the name turns out to stand for another, it begins again with that.
+// serveOn serves the request from table t. If the table's name turns out to refer to a different table by
+// now, it restarts the request on that table.
 func (r *feedRequest) serveOn(ctx context.Context, t *route.Description, serve feedMethod) error {
 	const tries = 3
 	for range tries {
@@ -125,7 +129,8 @@ func (r *feedRequest) parseFilter() error {
 	return err
 }
 
-// follow serves a consumer that keeps its own cursor.
+// follow returns changes to a consumer that stores its own cursor, as opposed to a member of a consumer
+// group.
 func (r *feedRequest) follow(ctx context.Context) (err error) {
 	if r.cursor.Ranges == nil {
 		if r.cursor.Ranges, err = r.startOfFeed(ctx); err != nil {
@@ -147,13 +152,15 @@ func (r *feedRequest) startOfFeed(ctx context.Context) (group.Ranges, error) {
 	})
 }
 
-// shardAt returns where a new consumer begins with the slots from one on, to the end of their shard.
+// shardAt returns the starting position of a new consumer for the range from slot to the end of the shard
+// that contains it.
 func (r *feedRequest) shardAt(ctx context.Context, slot uint32) (group.Range, error) {
 	page, err := r.fetch(ctx, &group.Range{Slots: key.Slots{From: slot, To: key.SlotCount}})
 	return group.Range{Slots: page.Slots, At: page.At}, err
 }
 
-// fetch reads one page. Its slots are those of the range that the first shard has.
+// fetch reads one page of changes for the range at. If the range spans several shards, the page covers only
+// the slots in the first shard.
 func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Changes, error) {
 	size := min(max(r.limit, defaultChanges)*bytesPerChange, maxChangesBytes)
 	a, err := r.callLeader(ctx, at.Slots.From, &feedCall{Follow: &changefeed.Follow{
@@ -174,14 +181,14 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 	return a.Changes, err
 }
 
-// await goes round until there are changes or the time is over.
+// await polls the shards until it has at least one change or the time end is reached.
 func (r *feedRequest) await(ctx context.Context, end time.Time) error {
 	backoff := retry.Backoff{Min: firstRoundPause, Max: lastRoundPause}
 	for {
 		err := r.round(ctx)
 		switch {
 		case len(r.changes) > 0:
-			return nil // an error that lasts will come again
+			return nil // a persistent error will recur on the next request
 		case err != nil && !isUnavailable(err), !time.Now().Before(end):
 			return err
 		}
@@ -192,10 +199,12 @@ func (r *feedRequest) await(ctx context.Context, end time.Time) error {
 	}
 }
 
-// round reads from each shard. One that is unavailable does not hold up the others.
+// round reads changes from each shard once. An unavailable shard does not block the others; its error is
+// returned at the end.
 func (r *feedRequest) round(ctx context.Context) (failed error) {
 	reads := r.cursor.Ranges.Reads(func(slot uint32) (group.Range, error) {
-		// Gossip may lack a split, but invents none. So only the absence of a border needs the leader's word.
+		// Gossip may not show a recent split yet, but it never shows a split that did not happen. The leader
+		// therefore only has to be asked if the cursor has a boundary that gossip lacks.
 		known := r.router.ShardAt(r.id, uint16(slot)).Slots
 		if slices.ContainsFunc(r.cursor.Ranges, func(o group.Range) bool { return slot < o.Slots.From && o.Slots.From < known.To }) {
 			return r.shardAt(ctx, slot)
@@ -216,7 +225,7 @@ func (r *feedRequest) round(ctx context.Context) (failed error) {
 			if err != nil {
 				return err
 			}
-			at.Slots.From = page.Slots.To // a split has given the rest to another shard
+			at.Slots.From = page.Slots.To // after a split, another shard owns the remaining slots
 		}
 	}
 	return failed
@@ -226,10 +235,11 @@ func (r *feedRequest) full() bool { return len(r.changes) >= r.limit || r.bytes 
 
 var errAnswerFull = errors.New("the answer is full")
 
-// take adds as much of a page as fits, and moves the cursor past that.
+// take adds as many changes from page as fit in the response, and advances the cursor past them.
 //
-// A worker gets nothing behind a wipe until it has committed the wipe. Until then the wipe can come again in other
-// parts, under other ids, and would undo changes that the worker skips as handled.
+// A consumer group worker receives no changes after a wipe until it has committed the wipe. Before that
+// commit, the wipe could be redelivered in different parts with different IDs. It would then undo later
+// changes, which the worker would skip as already processed.
 func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	at.Slots = page.Slots
 	afterWipe := false
@@ -269,14 +279,16 @@ func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	return err
 }
 
-// add appends a change, as far as it lies within some slots and the cursor has not passed it.
+// add appends change c to the response, restricted to the slots in within for which the cursor has not passed
+// it yet.
 func (r *feedRequest) add(c *feed.Change, within key.Slots, at feed.Position, place int) error {
 	if r.full() {
 		return errAnswerFull
 	}
 	parts := r.cursor.Ranges.Pending(nil, group.Overlap(c.Concerns(), within), at.Version, place)
 	size := len(parts) * (bytesPerChange + len(c.Key) + len(c.Value) + len(c.Old))
-	if !r.afford(min(2*size, maxBody)) { // once more as JSON; even the smallest server must be able to send any change
+	// doubled for the JSON encoding; capped so that even the smallest server can send any change
+	if !r.afford(min(2*size, maxBody)) {
 		return errUnavailable.because("the server has no memory available for the response; try again")
 	}
 	r.bytes += size
