@@ -77,17 +77,17 @@ func TestRefusedChanges(t *testing.T) {
 	r := with(t, acl.Change{Do: acl.DoSetRole, Role: "auditor", Rights: acl.List}, acl.Change{Do: acl.DoGrant, User: "ada", Role: "auditor", Tables: "*"})
 	before := r.Text()
 	for text, c := range map[string]acl.Change{
-		"there is no role":           {Do: acl.DoGrant, User: "ada", Role: "boss", Tables: "*"},
-		"is neither a table":         {Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
-		"invalid user name":          {Do: acl.DoGrant, User: "a b", Role: "reader", Tables: "*"},
-		"root cannot be changed":     {Do: acl.DoPassword, User: "root", Hash: "x"},
-		"there is no user":           {Do: acl.DoDropUser, User: "bob"},
-		"does not have the grant":    {Do: acl.DoRevoke, User: "ada", Role: "reader", Tables: "*"},
-		"is built in":                {Do: acl.DoSetRole, Role: "reader", Rights: acl.Write},
-		"revoke it first":            {Do: acl.DoDropRole, Role: "auditor"},
-		"at least one right":         {Do: acl.DoSetRole, Role: "x"},
-		"no hash":                    {Do: acl.DoAddToken, User: "ada"},
-		"unknown access rule change": {Do: "deny", User: "ada"},
+		"there is no role":               {Do: acl.DoGrant, User: "ada", Role: "boss", Tables: "*"},
+		"invalid table pattern":          {Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
+		"invalid user name":              {Do: acl.DoGrant, User: "a b", Role: "reader", Tables: "*"},
+		"root cannot be changed":         {Do: acl.DoPassword, User: "root", Hash: "x"},
+		"there is no user":               {Do: acl.DoDropUser, User: "bob"},
+		"does not have the grant":        {Do: acl.DoRevoke, User: "ada", Role: "reader", Tables: "*"},
+		"is built in":                    {Do: acl.DoSetRole, Role: "reader", Rights: acl.Write},
+		"revoke it first":                {Do: acl.DoDropRole, Role: "auditor"},
+		"at least one right":             {Do: acl.DoSetRole, Role: "x"},
+		"invalid password or token hash": {Do: acl.DoAddToken, User: "ada"},
+		"unknown access rule change":     {Do: "deny", User: "ada"},
 	} {
 		_, err := r.With(c)
 		require.ErrorContains(t, err, text)
