@@ -130,7 +130,7 @@ func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Durat
 		return expiry{}, err
 	}
 	if c.Type < NoCheck || c.Type > IntGreater {
-		return expiry{}, invalid(spec.name, t.name, "check type %d", c.Type)
+		return expiry{}, invalid(spec.name, t.name, "unknown check type %d", c.Type)
 	}
 	return checkTTL(spec.name, t.name, ttl)
 }
@@ -170,7 +170,7 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		return prepared[CheckResult]{err: err}
 	}
 	if len(mutations) == 0 {
-		return prepared[CheckResult]{err: invalid(spec.name, t.name, "no mutations")}
+		return prepared[CheckResult]{err: invalid(spec.name, t.name, "no mutations were given")}
 	}
 	req := &rrdb.CheckAndMutateRequest{
 		HashKey: base.BlobOf(hashKey), CheckSortKey: base.BlobOf(c.SortKey),
@@ -186,12 +186,14 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		ttls = e.addTo(ttls)
 		switch {
 		case m.keeps:
-			return prepared[CheckResult]{err: invalid(spec.name, t.name, "ReplaceMutation is for a Txn or a Transaction")}
+			return prepared[CheckResult]{err: invalid(spec.name, t.name,
+				"ReplaceMutation can only be used in a Txn or a Transaction")}
 		case m.kind == kv.KindPut:
 		case m.kind == kv.KindRemove:
 			step.Operation = rrdb.MutateOperation_MO_DELETE
 		default:
-			return prepared[CheckResult]{err: invalid(spec.name, t.name, "%v is a mutation for a Txn or a Transaction", m.kind)}
+			return prepared[CheckResult]{err: invalid(spec.name, t.name,
+				"a %v mutation can only be used in a Txn or a Transaction", m.kind)}
 		}
 		req.MutateList = append(req.MutateList, step)
 	}

@@ -100,7 +100,8 @@ func (b *Bins) operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWr
 // check refuses what the length fields of the protocol cannot express. Servers have lower limits.
 func (b *Bins) check(op string, r *BinRecord, ops []bins.Op) error {
 	if len(r.Digest) != aerospike.DigestLen {
-		return invalid(op, b.table, "a digest of %d bytes; BinDigest makes one of %d", len(r.Digest), aerospike.DigestLen)
+		return invalid(op, b.table, "the digest has %d bytes, but must have %d; use BinDigest to compute it", len(r.Digest),
+			aerospike.DigestLen)
 	}
 	if len(ops) > math.MaxUint16 {
 		return invalid(op, b.table, "%d operations are too many for one request", len(ops))
@@ -229,7 +230,7 @@ func (b *Bins) batchWith(ctx context.Context, op string, rows []aerospike.Row, d
 	err = b.stream(ctx, op, m, write, func(answer *aerospike.Message) error {
 		index := answer.Timeout // see aerospike.Row
 		if !open[index] {
-			return b.failure(op, ErrProtocol, fmt.Errorf("unexpected answer for record %d", index), write)
+			return b.failure(op, ErrProtocol, fmt.Errorf("unexpected reply for record %d", index), write)
 		}
 		delete(open, index)
 		if answer.Result != aerospike.OK {
@@ -240,7 +241,8 @@ func (b *Bins) batchWith(ctx context.Context, op string, rows []aerospike.Row, d
 		return nil
 	})
 	if err == nil && len(open) > 0 {
-		err = b.failure(op, ErrProtocol, fmt.Errorf("%d answers for %d records", len(rows)-len(open), len(rows)), write)
+		err = b.failure(op, ErrProtocol, fmt.Errorf("received %d replies for %d records", len(rows)-len(open), len(rows)),
+			write)
 	}
 	return refused, err
 }
@@ -313,7 +315,7 @@ func (b *Bins) scanRequest(s BinScan) aerospike.Message {
 // shards may have been truncated.
 func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error {
 	if strings.ContainsAny(set, ";\n") { // the server would take what stands before it for the set
-		return invalid("truncate", b.table, "set %q: a semicolon or line break cannot be part of its name", set)
+		return invalid("truncate", b.table, "invalid set name %q: it must not contain a semicolon or line break", set)
 	}
 	command := fmt.Sprintf("truncate:namespace=%s;set=%s", b.table, set)
 	if set == "" {
@@ -406,7 +408,8 @@ func (b *Bins) refusal(op string, result uint8, write bool) error {
 	}
 	cause := fmt.Errorf("result %d", result)
 	if result == aerospike.TooBig && write {
-		cause = fmt.Errorf("%w: the record or the results exceed what the table's replica.max_value_size allows, which is 1MB unless it is raised, and at most 8MB", cause)
+		cause = fmt.Errorf("%w: the record or the results exceed the limit set by the table's replica.max_value_size "+
+			"(1MB by default, 8MB at most)", cause)
 	}
 	return b.failure(op, kind, cause, write && result == aerospike.Timeout)
 }

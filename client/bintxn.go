@@ -54,7 +54,8 @@ const (
 	txnAborted
 )
 
-var errTxnEnded = errors.New("the transaction was committed or aborted before, or its commit is in doubt")
+var errTxnEnded = errors.New(
+	"the transaction has already been committed or aborted, or the outcome of its commit is unknown")
 
 // Begin starts a transaction, without I/O. Servers abort it if it is not committed within the timeout
 // after its first write: 0 = 10 s, at most 2 min.

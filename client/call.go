@@ -183,7 +183,8 @@ type flight struct {
 var (
 	errNoLeader = errors.New("no leader known")
 	errRecount  = errors.New("number of partitions changed")
-	errUnsent   = errors.New("the request had not left: larger ones than the server answers in time were before it")
+	errUnsent   = errors.New(
+		"the request was never sent: it was queued behind large requests that the server did not answer in time")
 )
 
 // begin sets the deadline, admits the call and dispatches it. It may block in admission. All

@@ -20,11 +20,13 @@ const clockTimeout = 3 * time.Second
 func (c *config) explainRefusal(ctx context.Context, addr string, failure error) error {
 	switch {
 	case errors.As(failure, new(tls.RecordHeaderError)):
-		return fmt.Errorf("the server does not use TLS: connect without a certificate or authority (%w)", failure)
+		return fmt.Errorf("the server does not use TLS: connect without a client or CA certificate (%w)", failure)
 	case errors.As(failure, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("the server's certificate is of another authority than the ca.crt given (%w)", failure)
+		return fmt.Errorf("the server's certificate is not signed by the CA in the given ca.crt (%w)", failure)
 	case c.tls == nil && (errors.Is(failure, io.EOF) || errors.Is(failure, syscall.ECONNRESET)):
-		return fmt.Errorf("the connection was closed without an answer: this is no RPC port, or it requires TLS (%w)", failure)
+		return fmt.Errorf(
+			"the server closed the connection without replying: either this is not an RPC port, or it requires TLS (%w)",
+			failure)
 	case c.certs == nil:
 		return failure
 	}

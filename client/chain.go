@@ -103,8 +103,8 @@ func (k callbackKind) sees(err error) bool {
 }
 
 var (
-	errNoDeferred = errors.New("chained callback returned no Deferred")
-	errGoexit     = errors.New("callback has ended its goroutine by runtime.Goexit")
+	errNoDeferred = errors.New("chained callback returned a nil Deferred")
+	errGoexit     = errors.New("callback called runtime.Goexit")
 )
 
 // add queues a callback, unless its function is nil. If the result is available and no goroutine is running the chain,

@@ -327,7 +327,7 @@ func feedFilter(text string, args []any, departures bool) (*expr.Filter, error) 
 		return nil, err
 	}
 	if departures && len(encoded) == 0 {
-		return nil, errors.New("departures need one")
+		return nil, errors.New("reporting departures requires a filter")
 	}
 	return expr.DecodeFilter(encoded)
 }
@@ -357,12 +357,12 @@ func (d *changesCursor) check() error {
 	next := uint32(0)
 	for _, f := range d.At {
 		if !f.Slots.Valid() || f.Slots.From != next || f.At == (feed.Position{}) {
-			return fmt.Errorf("slots %v behind %d", f.Slots, next)
+			return fmt.Errorf("invalid entry for slots %v (expected a range that starts at slot %d)", f.Slots, next)
 		}
 		next = f.Slots.To
 	}
 	if next != key.SlotCount {
-		return fmt.Errorf("it ends with slot %d", next)
+		return fmt.Errorf("the slot ranges are incomplete: they stop at slot %d", next)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (c *Check) condition(op, table string) (kv.Condition, error) {
 	case c.Type == filterMistake:
 		return kv.Condition{}, invalid(op, table, "condition: %s", c.Operand)
 	case !ok:
-		return kv.Condition{}, invalid(op, table, "check of type %d", c.Type)
+		return kv.Condition{}, invalid(op, table, "unsupported check type %d", c.Type)
 	}
 	return kv.Condition{Test: test, SortKey: c.SortKey, Operand: c.Operand}, nil
 }

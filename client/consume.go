@@ -59,7 +59,7 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 		return invalid(opGroup.name, t.name, "%w", err)
 	}
 	if handle == nil {
-		return invalid(opGroup.name, t.name, "the function is nil")
+		return invalid(opGroup.name, t.name, "the handler function is nil")
 	}
 	filter, err := feedFilter(o.Filter, o.Args, o.Departures)
 	if err != nil {

@@ -38,9 +38,9 @@ type cursorContent interface {
 func (h *cursorHead) belongsTo(table string) error {
 	switch {
 	case h.Format != cursorFormat:
-		return fmt.Errorf("format %d is unknown", h.Format)
+		return fmt.Errorf("unknown format %d", h.Format)
 	case h.Table != table:
-		return fmt.Errorf("it belongs to table %q", h.Table)
+		return fmt.Errorf("the cursor belongs to table %q", h.Table)
 	}
 	return nil
 }
@@ -109,10 +109,11 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 		return nil, invalid("scan", s.t.name, "cursor: %w", err)
 	}
 	if what := d.conflictWith(s); what != "" {
-		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another %s", what)
+		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with a different %s", what)
 	}
 	if !d.moveBounds(&s.bounds) {
-		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another range, and lies outside this one")
+		return nil, invalid("scan", s.t.name,
+			"the cursor comes from a scan of a different range, and its position is outside the requested range")
 	}
 	if s.bounds.Filter.Type != NoFilter { // an older client's cursor lacks it
 		d.Bounds.Filter = s.bounds.Filter
@@ -183,7 +184,7 @@ func (d *cursorData) ordered() bool { return d.Ordered || d.Options.Reverse && l
 
 func (d *cursorData) check() error {
 	if !d.ordered() && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To) {
-		return fmt.Errorf("slot %d of %v", d.Place.Slot, d.Slots)
+		return fmt.Errorf("invalid position: slot %d in the range %v", d.Place.Slot, d.Slots)
 	}
 	if _, err := expr.DecodeFilter(d.Where); err != nil {
 		return err

@@ -58,7 +58,7 @@ func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 func (t *Table) valueConditions(checks []Check) (conditions []kv.Condition, _ error) {
 	op := opBatchDelIf.name
 	if len(checks) == 0 {
-		return nil, invalid(op, t.name, "no checks; BatchDel deletes without any")
+		return nil, invalid(op, t.name, "no checks were given; use BatchDel to delete unconditionally")
 	}
 	for _, check := range checks {
 		c, err := check.condition(op, t.name)
@@ -66,9 +66,9 @@ func (t *Table) valueConditions(checks []Check) (conditions []kv.Condition, _ er
 		case err != nil:
 			return nil, err
 		case len(c.SortKey) > 0:
-			return nil, invalid(op, t.name, "a check has a sort key, but applies to each of the records")
+			return nil, invalid(op, t.name, "a check must not have a sort key, because it applies to every record")
 		case c.Test != kv.IfMatch && valueTests[c.Test] == nil:
-			return nil, invalid(op, t.name, "check of type %d", check.Type)
+			return nil, invalid(op, t.name, "unsupported check type %d", check.Type)
 		}
 		c.Operand = clone(c.Operand)
 		conditions = append(conditions, c)

@@ -73,7 +73,8 @@ type rangeDelete struct {
 
 func (t *Table) newRangeDelete(hashKey []byte, r Range) (*rangeDelete, error) {
 	if f := r.Filter; (f.Type == NoFilter) != (len(f.Pattern) == 0) {
-		return nil, invalid(opDelRange.name, t.name, "a filter needs a type and a pattern; to delete the whole range, give neither")
+		return nil,
+			invalid(opDelRange.name, t.name, "a filter needs both a type and a pattern; omit both to delete the whole range")
 	}
 	r = r.owned()
 	return &rangeDelete{t: t.Pinned(), hashKey: clone(hashKey), r: r}, checkKey(opDelRange.name, t.name, hashKey, true)

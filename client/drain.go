@@ -32,7 +32,7 @@ func (c *Client) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	if !c.work.isSealed() {
-		return timeouts.Expose(fmt.Errorf("drain client: calls or callbacks are unfinished: %w", ctx.Err()))
+		return timeouts.Expose(fmt.Errorf("drain client: some calls or callbacks have not finished: %w", ctx.Err()))
 	}
 	return nil
 }

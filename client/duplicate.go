@@ -92,7 +92,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 // Pegasus, which knows the sender by clusterID. The changes, one or more, must all be of one partition.
 func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error {
 	if len(changes) == 0 {
-		return invalid(opDuplicate.name, t.name, "no changes")
+		return invalid(opDuplicate.name, t.name, "no changes were given")
 	}
 	_, hashKey, sortKey, err := key.DecodeStored(changes[0].Key)
 	if err != nil {

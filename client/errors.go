@@ -312,9 +312,8 @@ func (c *pendingCall) errorLocked(err error) *Error {
 			e.Cause = c.unsupportedCause()
 		}
 		if e.Kind == ErrTooLarge {
-			e.Cause = fmt.Errorf("the request has %d bytes, and exceeds the table's %s "+
-				"or the server's raft.max_in_mem_log (5%% of node.memory), "+
-				"or its records have too many index entries for one write", len(c.frame), setting.MaxValueSize)
+			e.Cause = fmt.Errorf("the request (%d bytes) exceeds the table's %s or the server's raft.max_in_mem_log (5%% "+
+				"of node.memory), or its records have too many index entries for one write", len(c.frame), setting.MaxValueSize)
 		}
 	case errors.Is(err, ErrTableReplaced):
 		e.Kind, e.Class, e.Cause = ErrTableNotFound, code.ClassPermanent, err
@@ -346,7 +345,7 @@ func codeError(name []byte) *code.Error {
 	c, ok := code.Parse(string(name))
 	e := &code.Error{Code: c}
 	if !ok || c == code.OK {
-		e.Code, e.Hint = code.Unknown, "server says "+printable(name)
+		e.Code, e.Hint = code.Unknown, "server returned "+printable(name)
 	}
 	return e
 }

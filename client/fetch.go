@@ -73,7 +73,8 @@ func (s *pegasusSource) requestPage() {
 		}
 		if key.SlotCount%snap.Count != 0 {
 			s.failed(&Error{Op: opOpenScan.name, Table: s.t.name, Partition: -1, Kind: ErrNotSupported,
-				Cause: fmt.Errorf("the table has %d partitions; to be scanned it needs a power of two", snap.Count)})
+				Cause: fmt.Errorf("the table has %d partitions, but scanning requires the partition count to be a power of two",
+					snap.Count)})
 			return
 		}
 		s.handle.count = snap.Count
@@ -221,7 +222,8 @@ func (s *pegasusSource) open() {
 		}
 		if got.EndSlot > 0 {
 			if slot := s.at.slot(); got.EndSlot <= int32(slot) { // the scan would come back here for ever
-				s.failed(o.c.badDecode(fmt.Errorf("the scan from slot %d ends at %d", slot, got.EndSlot)))
+				s.failed(o.c.badDecode(fmt.Errorf("the scan started at slot %d, but the server returned the end slot %d", slot,
+					got.EndSlot)))
 				return
 			}
 			s.handle.to = uint32(got.EndSlot)

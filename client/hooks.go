@@ -159,14 +159,14 @@ func (h *hooks) onConnect(node string, took time.Duration, err error) {
 }
 
 func (h *hooks) onDisconnect(node string, err error) {
-	h.logf(LevelInfo, "connection ended", "node", node, "error", err)
+	h.logf(LevelInfo, "connection closed", "node", node, "error", err)
 	for _, x := range h.conn {
 		x.OnDisconnect(node, err)
 	}
 }
 
 func (h *hooks) onBreaker(node string, open bool) {
-	h.logf(LevelWarn, "circuit breaker", "node", node, "open", open)
+	h.logf(LevelWarn, "circuit breaker changed state", "node", node, "open", open)
 	for _, x := range h.breaker {
 		x.OnBreaker(node, open)
 	}
