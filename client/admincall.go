@@ -15,14 +15,15 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
-// adminCall runs a call that concerns no record, within the meta time-out. Drain waits for it, and if it may change
-// something, it counts as a write of the Deferred on whose behalf it is made.
+// adminCall runs an administrative call, which accesses no records, within the meta timeout. Drain waits for
+// the call. If the call may change something, it counts as a write of the Deferred on whose behalf it is
+// made.
 func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	err := c.runAdminCall(ctx, rpc, arg, call)
 	if code.Of(err) == code.NetworkFailure && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return timeouts.Mark(err) // a call that must not be repeated keeps only the text of its cause
+		return timeouts.Mark(err) // the error of a non-retryable call keeps only the text of its cause
 	}
 	if timeouts.Is(err) {
 		return timeouts.Mark(c.withMismatch(err))
@@ -40,7 +41,8 @@ func (c *Client) runAdminCall(ctx context.Context, rpc string, arg Message, call
 	if onlyReads(rpc, arg) {
 		return call(ctx)
 	}
-	if _, ended := endOf(ctx, time.Now()); ended { // an open connection would send the change all the same
+	// an open connection would send the change despite the expired context
+	if _, ended := endOf(ctx, time.Now()); ended {
 		return fmt.Errorf("%s: %w: %w", rpc, mux.ErrNotSent, cmp.Or(ctx.Err(), context.DeadlineExceeded))
 	}
 	task.countWrites(1)
@@ -51,7 +53,7 @@ func (c *Client) runAdminCall(ctx context.Context, rpc string, arg Message, call
 	return err
 }
 
-// onlyReads reports whether a call is known to change nothing.
+// onlyReads reports whether a call is known to be read-only.
 func onlyReads(rpc string, arg Message) bool {
 	switch rpc {
 	case frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo,
@@ -61,14 +63,14 @@ func onlyReads(rpc string, arg Message) bool {
 	}
 	switch arg := arg.(type) {
 	case *admin.ConfigurationMetaControlRequest:
-		return arg.Level == admin.MetaFunctionLevel_fl_invalid // which asks for the present level
-	case interface{ OnlyReads() bool }: // a text command of package admin
+		return arg.Level == admin.MetaFunctionLevel_fl_invalid // this value only queries the current level
+	case interface{ OnlyReads() bool }: // a text command from package admin
 		return arg.OnlyReads()
 	}
 	return false
 }
 
-// changedNothing reports whether err says that a call was refused, or was never sent.
+// changedNothing reports whether err shows that a call was rejected or never sent.
 func changedNothing(err error) bool {
 	if err == nil || errors.Is(err, route.ErrUnanswered) {
 		return false

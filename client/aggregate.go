@@ -9,34 +9,38 @@ import (
 
 // AggregateResult is the result of Aggregate.
 type AggregateResult struct {
-	// Rows has a row for each group. Without Query.GroupBy there is exactly one.
+	// Rows contains one row for each group. If Query.GroupBy is empty, there is exactly one row.
 	Rows []AggregateRow
-	// Index and Examined are as in QueryPage.
+	// Index and Examined have the same meaning as in QueryPage.
 	Index    string
 	Examined int64
 }
 
-// AggregateRow describes one group of records. Its values are JSON, so that numbers stay exact.
+// AggregateRow holds the results for one group of records. The values are raw JSON, so that numbers keep
+// their exact value.
 type AggregateRow struct {
-	// Keys has a value for each of Query.GroupBy. A missing field is null.
+	// Keys contains one value for each entry of Query.GroupBy. A missing field is null.
 	Keys []json.RawMessage
-	// Values has a result for each of Query.Aggregates. Except for a count, it is null if no record had a value.
+	// Values contains one result for each entry of Query.Aggregates. Any result other than a count is null if
+	// no record had a value.
 	Values []json.RawMessage
-	// Skipped counts the values that each aggregate has left out because of their type, such as texts in a sum.
+	// Skipped contains, for each aggregate, the number of values that were ignored because they had the wrong
+	// type, such as strings in a sum.
 	Skipped []int64
 }
 
-// Aggregate has the servers compute q.Aggregates over the records of q, for each group of q.GroupBy:
+// Aggregate computes q.Aggregates on the servers, over the records that match q, grouped by q.GroupBy:
 //
 //	client.Query{Scan: true, GroupBy: []string{"status"}, Aggregates: []string{"count(*)", "sum(total)"}}
 //
-// Rows come in the order of their keys, or of q.OrderBy, which may name aggregates. q.Limit bounds the rows.
-// More than 10,000 groups are ErrTooLarge. Like any query, it is no snapshot.
+// Rows are sorted by their group keys, or by q.OrderBy, which may refer to aggregates. q.Limit limits the
+// number of rows. A result with more than 10,000 groups fails with ErrTooLarge. As with any query, the result
+// is not a consistent snapshot of the table.
 func (t *Table) Aggregate(ctx context.Context, q Query) (AggregateResult, error) {
 	return queryCall(t, q, readGroups)(ctx)
 }
 
-// AggregateAsync is Aggregate without waiting.
+// AggregateAsync is the asynchronous version of Aggregate.
 func (t *Table) AggregateAsync(ctx context.Context, q Query) *Deferred[AggregateResult] {
 	return inBackground(ctx, t, queryCall(t, q, readGroups))
 }

@@ -8,19 +8,20 @@ import (
 	"github.com/arionkv/arion/client/internal/compound"
 )
 
-// AsyncOn runs f on a goroutine of its own, and gives its result as a Deferred. It is the asynchronous form of
-// any function that takes a context, such as one that makes several calls. Cancel ends the context of f.
-// Like a call, it first waits until c has room, and from then on c.Drain waits for it. If c is closed, f still
-// runs, and its calls fail with ErrClosed.
+// AsyncOn runs f on a new goroutine and returns its result as a Deferred. Use it to make any function that
+// takes a context asynchronous, such as a function that makes several calls. Cancelling the Deferred cancels
+// the context of f. Like any other call, AsyncOn first blocks while c has its maximum number of calls in
+// flight. From then on, c.Drain waits for f. If c is closed, f still runs, but its calls fail with ErrClosed.
 //
-// The calls that f makes with its context count as the steps of a chain do: an error takes account of their writes,
-// and of the changes that they make through package admin.
+// Calls that f makes with its context are treated like the steps of a callback chain: the Deferred's error
+// reflects whether they wrote anything, including changes made through package admin.
 //
-// The context of f ends when f returns, which cancels its unfinished reads and the later steps of its chains. Writes
-// that f has already issued complete if it returns no error, and are cancelled otherwise. Work that must continue in
-// either case needs context.WithoutCancel.
+// The context of f is cancelled when f returns, which cancels its unfinished reads and the remaining steps of
+// its callback chains. Writes that f has already issued run to completion if f returns no error, and are
+// cancelled otherwise. Use context.WithoutCancel for work that must continue in either case.
 //
-// A Wait whose context has ended can return while f still runs. So let f itself close what it uses, such as a Bins.
+// If the context passed to Wait is done, Wait can return while f is still running. f should therefore close
+// its own resources, such as a Bins.
 func AsyncOn[T any](ctx context.Context, c *Client, f func(context.Context) (T, error)) *Deferred[T] {
 	if c == nil {
 		return Fail[T](invalid("async", "", "the client is nil"))
@@ -31,14 +32,15 @@ func AsyncOn[T any](ctx context.Context, c *Client, f func(context.Context) (T, 
 	return admitted[T](ctx, c).startForeign(ctx, f)
 }
 
-// Async is AsyncOn for a function that belongs to no client until it makes its first call. A Drain that comes sooner
-// does not wait for it, so prefer AsyncOn.
+// Async is like AsyncOn, but f is not associated with a client until it makes its first call. A Drain that
+// starts before that call does not wait for f, so prefer AsyncOn.
 func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
 	return new(spawned[T]).startForeign(ctx, f)
 }
 
-// mayLinger wraps a spawned function that runs code of the application, and so may outlive its context. A cancelled
-// context does not tell when it has ended, which callbackGrace needs.
+// mayLinger wraps a spawned function that runs application code, and may therefore keep running after its
+// context is cancelled. The wrapper records when the context was cancelled, because callbackGrace is measured
+// from that time and a context does not provide it.
 func mayLinger[T any](f func(context.Context) (T, error)) func(context.Context) (T, error) {
 	return func(ctx context.Context) (T, error) {
 		stop := context.AfterFunc(ctx, taskOf(ctx).chain.noteInterruption)
@@ -53,13 +55,14 @@ func (ch *chain) noteInterruption() {
 	ch.interrupted, ch.arrived = true, time.Now()
 }
 
-// spawned is a function on a goroutine of its own, with its Deferred and its context in one allocation.
+// spawned holds the Deferred and the context of a function that runs on its own goroutine. They share a
+// struct to save an allocation.
 type spawned[T any] struct {
 	d    Deferred[T]
 	task task
 }
 
-// startForeign starts a function of the application.
+// startForeign starts a function that the application supplied.
 func (s *spawned[T]) startForeign(ctx context.Context, f func(context.Context) (T, error)) *Deferred[T] {
 	s.d.chain.foreign, s.d.chain.hasEffects = true, true
 	return s.start(ctx, false, mayLinger(f))
@@ -68,11 +71,11 @@ func (s *spawned[T]) startForeign(ctx context.Context, f func(context.Context) (
 func (s *spawned[T]) start(ctx context.Context, write bool, f func(context.Context) (T, error)) *Deferred[T] {
 	ch := &s.d.chain
 	end := s.task.start(ctx, ch, write)
-	ch.arrived = time.Now() // the result is due no earlier, even if the deadline has passed
+	ch.arrived = time.Now() // the result cannot be overdue before now, even if the deadline has passed
 	go func() {
 		s.d.resolveWith(func() (T, error) {
 			v, err := s.run(f, end)
-			if ch.foreign { // the context has ended, so no chain that f has left running can start a write now
+			if ch.foreign { // the context is cancelled, so no chain that f left running can start another write
 				err = ch.errorOfWhole(err)
 			}
 			return v, err
@@ -81,7 +84,7 @@ func (s *spawned[T]) start(ctx context.Context, write bool, f func(context.Conte
 	return &s.d
 }
 
-// run calls f, and ends its task even after a panic.
+// run calls f, and ends its task even if f panics.
 func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause error)) (T, error) {
 	var cause error
 	defer func() { end(cause) }()
@@ -97,17 +100,18 @@ func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause erro
 	return v, err
 }
 
-// inBackground is AsyncOn for a read that takes several calls.
+// inBackground is like AsyncOn, for an internal read operation that consists of several calls.
 func inBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
 	return admitted[T](ctx, t.c).start(ctx, false, f)
 }
 
-// writeInBackground is inBackground for a write.
+// writeInBackground is like inBackground, for an operation that writes.
 func writeInBackground[T any](ctx context.Context, t *Table, f func(context.Context) (T, error)) *Deferred[T] {
 	return admitted[T](ctx, t.c).start(ctx, true, f)
 }
 
-// admitted returns a function's Deferred once the client has room for it.
+// admitted waits until the client can accept another call, and returns a spawned that has not been started
+// yet.
 func admitted[T any](ctx context.Context, c *Client) *spawned[T] {
 	s := new(spawned[T])
 	s.d.chain.exec = c.exec
@@ -116,7 +120,7 @@ func admitted[T any](ctx context.Context, c *Client) *spawned[T] {
 	return s
 }
 
-// ExpireAsync is Expire without waiting.
+// ExpireAsync is the asynchronous version of Expire.
 func (t *Table) ExpireAsync(ctx context.Context, hashKey, sortKey []byte, ttl time.Duration) *Deferred[struct{}] {
 	hashKey, sortKey = clone(hashKey), clone(sortKey)
 	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
@@ -124,7 +128,7 @@ func (t *Table) ExpireAsync(ctx context.Context, hashKey, sortKey []byte, ttl ti
 	})
 }
 
-// WipeAsync is Wipe without waiting.
+// WipeAsync is the asynchronous version of Wipe.
 func (t *Table) WipeAsync(ctx context.Context, w Wipe) *Deferred[struct{}] {
 	w.SortKey, w.Prefix, w.Spare = slices.Clone(w.SortKey), slices.Clone(w.Prefix), slices.Clone(w.Spare)
 	return writeInBackground(ctx, t, func(ctx context.Context) (nothing, error) {
@@ -132,27 +136,27 @@ func (t *Table) WipeAsync(ctx context.Context, w Wipe) *Deferred[struct{}] {
 	})
 }
 
-// GetAsync is Get without waiting.
+// GetAsync is the asynchronous version of Get.
 func (o *Ordered) GetAsync(ctx context.Context, k string) *Deferred[OrderedRecord] {
 	return o.GetWithAsync(ctx, k, k)
 }
 
-// GetWithAsync is GetWith without waiting.
+// GetWithAsync is the asynchronous version of GetWith.
 func (o *Ordered) GetWithAsync(ctx context.Context, k, partitionKey string) *Deferred[OrderedRecord] {
 	return inBackground(ctx, o.t, func(ctx context.Context) (OrderedRecord, error) { return o.GetWith(ctx, k, partitionKey) })
 }
 
-// NearestAsync is Nearest without waiting.
+// NearestAsync is the asynchronous version of Nearest.
 func (o *Ordered) NearestAsync(ctx context.Context, k string, by Comparison) *Deferred[OrderedRecord] {
 	return inBackground(ctx, o.t, func(ctx context.Context) (OrderedRecord, error) { return o.Nearest(ctx, k, by) })
 }
 
-// LastAsync is Last without waiting.
+// LastAsync is the asynchronous version of Last.
 func (o *Ordered) LastAsync(ctx context.Context, below string) *Deferred[OrderedRecord] {
 	return inBackground(ctx, o.t, func(ctx context.Context) (OrderedRecord, error) { return o.Last(ctx, below) })
 }
 
-// PutAsync is Put without waiting.
+// PutAsync is the asynchronous version of Put.
 func (o *Ordered) PutAsync(ctx context.Context, k string, value []byte, options ...WriteOption) *Deferred[int64] {
 	value, options = slices.Clone(value), slices.Clone(options)
 	return writeInBackground(ctx, o.t, func(ctx context.Context) (int64, error) {
@@ -160,7 +164,8 @@ func (o *Ordered) PutAsync(ctx context.Context, k string, value []byte, options 
 	})
 }
 
-// AppendAsync is Append without waiting. Concurrent calls draw their keys in any order.
+// AppendAsync is the asynchronous version of Append. Concurrent calls may be assigned their keys in any
+// order.
 func (o *Ordered) AppendAsync(ctx context.Context, prefix string, value []byte, deltas []uint64, options ...WriteOption) *Deferred[string] {
 	value, deltas, options = slices.Clone(value), slices.Clone(deltas), slices.Clone(options)
 	return writeInBackground(ctx, o.t, func(ctx context.Context) (string, error) {
@@ -168,7 +173,7 @@ func (o *Ordered) AppendAsync(ctx context.Context, prefix string, value []byte, 
 	})
 }
 
-// DeleteAsync is Delete without waiting.
+// DeleteAsync is the asynchronous version of Delete.
 func (o *Ordered) DeleteAsync(ctx context.Context, k string, options ...WriteOption) *Deferred[struct{}] {
 	options = slices.Clone(options)
 	return writeInBackground(ctx, o.t, func(ctx context.Context) (nothing, error) {
@@ -176,7 +181,7 @@ func (o *Ordered) DeleteAsync(ctx context.Context, k string, options ...WriteOpt
 	})
 }
 
-// DeleteRangeAsync is DeleteRange without waiting.
+// DeleteRangeAsync is the asynchronous version of DeleteRange.
 func (o *Ordered) DeleteRangeAsync(ctx context.Context, from, to string) *Deferred[struct{}] {
 	return writeInBackground(ctx, o.t, func(ctx context.Context) (nothing, error) {
 		return nothing{}, o.DeleteRange(ctx, from, to)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// canceler stops what will fire a Deferred; it fires it, unless that has happened.
+// canceler is the source of a Deferred's result. Its cancel method stops the pending work, and fires the
+// Deferred unless it has already fired.
 type canceler interface{ cancel(cause error) }
 
 func (ch *chain) cancel(cause error) { cancelAll(ch, cause) }
@@ -16,8 +17,9 @@ func cancelAll(root canceler, cause error) {
 	walk(root, func(ch *chain) { ch.cancelled = !ch.settledLocked() }, func(leaf canceler) { leaf.cancel(cause) })
 }
 
-// walk goes from root through all that it waits for. It visits each chain once, with its lock held, and passes the
-// other sources to leaf, without locks. It does not recurse, since chains may have any length.
+// walk traverses root and everything that root is waiting for. It calls visitLocked once for each chain, with
+// the chain's lock held, and calls leaf for every other source, with no locks held. It is iterative, because
+// chains can be arbitrarily long.
 func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 	visited := map[*chain]bool{}
 	for todo := []canceler{root}; len(todo) > 0; todo = todo[1:] {
@@ -42,14 +44,14 @@ func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 	}
 }
 
-// ownDeferred is a Deferred that the application fires.
+// ownDeferred is a Deferred that is fired by the application rather than by the client.
 type ownDeferred[T any] struct {
 	d         Deferred[T]
 	canceller func() // may be nil
 	cancelled atomic.Bool
 }
 
-// firedByProgram lets a survey recognise this source, whatever T is.
+// firedByProgram is a marker method that lets a survey recognise an ownDeferred of any type T.
 func (*ownDeferred[T]) firedByProgram() {}
 
 func (o *ownDeferred[T]) cancel(cause error) {
@@ -61,7 +63,7 @@ func (o *ownDeferred[T]) cancel(cause error) {
 		if o.canceller != nil {
 			o.canceller()
 		}
-		return zero, unrepeatable(deferredError(ErrCanceled, cause)) // the work may go on
+		return zero, unrepeatable(deferredError(ErrCanceled, cause)) // the application's work may still be running
 	}).run()
 }
 
@@ -69,7 +71,8 @@ func deferredError(kind, cause error) *Error {
 	return &Error{Op: "deferred", Partition: -1, Kind: kind, Cause: cause}
 }
 
-// chainTimeout cancels a chain that has not reached a certain step in time. The chain's lock guards its flags.
+// chainTimeout cancels a chain that does not reach a given step before a deadline. The flags are guarded by
+// the chain's lock.
 type chainTimeout struct {
 	chain            *chain
 	stopTimer        func()
@@ -94,7 +97,8 @@ func (t *chainTimeout) expire() {
 	cancelAll(source, nil)
 }
 
-// reach ends the timeout, and turns the cancellation that it has caused into ErrTimeout.
+// reach stops the timer when the chain reaches the step. If the timer has already cancelled the chain, reach
+// converts the cancellation error into ErrTimeout.
 func (t *chainTimeout) reach(err error) error {
 	t.stopTimer()
 	t.chain.mu.Lock()

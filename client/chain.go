@@ -11,16 +11,18 @@ import (
 	"time"
 )
 
-// chain is all of a Deferred except its value. It has no type parameter, because Go compiles the methods of a generic
-// type for each type argument, and again in every package that uses a Table.
+// chain holds all the state of a Deferred except its value. It is not generic, to limit compile time and code
+// size: Go compiles the methods of a generic type once for each type argument, and again in every package
+// that uses a Table.
 type chain struct {
-	// mu also guards the value. While busy is set, the value and err belong to whoever runs the callbacks.
+	// mu also guards the Deferred's value. While busy is set, the value and err are owned by the goroutine that
+	// runs the callbacks.
 	mu    sync.Mutex
 	err   error
 	fired bool // the value and err are set
-	busy  bool // callbacks are queued to run, running, or wait for another Deferred
-	// cancelled is set while a Cancel has not yet shown up as ErrCanceled in the chain. It may have
-	// come between two asynchronous steps, and is then passed on to the next one.
+	busy  bool // callbacks are scheduled, running, or waiting for another Deferred
+	// cancelled is set from a call of Cancel until the chain's result becomes ErrCanceled. If Cancel was called
+	// between two asynchronous steps, the flag passes the cancellation on to the next step.
 	cancelled bool
 
 	// first and more form the queue of callbacks. The head is stored inline so that a single
@@ -28,51 +30,58 @@ type chain struct {
 	first   callback
 	more    []callback
 	waiters *waiter
-	// done exists from a call of Done until it is closed. Wait uses the pooled waiters instead.
+	// done is created by Done, and reset to nil when it is closed. Wait uses the pooled waiters instead.
 	done chan struct{}
 
 	exec *executor
-	// source is what this Deferred waits for, and gets its cancellation. It is nil if there is no such thing.
+	// source is the operation that this Deferred is waiting for, or nil if there is none. Cancellations are
+	// forwarded to it.
 	source canceler
-	// below is the chain with which run continues after this one. It belongs to whoever runs the callbacks.
+	// below is the chain that run continues with after this one. It is owned by the goroutine that runs the
+	// callbacks.
 	below *chain
 
-	// owner is the client of the first call behind this Deferred, if there was any.
+	// owner is the client that made the first call for this Deferred, or nil if no call was made.
 	owner   *Client
 	counted bool // the owner's Drain waits for this chain
-	// handled says that err will not go unnoticed: it is returned to a caller, or another Deferred has it.
+	// handled is set if err need not be reported as unhandled, because it was returned to a caller or passed to
+	// another Deferred.
 	handled bool
 	unread  *unreadFailure
-	// hasEffects says that the chain is more than a read, so that a cancellation loses a write or a step.
+	// hasEffects is set if the chain does more than read, so that cancelling it loses a write or a step.
 	hasEffects bool
 
-	// The rest lets a survey tell what has happened so far.
-	foreign  bool // a function of the application brings the first result
-	starting bool // an asynchronous step runs, and may have made a call that is not yet the source
-	// interrupted says that the function which brings the first result has outlived its context, since arrived.
+	// The remaining fields record what has happened so far, for use by a survey.
+	foreign  bool // the first result comes from an application function
+	starting bool // an asynchronous step is running, and may have made a call that is not yet recorded in source
+	// interrupted is set if the function that produces the first result kept running after its context was
+	// cancelled. arrived is then the time of the cancellation.
 	interrupted bool
-	// leftRunning is the work of gatherings behind this Deferred that have fired early. It only grows.
+	// leftRunning tracks the members that were still running when a gathering that this Deferred depends on
+	// fired early. Entries are never removed.
 	leftRunning []*gatheredWork
-	// writes is positive if a write behind this Deferred is in flight, or has or may have taken effect.
+	// writes is positive if a write made for this Deferred is in flight, has taken effect, or may have taken
+	// effect.
 	writes atomic.Int64
-	ctx    context.Context // of the latest call; may be nil
-	// arrived and arrivedErr describe the latest result before the callbacks got it.
+	ctx    context.Context // the context of the latest call; may be nil
+	// arrived and arrivedErr are the arrival time and the error of the latest result, before any callback
+	// processed it.
 	arrived    time.Time
 	arrivedErr error
 }
 
-// callback is a step of a chain.
+// callback is one step of a chain.
 type callback struct {
-	deferred invoker // nil for no callback
+	deferred invoker // nil if this is an empty slot
 	kind     callbackKind
-	target   any // of the type that the kind names
+	target   any // its type depends on kind
 }
 
-// invoker is a Deferred of any type.
+// invoker is implemented by Deferred[T] for every T.
 type invoker interface {
-	// invoke replaces the result with what a callback makes of it. If the callback is asynchronous, invoke returns
-	// the chain to wait for, and the callback that brings the result back from there. A chain without such a callback
-	// has received the result, and is ready to run.
+	// invoke runs a callback and replaces the Deferred's result with the callback's result. For an asynchronous
+	// callback, invoke returns the chain to wait for, and a callback that passes that chain's result back. If
+	// it returns a chain without a callback, that chain has just received the result and is ready to run.
 	invoke(c callback) (inner *chain, back callback)
 }
 
@@ -90,7 +99,7 @@ const (
 
 func (c callback) isAsync() bool { return c.kind == onValueAsync || c.kind == onErrorAsync }
 
-// sees reports whether a callback of this kind runs for a result with err.
+// sees reports whether a callback of this kind runs when the current result has the error err.
 func (k callbackKind) sees(err error) bool {
 	switch k {
 	case onValue, onValueAsync:
@@ -115,7 +124,7 @@ func (ch *chain) add(c callback) {
 	}
 }
 
-// enqueue queues a callback. It returns the chain if the caller has to run it, and otherwise nil.
+// enqueue queues a callback. It returns the chain if the caller must run it, and nil otherwise.
 func (ch *chain) enqueue(c callback) (ready *chain) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -134,7 +143,8 @@ func (ch *chain) enqueue(c callback) (ready *chain) {
 	return ch
 }
 
-// join gives the chain an owner, unless it has one, and makes that client's Drain wait until the chain has settled.
+// join makes c the chain's owner unless it already has one, and makes the owner's Drain wait until the chain
+// has settled.
 func (ch *chain) join(c *Client) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -149,8 +159,8 @@ func (ch *chain) joinLocked(c *Client) {
 	}
 }
 
-// inherit takes over what another chain knows about the calls behind its result. It returns the work that the other
-// chain has left running.
+// inherit merges the call state of another chain (its owner, context and writes) into ch. It returns the work
+// that the other chain left running.
 func (ch *chain) inherit(from *chain) []*gatheredWork {
 	from.mu.Lock()
 	owner, ctx := from.owner, from.ctx
@@ -170,7 +180,8 @@ func (ch *chain) inherit(from *chain) []*gatheredWork {
 	return leftRunning
 }
 
-// lockIfUnfired reports whether the first result is still to come. If so, fireAndUnlock must follow.
+// lockIfUnfired reports whether the chain has yet to receive its first result. If so, it returns with the
+// lock held, and the caller must call fireAndUnlock.
 func (ch *chain) lockIfUnfired() bool {
 	ch.mu.Lock()
 	if ch.fired {
@@ -180,7 +191,8 @@ func (ch *chain) lockIfUnfired() bool {
 	return true
 }
 
-// fireAndUnlock returns the chain if it has callbacks and no worker takes them. The caller then has to run it.
+// fireAndUnlock records the first result and releases the lock. If the chain has callbacks and the executor
+// does not accept them, it returns the chain, which the caller must then run.
 func (ch *chain) fireAndUnlock(err error) (ready *chain) {
 	ch.fired, ch.busy = true, ch.first.deferred != nil
 	ch.arriveLocked(err)
@@ -198,7 +210,7 @@ func (ch *chain) fireAndUnlock(err error) (ready *chain) {
 	return ch
 }
 
-// arriveLocked takes the result of the source.
+// arriveLocked records that the source has delivered a result with the error err.
 func (ch *chain) arriveLocked(err error) {
 	ch.err, ch.arrivedErr = err, err
 	ch.source = nil
@@ -207,11 +219,12 @@ func (ch *chain) arriveLocked(err error) {
 	}
 }
 
-// run executes the queued callbacks without holding mu during any of them. The caller must have set busy, which
-// excludes other runners. A chain that waits for another Deferred stays busy. A nil chain has nothing to run.
+// run executes the queued callbacks, without holding mu during any of them. The caller must have set busy,
+// which prevents other goroutines from running the chain. A chain stays busy while it waits for another
+// Deferred. Calling run on a nil chain does nothing.
 //
-// A callback may make another chain ready. Such chains form a stack that is linked by below, so that no length or
-// nesting of chains grows the goroutine's own stack.
+// A callback may make another chain ready to run. Such chains are pushed on a stack that is linked through
+// the below field, so the goroutine's own stack does not grow however long or deeply nested the chains are.
 func (ch *chain) run() {
 	top := ch
 	defer func() {
@@ -247,7 +260,7 @@ func (ch *chain) step() (top *chain) {
 	return other
 }
 
-// next takes a callback from the queue. If there is none, it settles the chain.
+// next removes and returns the first queued callback. If the queue is empty, it settles the chain.
 func (ch *chain) next() callback {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -273,7 +286,7 @@ func (ch *chain) invoke(c callback) (inner *chain, back callback) {
 	return c.deferred.invoke(c)
 }
 
-// catchPanic turns a panic into a *PanicError, and logs it. It must be deferred.
+// catchPanic converts a panic into a *PanicError, and logs it. It must be called with defer.
 func (ch *chain) catchPanic(err *error) {
 	p := recover()
 	if p == nil {
@@ -289,7 +302,8 @@ func (ch *chain) catchPanic(err *error) {
 	}
 }
 
-// follow makes the chain wait for another one, which also gets its cancellation. The result is as for enqueue.
+// follow makes ch wait for inner, and forwards any cancellation to inner. Like enqueue, it returns a chain
+// that the caller must run, or nil.
 func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	ch.mu.Lock()
 	ch.source, ch.starting = inner, false
@@ -302,7 +316,7 @@ func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	return inner.enqueue(back)
 }
 
-// resume takes the error of a chained Deferred. The caller has to run the chain.
+// resume continues ch with the error of the inner chain that it was waiting for. The caller must then run ch.
 func (ch *chain) resume(inner *chain) {
 	ch.inherit(inner)
 	err := ch.errorOfWhole(inner.err)
@@ -311,7 +325,7 @@ func (ch *chain) resume(inner *chain) {
 	ch.arriveLocked(err)
 }
 
-// settleLocked tells everyone who waits.
+// settleLocked marks the result as final and wakes all waiters.
 func (ch *chain) settleLocked() {
 	if ch.err != nil && ch.owner != nil && !ch.handled {
 		ch.unread = ch.owner.unhandled.watch(ch)
@@ -319,7 +333,7 @@ func (ch *chain) settleLocked() {
 	for w := ch.waiters; w != nil; {
 		next := w.next
 		w.next = nil
-		w.wake <- struct{}{} // has room: one token per enlisting
+		w.wake <- struct{}{} // never blocks: each registration gets exactly one token
 		w = next
 	}
 	ch.waiters, ch.cancelled = nil, false

@@ -24,7 +24,8 @@ var alreadyDone = func() chan struct{} {
 	return c
 }()
 
-// lockIfSettled reports whether the result can be read. If so, unlock must follow.
+// lockIfSettled reports whether the result is available. If so, it returns with the lock held, and the caller
+// must call unlock.
 func (ch *chain) lockIfSettled() bool {
 	ch.mu.Lock()
 	if !ch.settledLocked() {
@@ -34,7 +35,7 @@ func (ch *chain) lockIfSettled() bool {
 	return true
 }
 
-// lockWhenSettled is like lockIfSettled, but waits until ctx ends.
+// lockWhenSettled is like lockIfSettled, but waits for the result until ctx is done.
 func (ch *chain) lockWhenSettled(ctx context.Context) bool {
 	ch.mu.Lock()
 	for !ch.settledLocked() {
@@ -53,7 +54,7 @@ func (ch *chain) lockWhenSettled(ctx context.Context) bool {
 	return true
 }
 
-// unlock releases the lock, and returns the result's error.
+// unlock marks the result as handled, releases the lock, and returns the result's error.
 func (ch *chain) unlock() error {
 	defer ch.mu.Unlock()
 	ch.handled = true
@@ -61,8 +62,8 @@ func (ch *chain) unlock() error {
 	return ch.err
 }
 
-// leave unregisters a waiter whose context has ended. If it was signalled concurrently, the signal
-// is drained so that the waiter returns to the pool with an empty channel.
+// leave unregisters a waiter whose context is done. If the waiter was signalled concurrently, leave drains
+// the signal so that the waiter returns to the pool with an empty channel.
 func (ch *chain) leave(w *waiter) {
 	ch.mu.Lock()
 	found := false
@@ -80,7 +81,8 @@ func (ch *chain) leave(w *waiter) {
 	waiters.Put(w)
 }
 
-// waiter is a goroutine in Wait; pooled so that waiting costs no allocation.
+// waiter represents a goroutine that is blocked in Wait. Waiters are pooled so that waiting does not
+// allocate.
 type waiter struct {
 	wake chan struct{}
 	next *waiter

@@ -9,25 +9,26 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// IsAbsent is the check that a record does not exist.
+// IsAbsent returns a check that passes if the record does not exist.
 func IsAbsent(sortKey []byte) Check { return Check{SortKey: sortKey, Type: ValueNotExist} }
 
-// IsPresent is the check that a record exists.
+// IsPresent returns a check that passes if the record exists.
 func IsPresent(sortKey []byte) Check { return Check{SortKey: sortKey, Type: ValueExist} }
 
-// HasValue is the check that a record exists and has this value.
+// HasValue returns a check that passes if the record exists and has the given value.
 func HasValue(sortKey, value []byte) Check {
 	return Check{SortKey: sortKey, Type: BytesEqual, Operand: value}
 }
 
-// IsAtLeast is the check that a record exists and holds a decimal integer of n or more.
+// IsAtLeast returns a check that passes if the record exists and its value is a decimal integer greater than
+// or equal to n.
 func IsAtLeast(sortKey []byte, n int64) Check {
 	return Check{SortKey: sortKey, Type: IntGreaterOrEqual, Operand: strconv.AppendInt(nil, n, 10)}
 }
 
-// Matches is the check that a record passes a filter, such as `status = ? and total > 100`; see
-// docs/reference/expressions.md. A record that does not exist has no fields. It is for a Txn or a Transaction, whose
-// Commit reports a mistake in the text.
+// Matches returns a check that passes if the record matches a filter, such as `status = ? and total > 100`;
+// see docs/reference/expressions.md. A record that does not exist is treated as having no fields. Use the
+// check in a Txn or a Transaction. If the filter is invalid, Commit returns the error.
 func Matches(sortKey []byte, filter string, args ...any) Check {
 	f, err := expr.ParseFilter(filter, args...)
 	if err != nil {
@@ -36,13 +37,15 @@ func Matches(sortKey []byte, filter string, args ...any) Check {
 	return Check{SortKey: sortKey, Type: filterMatch, Operand: f.Encoded()}
 }
 
-// The types of Matches. A Check has no field for an error, since programs may write it without field names.
+// The check types that Matches uses. A parse error is encoded as a type because Check cannot gain an error
+// field: programs may construct a Check without field names.
 const (
 	filterMatch   CheckType = -2
-	filterMistake CheckType = -3 // the operand describes it
+	filterMistake CheckType = -3 // the operand contains the error message
 )
 
-// condition returns the check as a Txn or a Transaction has it, and aliases it.
+// condition converts the check into a condition for a Txn or a Transaction. The result shares its byte slices
+// with c.
 func (c *Check) condition(op, table string) (kv.Condition, error) {
 	test, ok := tests[c.Type]
 	switch {
@@ -54,28 +57,30 @@ func (c *Check) condition(op, table string) (kv.Condition, error) {
 	return kv.Condition{Test: test, SortKey: c.SortKey, Operand: c.Operand}, nil
 }
 
-// ConditionError names a condition of a Transaction or an Update that did not hold. If several did not, it is any one of them.
-// Get it from an ErrConditionFailed with errors.As.
+// ConditionError identifies a condition of a Transaction or an Update that failed. If several conditions
+// failed, it identifies an arbitrary one of them. Use errors.As to extract it from an error that matches
+// ErrConditionFailed.
 type ConditionError struct {
-	Index   int // counts the checks of all calls of If, from 0
+	Index   int // zero-based position among the checks of all calls to If
 	HashKey []byte
 	Check   Check
-	// Repeated says that it has failed for an earlier request with the same id, and was not checked again.
+	// Repeated is set if the condition failed in an earlier request with the same ID, and was not evaluated
+	// again.
 	Repeated bool
 }
 
-// Error reads `"ada" "balance" must be at least 10`.
+// Error returns a message such as `"ada" "balance" must be at least 10`.
 func (e *ConditionError) Error() string {
 	return fmt.Sprintf("%.64q %.64q must %s", e.HashKey, e.Check.SortKey, e.Check.demand())
 }
 
-// demand completes the sentence "the record must".
+// demand describes the check as a phrase that completes the sentence "the record must ...".
 func (c *Check) demand() string {
 	switch {
 	case c.Type == versionEqual && len(c.Operand) == 8:
 		return fmt.Sprint("have the version ", binary.BigEndian.Uint64(c.Operand))
 	case c.Type == filterMatch:
-		f, _ := expr.DecodeFilter(c.Operand) // Matches has encoded it
+		f, _ := expr.DecodeFilter(c.Operand) // cannot fail: Matches encoded the operand
 		return fmt.Sprintf("match %.200s", f)
 	case c.Type <= ValueNotEmpty:
 		return demands[c.Type]

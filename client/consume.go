@@ -16,42 +16,47 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// A worker runs in shifts. It claims its share while it handles nothing, and then follows those slots on one goroutine
-// while another commits. A shift ends when the share is to change, or the lease is lost.
+// A worker alternates between claiming and consuming. It claims its share of the slots while no change is
+// being handled. It then starts a shift, in which one goroutine reads and handles the changes of those slots
+// while another commits the progress. A shift ends when the group needs rebalancing or the lease is lost.
 
-// ConsumeOptions describe a worker of a consumer group.
+// ConsumeOptions configure a worker of a consumer group.
 type ConsumeOptions struct {
-	// Group names the group: up to 100 letters, digits and the signs _ . : -
+	// Group is the name of the group. It consists of up to 100 letters, digits and the characters _ . : -
 	Group string
-	// Start is where the group begins if it does not exist yet. The default is StartNow.
+	// Start is the group's starting position if the group does not exist yet. The default is StartNow.
 	Start GroupStart
-	// Worker is what operators see of this worker, such as the name of its host. A random suffix makes it unique.
+	// Worker is the name under which operators see this worker, such as its host name. A random suffix is added
+	// to make it unique.
 	Worker string
-	// Filter, Args and Departures are as in ChangesOptions. The group passes over what a worker leaves out, so
-	// give all the same filter.
+	// Filter, Args and Departures have the same meaning as in ChangesOptions. The whole group skips any change
+	// that one worker filters out, so give all workers the same filter.
 	Filter     string
 	Args       []any
 	Departures bool
-	// OnError, if set, is told each time the function fails, with the number of the attempt from 1 on. If it returns
-	// an error, Consume ends with that, and the change goes to another worker.
+	// OnError, if set, is called each time the handler fails, with the attempt number starting at 1. If OnError
+	// returns an error, Consume returns that error, and the change is delivered to another worker.
 	OnError func(c Change, attempt int, err error) error
 }
 
 const (
-	// maxHandlerPause is the longest pause between two attempts at a change.
+	// maxHandlerPause is the maximum delay between two attempts to handle a change.
 	maxHandlerPause = 5 * time.Second
-	// groupPatience bounds one request of a worker, so that it can make several within a lease.
+	// groupPatience is the timeout of a worker's request. It is short enough to allow several requests within
+	// one lease.
 	groupPatience = group.Lease / 3
 )
 
-// Consume runs one worker of a consumer group, until ctx ends or the feed fails for good, as with ErrChangesLost. It
-// returns why. The workers of a group share the table's slots, and the cluster keeps their places. They need only the
-// right to read the table, and outlast any outage.
+// Consume runs one worker of a consumer group until ctx is done or the feed fails permanently, for example
+// with ErrChangesLost. It returns the reason for stopping. The workers of a group divide the table's slots
+// among themselves, and the cluster stores their positions. Workers need only the read right on the table,
+// and keep retrying through any outage.
 //
-// handle gets one change at a time, those of a hash key in their order, with the details that the table keeps. A change
-// for which it fails is retried without limit, holds up the worker's share, and is shown to operators. After a crash, the
-// changes of about the last second come again; Change.ID tells them. The context of handle ends when the worker
-// loses its share.
+// handle is called with one change at a time. The changes of a hash key arrive in order, and include any
+// details that the table records. If handle fails, the change is retried indefinitely. Meanwhile the worker's
+// other changes are blocked, and the failure is visible to operators. After a crash, the changes of about the
+// last second are delivered again; use Change.ID to detect duplicates. The context passed to handle is
+// cancelled when the worker loses its slots.
 func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(context.Context, Change) error) error {
 	defer t.c.work.begin().end()
 	o.Start = cmp.Or(o.Start, StartNow)
@@ -91,16 +96,17 @@ type worker struct {
 	handle func(context.Context, Change) error
 	name   string
 	epoch  uint64 // 0 before the first claim
-	lost   bool   // it ends with ErrChangesLost
+	lost   bool   // the worker is stopping with ErrChangesLost
 
 	mu       sync.Mutex
-	share    group.Ranges // as handled, up to the page at hand
-	inPage   group.Range  // the progress within that page
+	share    group.Ranges // the positions handled so far, up to the current page
+	inPage   group.Range  // the progress within the current page
 	failure  string
 	leaseEnd time.Time
 }
 
-// report sends the worker's progress. Its lease counts from before the request, and so ends here first.
+// report sends the worker's progress to the server. The worker measures its lease from before the request, so
+// the lease expires on the worker before it expires on the server.
 func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, groupPatience)
 	defer cancel()
@@ -124,7 +130,8 @@ func (w *worker) leaseLeft() time.Duration {
 	return time.Until(w.leaseEnd)
 }
 
-// claim gets the share of the next shift. Only a new worker creates the group, or a deleted one would begin anew unnoticed.
+// claim obtains the worker's share of the slots for the next shift. The group is only created before the
+// worker's first successful claim. Otherwise a deleted group would be silently recreated.
 func (w *worker) claim(ctx context.Context) error {
 	r, err := w.report(ctx, group.Claim)
 	if errors.Is(err, ErrGroupNotFound) && w.epoch == 0 {
@@ -141,17 +148,18 @@ func (w *worker) claim(ctx context.Context) error {
 
 func (w *worker) leave(ctx context.Context) {
 	if w.epoch != 0 {
-		_, _ = w.report(context.WithoutCancel(ctx), group.Leave) // or else its lease ends
+		_, _ = w.report(context.WithoutCancel(ctx), group.Leave) // if this fails, the lease simply expires
 	}
 }
 
-// shift follows the share. It returns nil when the worker is to claim again, and never while handle runs.
+// shift handles the changes of the worker's current share. It returns nil if the worker must claim a share
+// again. It never returns while handle is running.
 func (w *worker) shift(ctx context.Context) error {
 	owning, lose := context.WithCancel(ctx)
 	defer lose()
 	reading, finish := w.t.c.untilDrain(owning)
 	defer finish()
-	beating, stop := context.WithCancel(context.WithoutCancel(ctx)) // the share stays here for as long as handle runs
+	beating, stop := context.WithCancel(context.WithoutCancel(ctx)) // keep the lease for as long as handle is running
 	defer stop()
 	ended := make(chan error, 1)
 	go func() {
@@ -163,13 +171,14 @@ func (w *worker) shift(ctx context.Context) error {
 	return cmp.Or(<-ended, err)
 }
 
-// heartbeat commits until ctx ends or the share is lost. It calls finish if the share is to change, and lose when the
-// lease has run out.
+// heartbeat commits the worker's progress periodically until ctx is done or the share is lost. It calls
+// finish when the server requests a rebalance, and lose when the lease expires.
 func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 	lease := time.AfterFunc(w.leaseLeft(), lose)
 	defer lease.Stop()
 	for wait.Sleep(ctx, group.Heartbeat) {
-		switch r, err := w.report(context.WithoutCancel(ctx), group.Commit); { // it must not overtake the next claim
+		// not cancelled, so that it cannot arrive after the next claim
+		switch r, err := w.report(context.WithoutCancel(ctx), group.Commit); {
 		case transient(err):
 		case err != nil || r.Fenced:
 			return err
@@ -181,13 +190,14 @@ func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 	return nil
 }
 
-// follow hands over the changes of the share until reading ends. owning is the context of the function.
+// follow passes the changes of the worker's share to the handler until reading is done. owning is the context
+// that the handler receives.
 func (w *worker) follow(reading, owning context.Context) error {
 	claimed := w.share
 	o := ChangesOptions{Details: true, Departures: w.o.Departures}
 	changes := &Changes{t: w.t, o: o, filter: w.filter, at: w.reads(reading)}
 	changes.run(reading, true)
-	defer func() { _ = changes.Close() }() // it cannot fail
+	defer func() { _ = changes.Close() }() // Close cannot fail
 	var parts []key.Slots
 	for {
 		c, err := changes.Next()
@@ -208,26 +218,29 @@ func (w *worker) follow(reading, owning context.Context) error {
 		}
 		w.advance(changes.last.asRange(), &c)
 		if c.Slots.Valid() && !w.commitWipe(reading) {
-			return nil // the next claim commits it
+			return nil // the next claim commits the wipe
 		}
 	}
 }
 
-// commitWipe reports whether a wipe or a drop has been committed, so that later changes may be handled. Until then it
-// can come again in other parts, under other ids, and would undo changes that the function skips as handled.
+// commitWipe commits the progress after a wipe or a drop, and reports whether it succeeded. Later changes
+// must not be handled before then. An uncommitted wipe can be redelivered for different slot ranges and with
+// different IDs, and would undo later changes that the handler then skips as duplicates.
 func (w *worker) commitWipe(ctx context.Context) bool {
-	r, err := w.report(context.WithoutCancel(ctx), group.Commit) // it must not overtake the next claim
+	// not cancelled, so that it cannot arrive after the next claim
+	r, err := w.report(context.WithoutCancel(ctx), group.Commit)
 	return err == nil && !r.Fenced
 }
 
-// reads returns where to follow the share. It does not wait long for a shard, which would hold up the others.
+// reads returns the slot ranges and positions from which to read the worker's share. It uses a short timeout,
+// so that one slow shard does not delay the others.
 func (w *worker) reads(ctx context.Context) []followed {
 	ctx, cancel := context.WithTimeout(ctx, group.Heartbeat)
 	defer cancel()
 	return followedOf(w.share.Reads(func(slot uint32) (group.Range, error) { return w.t.shardAt(ctx, slot, false) }))
 }
 
-// advance notes the position behind a change that is handled, or behind the end of a page.
+// advance records the position after a handled change, or after the end of a page.
 func (w *worker) advance(to group.Range, c *Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -239,8 +252,8 @@ func (w *worker) advance(to group.Range, c *Change) {
 	w.inPage, w.failure = to, ""
 }
 
-// deliver calls the function until it succeeds, or the shift ends. It looks at the lease itself, since a process that
-// was paused may get here before any timer fires.
+// deliver calls the handler until it succeeds or the shift ends. It checks the lease before each attempt,
+// because a process that was suspended may reach this point before the lease timer fires.
 func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool, _ error) {
 	backoff := retry.Backoff{Min: changesRetry, Max: maxHandlerPause}
 	for attempt := 1; w.leaseLeft() > 0; attempt++ {

@@ -14,19 +14,22 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// A delete whose condition is on its own record may be repeated, also at servers without write ids.
+// A delete that is conditional on its own record is safe to retry, even on servers that do not support write
+// IDs.
 var opBatchDelIf = opSpec{name: "batch-del-if", class: classWrite, write: true}
 
-// BatchDelIf deletes each of the records that passes all checks at the moment of its delete. It is for keys that a scan
-// has chosen by their values; use a Pinned handle for both. Results and errors are those of DeleteWhere.
+// BatchDelIf deletes each of the given records if it passes all checks at the time of the delete. It is
+// intended for keys that a scan selected by their values; use the same Pinned handle for the scan and the
+// delete. The results and errors are the same as for DeleteWhere.
 //
-// The checks have no sort keys. They may be Matches, or of the types BytesEqual, ValueContains, ValueHasPrefix and
-// ValueHasPostfix. All of them also work with Apache Pegasus and older servers.
+// The checks must not have sort keys. Each must be created by Matches, or have the type BytesEqual,
+// ValueContains, ValueHasPrefix or ValueHasPostfix. All of these also work with Apache Pegasus and older
+// Arion servers.
 func (t *Table) BatchDelIf(ctx context.Context, keys []Key, checks ...Check) (BulkResult, error) {
 	return t.batchDelIf(keys, checks)(ctx)
 }
 
-// BatchDelIfAsync is BatchDelIf without waiting.
+// BatchDelIfAsync is the asynchronous version of BatchDelIf.
 func (t *Table) BatchDelIfAsync(ctx context.Context, keys []Key, checks ...Check) *Deferred[BulkResult] {
 	return writeInBackground(ctx, t, t.batchDelIf(keys, checks))
 }
@@ -54,7 +57,8 @@ func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 	}
 }
 
-// valueConditions copies checks that the client could also test by itself.
+// valueConditions converts checks into conditions, copying their operands. It accepts only checks that the
+// client can also evaluate locally.
 func (t *Table) valueConditions(checks []Check) (conditions []kv.Condition, _ error) {
 	op := opBatchDelIf.name
 	if len(checks) == 0 {
@@ -98,8 +102,9 @@ func passesAll(conditions []kv.Condition, row expr.Row) bool {
 	return true
 }
 
-// deleteByValue is for servers that refuse txn's conditions or its empty hash key. It tests them on the present
-// value, and deletes the record if it still has that value.
+// deleteByValue is the fallback for servers that reject the conditions or the empty hash key of txn. It reads
+// the current value, evaluates the conditions locally, and deletes the record only if it still has that
+// value.
 func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted bool, err error) {
 	row := expr.Row{HashKey: txn.HashKey, SortKey: txn.Then[0].SortKey}
 	for {

@@ -9,18 +9,19 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
-// Dial connects to the server at addr with the client's dialer and TLS configuration, for a tool
-// that speaks another of the protocols on that port. The connection is not logged in, and the
-// caller must close it. A server that names another cluster is refused.
+// Dial connects to the server at addr using the client's dialer and TLS configuration. It is intended for
+// tools that speak one of the other protocols on that port. The connection is not logged in, and the caller
+// must close it. Dial fails if the server belongs to a different cluster.
 func (c *Client) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c.checked(c.pool.Dial, false)(ctx, addr)
 }
 
 type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
-// checked adds a check of the server's cluster to dial. That takes one of the client's own connections, since other
-// protocols cannot ask for the cluster. The check follows the dial, so it also notices an address that changes hands in
-// between. Unless mustAnswer is set or the client is pinned, a server that does not answer it passes.
+// checked wraps dial with a check that the server belongs to the client's cluster. The check uses one of the
+// client's own connections, because other protocols cannot query the cluster ID. It runs after the dial, so
+// it also detects an address that is reassigned to another server in between. A server that does not respond
+// to the check is accepted, unless mustAnswer is set or the client is pinned.
 func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		nc, err := dial(ctx, addr)
@@ -29,7 +30,7 @@ func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
 		}
 		ctx, cancel := c.metaContext(ctx)
 		defer cancel()
-		if c.cfg.pinned { // an open connection may lead to another server than the new one
+		if c.cfg.pinned { // an existing connection may lead to a different server than the new one
 			err = c.pool.Recheck(ctx, addr)
 		} else {
 			_, err = c.pool.Connect(ctx, addr)

@@ -11,22 +11,25 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
-// A doubt marks an error whose outcome is unknown only because a gathering has left members running, which may or may
-// not write. Errbacks get that error immediately. Wait and Result withdraw the doubt if the members have only read.
+// A doubt marks an error whose outcome is unknown only because a gathering has members that are still running
+// and may yet write. Errbacks receive the error immediately, with an unknown outcome. Wait and Result clear
+// the unknown outcome if the members turn out to have only read.
 type doubt struct {
-	original, marked error // without and with the unknown outcome
-	class            Class // of the original
+	original, marked error // the error without and with the unknown outcome
+	class            Class // the class of the original error
 
 	mu    sync.Mutex
 	work  []*gatheredWork
-	until time.Time // Wait delays no longer
+	until time.Time // the latest time until which Wait delays
 }
 
-// longestDelay bounds the delay of Wait, because the members may in turn wait for the program to see the error. It
-// lets them finish two calls that use up the default timeout.
+// longestDelay limits how long Wait delays an error to find out whether running members write. A limit is
+// needed because the members may themselves be waiting for the program to see the error. It is long enough
+// for two calls that each take the default timeout.
 const longestDelay = 10 * time.Second
 
-// inDoubt is afterWrites for work that may never write. If err has doubts already, they now cover that work too.
+// inDoubt is like afterWrites, but for running work that may never write. If err already has doubts, they are
+// extended to cover that work.
 func inDoubt(err error, work []*gatheredWork) error {
 	if isInterruption(err) && !IsUnknownOutcome(err) {
 		d := &doubt{original: err, until: time.Now().Add(longestDelay)}
@@ -45,12 +48,13 @@ func inDoubt(err error, work []*gatheredWork) error {
 	return err
 }
 
-// isUnknownBeyondDoubt reports whether err has an unknown outcome that cannot be withdrawn.
+// isUnknownBeyondDoubt reports whether err has an unknown outcome that is final, as opposed to a doubt that
+// may be cleared later.
 func isUnknownBeyondDoubt(err error) bool {
 	return anyError(err, func(e *Error) bool { return e.Unknown && e.doubt == nil })
 }
 
-// doubtsOf returns the doubts in the tree of err.
+// doubtsOf returns the doubts of err and of all the errors that it wraps.
 func doubtsOf(err error) (doubts []*doubt) {
 	anyError(err, func(e *Error) bool {
 		if e.doubt != nil {
@@ -77,7 +81,8 @@ func (d *doubt) endDelayBy(deadline time.Time) {
 	d.until = earlier(d.until, deadline)
 }
 
-// remains waits until limit at most, and reports whether something has been or may still be written.
+// remains reports whether the work has written or may still write. It waits for the answer until limit at the
+// latest.
 func (d *doubt) remains(ctx context.Context, limit time.Time) bool {
 	d.mu.Lock()
 	work := d.work
@@ -96,8 +101,9 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// withoutDoubt returns err with a known outcome, if its doubts prove unfounded within delay, and within half of the
-// time that ctx has left. Otherwise it returns err.
+// withoutDoubt waits to see whether the running work that made the outcome of err unknown writes anything. If
+// it does not, withoutDoubt returns err with a known outcome; otherwise it returns err unchanged. It waits
+// for at most delay, and at most half of the time that remains in ctx.
 func withoutDoubt(ctx context.Context, err error, delay time.Duration) error {
 	doubts := doubtsOf(err)
 	if len(doubts) == 0 || isUnknownBeyondDoubt(err) {
@@ -128,7 +134,8 @@ func (e *Error) cleared() *Error {
 	return &own
 }
 
-// clearedError stands for an error of the application that wraps errors whose doubts are withdrawn.
+// clearedError replaces an application error that wraps client errors whose unknown outcome has since been
+// cleared.
 type clearedError struct{ wrapper error }
 
 func (e *clearedError) Error() string {

@@ -10,16 +10,19 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
-// Drain waits for the calls in flight, their callbacks, and the calls that those callbacks make. Then it closes the
-// client. Until that moment it accepts new calls, so stop taking new work first. A callback must not call Drain, which
-// would wait for that callback. It waits for a function of AsyncOn, but for one of Async only after its first call.
+// Drain waits for the calls in flight, their callbacks, and any calls that those callbacks make, and then
+// closes the client. The client accepts new calls until then, so the application should stop accepting new
+// work first. A callback must not call Drain, because Drain would wait for that callback. Drain waits for
+// functions started with AsyncOn. It waits for a function started with Async only once the function has made
+// its first call.
 //
-// Change feeds end with ErrClosed at their next page. Consume finishes the change at hand, commits its progress, and
-// returns ErrClosed. Drain waits for the pages that scanners have requested, but not for the rest of their scans.
-// The cursors of feeds and scanners stay valid.
+// Change feeds fail with ErrClosed at their next page. Consume finishes the current change, commits its
+// progress, and returns ErrClosed. Drain waits for the pages that scanners have already requested, but not
+// for the rest of their scans. The cursors of feeds and scanners remain valid.
 //
-// If ctx ends first, Drain fails the remaining calls as Close does, and its error matches the context's. On a closed
-// client, Drain waits for the callbacks of such calls.
+// If ctx is done first, Drain fails the remaining calls as Close does, and returns an error that matches the
+// context's error. If the client is already closed, Drain waits for the callbacks of the calls that were
+// failed.
 func (c *Client) Drain(ctx context.Context) error {
 	c.unhandled.drains.Add(1)
 	defer c.unhandled.drains.Add(-1)
@@ -37,7 +40,8 @@ func (c *Client) Drain(ctx context.Context) error {
 	return nil
 }
 
-// untilDrain returns the context of a feed, which would keep the client busy for ever.
+// untilDrain returns a context that is also cancelled when Drain is called. Change feeds use it, because they
+// would otherwise keep the client busy forever.
 func (c *Client) untilDrain(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(c.feeds, cancel)
@@ -45,7 +49,7 @@ func (c *Client) untilDrain(ctx context.Context) (context.Context, context.Cance
 	return ctx, cancel
 }
 
-// endOfFeed returns why a feed with this context must end, or nil.
+// endOfFeed returns an error if a feed must stop because the client is draining or ctx is done.
 func (t *Table) endOfFeed(ctx context.Context) error {
 	if t.c.feeds.Err() != nil {
 		return t.routingError(opChanges.name, ErrClosed)
@@ -56,17 +60,18 @@ func (t *Table) endOfFeed(ctx context.Context) error {
 // isClosed reports whether new calls fail with ErrClosed.
 func (c *Client) isClosed() bool { return c.closed.Load() || c.work.isSealed() }
 
-// workCounter counts what Drain waits for: requests, operations of several requests, and chains with callbacks to run.
-// Whatever hands work on ends only after its successor has begun, so the count is zero only when all is done.
+// workCounter counts the work that Drain waits for: requests, operations that consist of several requests,
+// and chains with callbacks to run. Work that triggers other work ends only after the new work has been
+// counted, so the count reaches zero only when everything has finished.
 type workCounter struct {
-	// count becomes negative, for ever, in the step that finds a draining client idle. So no request can leave between
-	// that moment and Close.
+	// count becomes permanently negative in the same atomic step that finds a draining client idle. No request
+	// can therefore be sent between that moment and Close.
 	count    atomic.Int64
 	draining atomic.Bool
 	sealed   chan struct{}
 }
 
-// begin returns the counter, for `defer w.begin().end()`.
+// begin counts a new piece of work. It returns w to allow `defer w.begin().end()`.
 func (w *workCounter) begin() *workCounter {
 	w.count.Add(1)
 	return w
@@ -89,8 +94,9 @@ func (w *workCounter) sealWhenIdle() {
 
 func (w *workCounter) isSealed() bool { return w.count.Load() < 0 }
 
-// goroutines are those for which Close waits. Unlike in a sync.WaitGroup, Go may race with Wait. A goroutine that
-// starts so late is not awaited: it finds the client closed, and only tells that to its callers.
+// goroutines tracks the goroutines that Close waits for. Unlike with a sync.WaitGroup, Go may be called
+// concurrently with Wait. A goroutine that starts after Wait is not waited for: it finds the client closed,
+// and only reports that error to its callers.
 type goroutines struct {
 	mu      sync.Mutex
 	closing bool

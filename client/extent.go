@@ -8,10 +8,12 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// firstExtent is what the user could read at the first page of a read across hash keys. It holds nil before that page.
+// firstExtent records which parts of the table the user could read on the first page of a read across hash
+// keys. It holds nil until that page arrives.
 type firstExtent = atomic.Pointer[acl.Extent]
 
-// forNewRead returns a pinned handle for one read across hash keys, which begins with the user's present rights.
+// forNewRead returns a pinned handle for a new read across hash keys. Later pages of the read are checked
+// against the rights that the user has on its first page.
 func (t *Table) forNewRead() *Table {
 	reader := *t.Pinned()
 	reader.extent = new(firstExtent)
@@ -19,7 +21,8 @@ func (t *Table) forNewRead() *Table {
 	return &reader
 }
 
-// forResumedRead is forNewRead for a cursor. A cursor names no rights, so it gets those of the handle's last read.
+// forResumedRead is like forNewRead, for a read that resumes from a cursor. A cursor does not record the
+// user's rights, so the read reuses the extent of the handle's previous read.
 func (t *Table) forResumedRead() *Table {
 	if t.extent != nil {
 		return t
@@ -41,10 +44,11 @@ func (t *Table) forQuery(q *Query) *Table {
 	return t.forNewRead()
 }
 
-// checkExtent fails a page across hash keys if the user's rights have left out records that the first page could have.
+// checkExtent returns an error if the user has lost access to a part of the table since the first page of a
+// read across hash keys, because the current page may then omit records.
 func (c *pendingCall) checkExtent(present acl.Extent) error {
 	first := c.t.extent
-	if c.snap == nil || !release.Extents.In(c.snap.Level) || first == nil { // older servers tell no extent
+	if c.snap == nil || !release.Extents.In(c.snap.Level) || first == nil { // older servers do not report an extent
 		return nil
 	}
 	if first.Load() == nil {

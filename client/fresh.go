@@ -10,12 +10,13 @@ import (
 
 type maxAgeKey struct{}
 
-// WithMaxAge returns a context whose reads may be answered by the nearest replica that has every write which was
-// acknowledged more than maxAge before the call. Replicas that are equally near take turns, which spreads a hot key.
-// Such reads may miss the caller's own recent writes, and a later one may see older data. With 0, reads are linearizable.
+// WithMaxAge returns a context that allows stale reads. A read with this context may be served by the nearest
+// replica that has every write acknowledged more than maxAge before the call. Replicas that are equally near
+// are used in turn, which spreads the load of a hot key. Such reads may miss the caller's own recent writes,
+// and a later read may see older data than an earlier one. If maxAge is 0, reads are linearizable.
 //
-// It applies to gets, multi-gets, ranges, counts and queries. Scanners and transactions always read at the leader, and so do
-// all calls to Apache Pegasus and to older servers.
+// The setting applies to gets, multi-gets, ranges, counts and queries. Scanners and transactions always read
+// from the leader, as do all calls to Apache Pegasus and to older Arion servers.
 func WithMaxAge(ctx context.Context, maxAge time.Duration) context.Context {
 	return context.WithValue(ctx, maxAgeKey{}, max(maxAge, 0).Truncate(time.Millisecond))
 }
@@ -25,7 +26,8 @@ func maxAgeOf(ctx context.Context) time.Duration {
 	return maxAge
 }
 
-// chooseNodeLocked sets c.node to the leader. A read with a greatest age tries the nearest replica before each attempt there.
+// chooseNodeLocked sets c.node to the server for the next attempt, which is normally the leader. A read with
+// a maximum age alternates between the nearest replica and the leader, starting with the nearest replica.
 func (c *pendingCall) chooseNodeLocked() {
 	p := &c.snap.Partitions[c.placed]
 	c.node = p.Leader

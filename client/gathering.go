@@ -6,18 +6,19 @@ import (
 	"time"
 )
 
-// gathering is the source of a chain that waits for several others, its members.
+// A gathering is the source of a chain that waits for several other chains, which are called its members.
 type gathering struct {
 	chain   *chain
 	members []*chain
 	work    *gatheredWork
-	wasLive atomic.Bool // a survey has found a member whose context had not ended
+	wasLive atomic.Bool // a survey has found a member whose context was still active
 }
 
 // cancel is never called, because walk continues with the members.
 func (*gathering) cancel(error) {}
 
-// collect notes that a member has its result. The member may have left the members of its own gatherings running.
+// collect records that a member has delivered its result. The member may have gatherings of its own whose
+// members are still running, and those are tracked too.
 func (g *gathering) collect(member *chain) {
 	for _, nested := range g.chain.inherit(member) {
 		g.work.running.Add(1)
@@ -31,12 +32,14 @@ func (g *gathering) survey() survey {
 	if s.live {
 		g.wasLive.Store(true)
 	}
-	// A function may ignore a cancellation. It is taken to stop only if the contexts of all members had ended.
+	// An application function may ignore cancellation. It is assumed to stop only if the contexts of all
+	// members were already done.
 	s.mayStart = s.mayStart || (s.inFunction && g.wasLive.Load())
 	return s
 }
 
-// leaveMembersRunning lets a chain that fires early, with err, answer for what its other members may write.
+// leaveMembersRunning is called when the gathering fires with err before all members have finished. It makes
+// the chain's outcome account for anything that the remaining members may write.
 func (g *gathering) leaveMembersRunning(err error) {
 	s := g.survey()
 	if !s.wrote && !s.mayStart {
@@ -51,19 +54,22 @@ func (g *gathering) leaveMembersRunning(err error) {
 	g.chain.answerForLocked(g.work)
 }
 
-// gatheredWork tells later steps what has become of the members that a gathering has left running.
+// gatheredWork tracks the members that were still running when a gathering fired, so that later steps can
+// determine whether they wrote anything.
 type gatheredWork struct {
 	running  atomic.Int64
-	wrote    atomic.Bool               // set before running falls
-	readOnly atomic.Bool               // the members that still run are in their last steps, which only read
-	known    Deferred[nothing]         // fires when mayWrite has its final answer
-	awaited  atomic.Pointer[gathering] // set while Wait should wait for that answer
+	wrote    atomic.Bool               // set before running is decremented
+	readOnly atomic.Bool               // the remaining members are in their last steps, which only read
+	known    Deferred[nothing]         // fires once the result of mayWrite is final
+	awaited  atomic.Pointer[gathering] // set while Wait should wait for known to fire
 }
 
-// maxLeftRunning bounds the gatherings that a chain keeps track of. Further ones count as writes.
+// maxLeftRunning is the maximum number of unfinished gatherings that a chain tracks. Any further gatherings
+// are assumed to write.
 const maxLeftRunning = 128
 
-// surveyInterval is how often Wait examines the members. They may run for long after their first write or last step.
+// surveyInterval is how often Wait polls the running members. Polling is needed because they may keep running
+// long after their first write, or after starting their last step.
 const surveyInterval = 100 * time.Millisecond
 
 func (w *gatheredWork) mayWrite() bool {
@@ -87,12 +93,12 @@ func (w *gatheredWork) whenKnown(f func()) {
 	})
 }
 
-// await waits, at most until limit, for the members to show whether they write. If ctx has ended together with the
-// members' contexts, their errors are about to arrive, and get the usual grace.
+// await waits until it is known whether the members write, or until limit. If ctx and the members' contexts
+// are all done, the members' errors are about to arrive, so await waits up to callbackGrace for them.
 func (w *gatheredWork) await(ctx context.Context, limit time.Time) {
 	done, inGrace := ctx.Done(), false
 	for g := w.awaited.Load(); g != nil; g = w.awaited.Load() {
-		_ = context.Cause(ctx) // as in lockOrExplain
+		_ = context.Cause(ctx) // see lockOrExplain for the reason
 		s := g.survey()
 		if !s.wrote && !s.mayStart {
 			w.readOnly.Store(true)

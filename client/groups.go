@@ -13,14 +13,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// GroupStart is where a consumer group begins.
+// GroupStart selects the starting position of a consumer group.
 type GroupStart = group.Start
 
-// The places at which a group can begin.
+// The possible starting positions of a consumer group.
 const (
-	StartNow      = group.StartNow      // with the next write
-	StartOldest   = group.StartOldest   // with the oldest change that the table keeps
-	StartWithCopy = group.StartWithCopy // with the records as they are; see ChangesOptions.Copy
+	StartNow      = group.StartNow      // start with the next write
+	StartOldest   = group.StartOldest   // start with the oldest change that the table retains
+	StartWithCopy = group.StartWithCopy // start with a copy of the current records; see ChangesOptions.Copy
 )
 
 // GroupStatus describes a consumer group.
@@ -44,32 +44,34 @@ func (t *Table) Groups(ctx context.Context) ([]GroupStatus, error) {
 	})
 }
 
-// CreateGroup creates a consumer group, unless it exists. Consume does so too; call this to fix the group's beginning
-// before any worker runs.
+// CreateGroup creates a consumer group if it does not already exist. Consume also creates the group; call
+// CreateGroup to set the group's starting position before any worker runs.
 func (t *Table) CreateGroup(ctx context.Context, name string, start GroupStart) error {
 	return t.placeGroup(ctx, group.Request{Do: group.Create, Group: name}, start)
 }
 
-// CreateGroupFor is CreateGroup for a group that only the workers of one user, its owner, may join. To name another
-// user than the caller needs the right metadata. It fails if the group exists without that owner.
+// CreateGroupFor is like CreateGroup, but gives the group an owner. Only the owner's workers may join the
+// group. Naming an owner other than the caller requires the metadata right. CreateGroupFor fails if the group
+// already exists and is not owned by owner.
 func (t *Table) CreateGroupFor(ctx context.Context, name, owner string, start GroupStart) error {
 	return t.placeGroup(ctx, group.Request{Do: group.CreateOwned, Group: name, Owner: owner}, start)
 }
 
-// SetGroupOwner gives a consumer group to a user, or with "" to nobody. The group keeps its place, and the workers of
-// other users end with ErrDenied. It needs the right metadata.
+// SetGroupOwner changes the owner of a consumer group, or removes the owner if owner is "". The group keeps
+// its position, and the workers of other users stop with ErrDenied. It requires the metadata right.
 func (t *Table) SetGroupOwner(ctx context.Context, name, owner string) error {
 	_, err := t.askGroup(ctx, group.Request{Do: group.SetOwner, Group: name, Owner: owner})
 	return err
 }
 
-// ResetGroup moves a consumer group to a new beginning, from which its workers go on. It needs the right metadata,
-// unless the caller owns the group.
+// ResetGroup moves a consumer group to a new position, from which its workers continue. It requires the
+// metadata right, unless the caller owns the group.
 func (t *Table) ResetGroup(ctx context.Context, name string, start GroupStart) error {
 	return t.placeGroup(ctx, group.Request{Do: group.Reset, Group: name}, start)
 }
 
-// DeleteGroup deletes a consumer group, whose workers end with ErrGroupNotFound. Its rights are as for ResetGroup.
+// DeleteGroup deletes a consumer group. The group's workers stop with ErrGroupNotFound. It requires the same
+// rights as ResetGroup.
 func (t *Table) DeleteGroup(ctx context.Context, name string) error {
 	_, err := t.askGroup(ctx, group.Request{Do: group.Delete, Group: name})
 	return err
@@ -88,12 +90,14 @@ func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStar
 	return err
 }
 
-// startOfFeed returns the position of each shard, with its clock.
+// startOfFeed returns the feed position that corresponds to start on each shard, together with the shard's
+// current time.
 func (t *Table) startOfFeed(ctx context.Context, start GroupStart) (group.Ranges, error) {
 	return group.RangesFrom(start, func(slot uint32) (group.Range, error) { return t.shardAt(ctx, slot, start == StartOldest) })
 }
 
-// shardAt returns the present or the oldest position of the slots from one on, to the end of their shard.
+// shardAt returns the current or the oldest feed position for the range from slot to the end of the shard
+// that contains slot.
 func (t *Table) shardAt(ctx context.Context, slot uint32, oldest bool) (group.Range, error) {
 	r, err := t.changes(ctx, changesCall{at: followed{Slots: key.Slots{From: slot, To: key.SlotCount}}, oldest: oldest})
 	return followed{Slots: key.Slots{From: slot, To: r.end}, At: r.at, until: r.until}.asRange(), err
@@ -136,7 +140,7 @@ func (f followed) asRange() group.Range {
 	return group.Range{Slots: f.Slots, At: f.At, Place: f.Place, Copying: f.Copying, From: f.From, UntilMS: uint64(max(f.until.UnixMilli(), 0))}
 }
 
-// followedOf leaves out the times of the ranges; see Changes.Until.
+// followedOf converts ranges to feed positions. It omits their timestamps; see Changes.Until.
 func followedOf(ranges group.Ranges) (all []followed) {
 	for _, r := range ranges {
 		all = append(all, followed{Slots: r.Slots, At: r.At, Place: r.Place, Copying: r.Copying, From: r.From})
