@@ -52,7 +52,8 @@ func (r *feedRequest) parseBody() error {
 	var c feedCursor
 	decoded, err := base64.RawURLEncoding.DecodeString(*given.Cursor)
 	if err != nil || json.Unmarshal(decoded, &c) != nil || c.Ranges.Check() != nil || c.Group == "" && c.Ranges.Of("").SlotCount() != key.SlotCount {
-		return errInvalid.because("the cursor is malformed; send it as the last answer had it, or leave it out to begin")
+		return errInvalid.because(
+			"the cursor is malformed; send it exactly as it was in the last response, or omit it to start a new read")
 	}
 	if c.Table != own.Table || c.Group != own.Group || c.Worker != own.Worker {
 		return errInvalid.because("the cursor belongs to another table, group or worker")

@@ -29,7 +29,7 @@ func (r *request) deleteRange(ctx context.Context) error {
 	}
 	span := s.Span()
 	if span.Empty() {
-		return errInvalid.because("no sort key can lie in this range")
+		return errInvalid.because("the sort key range is empty")
 	}
 	head := key.AppendStored(nil, s.HashKey, nil)
 	m := kv.Mutation{Kind: kv.KindRemoveRange, SortKey: span.Lower[len(head):]}
@@ -47,7 +47,8 @@ func (r *request) deleteRange(ctx context.Context) error {
 		return err
 	}
 	if c.Status != kv.OK {
-		return errTooLarge.because("this table cannot delete so many records in one step, so none were deleted; narrow the range, or use arion multi_del_range")
+		return errTooLarge.because("the range has too many records for this table to delete atomically, so none were " +
+			"deleted; narrow the range, or use arion multi_del_range")
 	}
 	r.w.WriteHeader(http.StatusNoContent)
 	return nil
@@ -59,11 +60,14 @@ func (r *request) checkDeletedRange() error {
 	case err != nil:
 		return err
 	case r.params["hash_key"] == "":
-		return errInvalid.because("a range is deleted within one hash_key, which must not be empty; arion clear_data clears a table")
+		return errInvalid.because(
+			"deleting a range requires a hash_key, which must not be empty; to clear a whole table, use arion clear_data")
 	case hasPrecondition(r.http):
-		return errInvalid.because("a range has no version, so its deletion cannot have a condition")
+		return errInvalid.because("a range delete cannot be conditional, because a range has no version")
 	case all == slices.ContainsFunc(rangeParams, r.params.has):
-		return errInvalid.because("give either all=true, to delete every record of the hash key, or some of %s", strings.Join(rangeParams, ", "))
+		return errInvalid.because(
+			"specify either all=true, to delete every record with this hash key, or at least one of %s",
+			strings.Join(rangeParams, ", "))
 	}
 	return r.params.refuseEmpty(rangeParams)
 }

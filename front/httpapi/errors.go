@@ -45,21 +45,23 @@ var (
 	errNoIndex         = failure{Status: http.StatusBadRequest, Code: "no_index"}
 	errIndexNotReady   = failure{Status: http.StatusServiceUnavailable, Code: "index_not_ready"}
 	errNotUpdated      = failure{Status: http.StatusConflict, Code: "not_updated"}
-	errFenced          = failure{Status: http.StatusConflict, Code: "fenced", Message: "the worker has lost its share, and its changes will come again; poll for a new share"}
-	errChangesLost     = failure{Status: http.StatusGone, Code: "changes_lost"}
-	errUntimely        = failure{Status: http.StatusConflict, Code: "untimely"}
-	errMethod          = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
-	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
-	errCancelled       = failure{Status: http.StatusConflict, Code: "cancelled", Message: "a question about its outcome has cancelled this id; use another"}
-	errPrecondition    = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
-	errTooLarge        = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
-	errEncoding        = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
-	errThrottled       = failure{Status: http.StatusTooManyRequests, Code: "throttled"}
-	errInternal        = failure{Status: http.StatusInternalServerError, Code: "internal"}
-	errNotSupported    = failure{Status: http.StatusNotImplemented, Code: "not_supported"}
-	errUnavailable     = failure{Status: http.StatusServiceUnavailable, Code: "unavailable"}
-	errOutcomeUnknown  = failure{Status: http.StatusGatewayTimeout, Code: "outcome_unknown"}
-	errNoSpace         = failure{Status: http.StatusInsufficientStorage, Code: "no_space"}
+	errFenced          = failure{Status: http.StatusConflict, Code: "fenced", Message: "the worker has lost its " +
+		"share of the feed, and its uncommitted changes will be delivered again; poll for a new share"}
+	errChangesLost = failure{Status: http.StatusGone, Code: "changes_lost"}
+	errUntimely    = failure{Status: http.StatusConflict, Code: "untimely"}
+	errMethod      = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
+	errNotANumber  = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
+	errCancelled   = failure{Status: http.StatusConflict, Code: "cancelled",
+		Message: "this transaction id was cancelled by a request for its outcome; use a different id"}
+	errPrecondition   = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
+	errTooLarge       = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
+	errEncoding       = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
+	errThrottled      = failure{Status: http.StatusTooManyRequests, Code: "throttled"}
+	errInternal       = failure{Status: http.StatusInternalServerError, Code: "internal"}
+	errNotSupported   = failure{Status: http.StatusNotImplemented, Code: "not_supported"}
+	errUnavailable    = failure{Status: http.StatusServiceUnavailable, Code: "unavailable"}
+	errOutcomeUnknown = failure{Status: http.StatusGatewayTimeout, Code: "outcome_unknown"}
+	errNoSpace        = failure{Status: http.StatusInsufficientStorage, Code: "no_space"}
 )
 
 var errTableReplaced = failure{Status: http.StatusConflict, Code: "table_replaced",

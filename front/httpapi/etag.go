@@ -47,7 +47,7 @@ func addPreconditions(o *operation, h http.Header) error {
 	}
 	if tags := entityTags(h, "If-None-Match"); len(tags) > 0 {
 		if !slices.Equal(tags, []string{"*"}) {
-			return errInvalid.because("the only If-None-Match that a write takes is *, for a record that must not exist")
+			return errInvalid.because("a write only supports If-None-Match: *, which requires that the record does not exist")
 		}
 		o.require(kv.IfAbsent)
 	}
@@ -61,7 +61,7 @@ func addPreconditions(o *operation, h http.Header) error {
 	}
 	version, err := strconv.ParseUint(strings.Trim(tags[0], `"`), 10, 64)
 	if err != nil || len(tags) > 1 {
-		return errInvalid.because(`the If-Match of a write must be * or one ETag, such as "17"`)
+		return errInvalid.because(`If-Match on a write must be * or a single ETag, such as "17"`)
 	}
 	o.requireVersion(version)
 	return nil

@@ -74,9 +74,9 @@ func fromFeed(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, kv.ErrOutdated):
-		return errChangesLost.because("begin anew with a copy, or reset the group: %v", err)
+		return errChangesLost.because("start again with a copy, or reset the group: %v", err)
 	case errors.Is(err, kv.ErrTimeout):
-		return errUnavailable.because("%v; repeat the request", err)
+		return errUnavailable.because("%v; retry the request", err)
 	}
 	return fromGate(err)
 }
@@ -108,7 +108,7 @@ func (h *Handler) answerFeedCall(question []byte) []byte {
 // replacedError ends an attempt at a request whose table's name has passed to another table.
 type replacedError struct{ by *route.Description }
 
-func (replacedError) Error() string { return "another table has taken the name" }
+func (replacedError) Error() string { return "the name now refers to a different table" }
 
 // callLeader makes one attempt at a call. If that finds no leader, this server may have missed a swap or a drop.
 func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) (feedAnswer, error) {
@@ -141,7 +141,7 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 	case leader == "":
 		return r.runFeedCall(ctx, r.who, c)
 	case slices.Contains(r.silent, leader):
-		return a, errUnavailable.because("the server %s does not answer; try again", leader)
+		return a, errUnavailable.because("server %s is not responding; try again", leader)
 	}
 	c.Identity, c.RawPage = r.who.AppendIdentity(nil), true
 	question, err := json.Marshal(c)
@@ -152,7 +152,8 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 	answer, err := r.router.AskWhile(ctx, leader, feedTopic, question, stillLeads)
 	switch {
 	case errors.Is(err, kv.ErrInvalid):
-		return a, errNotSupported.because("the server %s has a release without the feed over HTTP", leader)
+		return a,
+			errNotSupported.because("server %s runs an older release that does not support the change feed over HTTP", leader)
 	case errors.Is(err, kv.ErrTimeout):
 		r.silent = append(r.silent, leader)
 	}
@@ -161,7 +162,7 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 	}
 	answer, page, _ := bytes.Cut(answer, []byte("\n"))
 	if err := json.Unmarshal(answer, &a); err != nil {
-		return a, fmt.Errorf("the answer of %s: %w", leader, err)
+		return a, fmt.Errorf("failed to decode the reply from %s: %w", leader, err)
 	}
 	if len(page) > 0 {
 		a.Changes.Page = page

@@ -17,7 +17,8 @@ func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges gr
 		return r.callLeader(ctx, 0, &feedCall{Group: &changefeed.GroupCall{Table: r.id, Name: r.table, Request: q}})
 	})
 	if a.Reply.Missing {
-		err = errNoGroup.because("the table has no group %q: it was deleted, or the table's name has passed to another table", q.Group)
+		err = errNoGroup.because(
+			"the table has no group %q: the group was deleted, or the table name now refers to a different table", q.Group)
 	}
 	return a.Reply, err
 }
@@ -78,7 +79,7 @@ func (r *feedRequest) poll(ctx context.Context) error {
 func (r *feedRequest) renew(ctx context.Context) error {
 	reply, err := r.coordinate(ctx, group.Commit, nil)
 	if reply.Fenced {
-		return errUnavailable.because("the worker's share has moved while its changes were read; try again")
+		return errUnavailable.because("the worker's share was reassigned while its changes were being read; try again")
 	}
 	return err
 }

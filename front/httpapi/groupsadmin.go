@@ -61,7 +61,7 @@ func (r *feedRequest) deleteGroup(ctx context.Context) error { return r.report(c
 
 func (r *feedRequest) putOwner(ctx context.Context) error {
 	if r.params["owner"] == "" {
-		return errInvalid.because("the parameter owner must name a user; DELETE removes the owner")
+		return errInvalid.because("the owner parameter must name a user; use DELETE to remove the owner")
 	}
 	return r.setOwner(ctx)
 }

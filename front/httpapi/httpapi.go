@@ -102,7 +102,7 @@ func (r *request) serve(ctx context.Context) error {
 	}
 	var slot auth.Slot // a request in progress counts as one of its user's connections
 	if err := r.gate.Guard().Occupy(&slot, r.who); err != nil {
-		return errThrottled.because("too many requests of this user at once: %v", err)
+		return errThrottled.because("too many concurrent requests from this user: %v", err)
 	}
 	defer r.gate.Guard().Vacate(&slot)
 	e, err := r.route()
@@ -186,7 +186,7 @@ func (r *request) route() (endpoint, error) {
 	if !ok {
 		allowed := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 		r.w.Header().Set("Allow", allowed)
-		return e, errMethod.because("this resource takes %s, not %s", allowed, r.http.Method)
+		return e, errMethod.because("this resource supports %s, not %s", allowed, r.http.Method)
 	}
 	return e, nil
 }

@@ -22,7 +22,7 @@ import (
 const idempotencyHeader = "Idempotency-Key"
 
 var errKeyReused = failure{Status: http.StatusUnprocessableEntity, Code: "key_reused",
-	Message: "this " + idempotencyHeader + " has been used for a different request, so this write was not made"}
+	Message: "this " + idempotencyHeader + " was already used for a different request, so this write was not applied"}
 
 var errResultsLost = failure{Status: http.StatusConflict, Code: "results_lost", Message: kv.Detail(kv.ErrResultsLost)}
 
@@ -50,7 +50,7 @@ func (r *request) takeIdempotencyKey() error {
 	}
 	r.key = strings.Trim(keys[0], `"`)
 	if len(keys) > 1 || checkTransactionID(r.key) != nil {
-		return errInvalid.because("give one %s of 1 to %d bytes", idempotencyHeader, kv.MaxTransactionIDLen)
+		return errInvalid.because("specify a single %s of 1 to %d bytes", idempotencyHeader, kv.MaxTransactionIDLen)
 	}
 	return nil
 }

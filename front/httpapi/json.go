@@ -62,7 +62,7 @@ func textOrBytes(b []byte, base64 bool) (*string, *[]byte) {
 func fromMembers(name string, text *string, bytes *[]byte) (b []byte, given bool, err error) {
 	switch {
 	case text != nil && bytes != nil:
-		return nil, true, errInvalid.because("give %s or %[1]s_base64, not both", name)
+		return nil, true, errInvalid.because("specify %s or %[1]s_base64, not both", name)
 	case text != nil:
 		return []byte(*text), true, nil
 	case bytes != nil:

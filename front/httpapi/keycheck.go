@@ -24,7 +24,8 @@ func (r *request) checkKeys() error {
 		}
 	}
 	if found := strings.Join(sums, "."); !strings.EqualFold(given, found) {
-		return errInvalid.because("%s is %.40q, but the keys in the URL give %q; a proxy may have rewritten the URL",
+		return errInvalid.because(
+			"%s is %.40q, but the checksum of the keys in the URL is %q; a proxy may have rewritten the URL",
 			keyCheckHeader, given, found)
 	}
 	return nil

@@ -25,7 +25,7 @@ func (r *request) takeMembers(known []string) error {
 	for _, member := range slices.Sorted(maps.Keys(members)) {
 		name, inBase64 := strings.CutSuffix(member, "_base64")
 		if !slices.Contains(known, name) || inBase64 && !isKeyParam(name) {
-			return errInvalid.because("unknown member %.80q; the body takes %s", member, strings.Join(known, ", "))
+			return errInvalid.because("unknown member %.80q; the body accepts %s", member, strings.Join(known, ", "))
 		}
 		if r.params.has(name) {
 			return errInvalid.because("%s is given twice", name)
@@ -74,7 +74,7 @@ func (o *boundedObject) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 // parameterOf returns a member as a URL would have it.
 func parameterOf(member string, value jsontext.Value) (string, error) {
 	if value.Kind() == 'n' {
-		return "", errInvalid.because("%s is null; give a value, or leave the member out", member)
+		return "", errInvalid.because("%s is null; specify a value or omit the member", member)
 	}
 	switch member {
 	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
@@ -85,7 +85,7 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 		return strings.Join(list, ","), err
 	}
 	if strings.HasSuffix(member, "_base64") {
-		decoded, err := memberAs[[]byte](member, value, "a string in base64")
+		decoded, err := memberAs[[]byte](member, value, "a base64 string")
 		return string(decoded), err
 	}
 	return memberAs[string](member, value, "a string")

@@ -74,9 +74,9 @@ func checkHashKey(hashKey []byte) error { return fromGateway(gateway.CheckHashKe
 func (o *operation) check() error {
 	switch {
 	case len(o.conditions) > 0 && (o.kind == kv.KindAdd || o.kind == kv.KindGet):
-		return errInvalid.because("a condition is possible only for a put, an update, a delete or a change of the TTL")
+		return errInvalid.because("only a put, an update, a delete or a TTL change can have a condition")
 	case len(o.hashKey) == 0 && (len(o.conditions) > 0 || o.kind == kv.KindExpire || o.kind == kv.KindPatch):
-		return errInvalid.because("an update, a condition or a change of the TTL needs a hash key that is not empty")
+		return errInvalid.because("an update, a condition or a TTL change requires a non-empty hash key")
 	}
 	return checkHashKey(o.hashKey)
 }

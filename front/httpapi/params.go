@@ -56,7 +56,7 @@ func (p params) allowOnly(known []string) error {
 	if unknown == nil {
 		return nil
 	}
-	return errInvalid.because("unknown parameter %q; this request takes %s",
+	return errInvalid.because("unknown parameter %q; this request accepts %s",
 		slices.Min(unknown), cmp.Or(strings.Join(known, ", "), "none"))
 }
 
@@ -71,7 +71,7 @@ func (p params) isEmpty(name string) bool { return p.has(name) && p[name] == "" 
 // refuseEmpty is for the filters of a write, which a variable that is not set must not widen.
 func (p params) refuseEmpty(names []string) error {
 	if i := slices.IndexFunc(names, p.isEmpty); i >= 0 {
-		return errInvalid.because("%s is empty; give it a value, or leave it out", names[i])
+		return errInvalid.because("%s is empty; specify a value or omit it", names[i])
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func refuseEmptyFlags(query string) error {
 		}
 		name, err := url.QueryUnescape(escaped)
 		if err == nil && slices.Contains(riskyFlags, name) {
-			return errInvalid.because("%s is empty; give %[1]s=true or %[1]s=false, or leave it out", name)
+			return errInvalid.because("%s is empty; specify %[1]s=true or %[1]s=false, or omit it", name)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ type tallyJSON struct {
 func (r *request) updateWhere(ctx context.Context, s *selection) error {
 	text, args, err := r.params.expression("set", "set_args").split()
 	if text == "" {
-		return cmp.Or(err, errInvalid.because("an update needs set"))
+		return cmp.Or(err, errInvalid.because("an update requires the set parameter"))
 	}
 	update, err := expr.ParseUpdate(text, args...)
 	if err != nil {
@@ -84,9 +84,9 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 func (r *request) checkChange(s *selection) error {
 	switch {
 	case hasPrecondition(r.http):
-		return errInvalid.because("a change by filter takes its condition as where, not as a header")
+		return errInvalid.because("a filtered update or delete takes its condition in the where parameter, not in a header")
 	case r.key != "" && s.Limit > 0:
-		return errInvalid.because("give a limit or an %s, not both: a repeated request would find further records",
+		return errInvalid.because("specify a limit or an %s, not both: a retried request would match additional records",
 			idempotencyHeader)
 	}
 	return r.params.refuseEmpty(filterParams)
@@ -95,7 +95,7 @@ func (r *request) checkChange(s *selection) error {
 // writeMatch applies the write of one record. A throttle slows it, since the work has begun.
 func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
 	if len(txn.HashKey) == 0 && !release.UnhashedUpdates.In(r.gate.ReleaseLevel()) {
-		return query.Rejected, errNotSupported.because("a record without a hash key needs release level %d",
+		return query.Rejected, errNotSupported.because("a record without a hash key requires release level %d",
 			release.UnhashedUpdates.Level())
 	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}

@@ -17,7 +17,7 @@ const ttlHeader = "Arion-TTL"
 func (r *request) operation(kind kv.Kind) (*operation, error) {
 	for _, name := range []string{"hash_key", "sort_key"} {
 		if !r.params.has(name) {
-			return nil, errInvalid.because("%s is missing; for the empty key, say %[1]s=", name)
+			return nil, errInvalid.because("%s is missing; for an empty key, use %[1]s=", name)
 		}
 	}
 	ttl, err := r.params.integer("ttl", 0, 1, gateway.MaxTTL)
@@ -77,7 +77,7 @@ func (r *request) delete(ctx context.Context) error { return r.write(ctx, kv.Kin
 // patch changes the TTL of a record and leaves its value.
 func (r *request) patch(ctx context.Context) error {
 	if !r.params.has("ttl") {
-		return errInvalid.because("PATCH changes the TTL: give ttl=SECONDS, or ttl=none to remove it")
+		return errInvalid.because("PATCH changes the TTL: specify ttl=SECONDS, or ttl=none to remove it")
 	}
 	if r.params["ttl"] == "none" {
 		delete(r.params, "ttl")

@@ -52,11 +52,11 @@ var errBodyTooLarge = errTooLarge.because("the body is larger than %d MiB", maxB
 func (r *request) body() ([]byte, error) {
 	for _, encoding := range r.http.Header.Values("Content-Encoding") {
 		if encoding != "" && encoding != "identity" {
-			return nil, errEncoding.because("the body is taken as it is, so it cannot have the Content-Encoding %q", encoding)
+			return nil, errEncoding.because("the Content-Encoding %q is not supported; send the body unencoded", encoding)
 		}
 	}
 	if r.http.Header.Get("Content-Range") != "" {
-		return nil, errInvalid.because("a value is written whole, so the request cannot have a Content-Range")
+		return nil, errInvalid.because("Content-Range is not supported; a value must be written in full")
 	}
 	if r.http.ContentLength == 0 {
 		r.noteBody(nil)
@@ -75,7 +75,7 @@ func (r *request) body() ([]byte, error) {
 func (r *request) refuseBody() error {
 	body, err := r.body()
 	if err == nil && len(body) > 0 {
-		return errInvalid.because("this request takes no body; give its arguments in the query")
+		return errInvalid.because("this request takes no body; pass its arguments in the query string")
 	}
 	return err
 }
@@ -109,7 +109,8 @@ func (r *request) address(ctx context.Context, c *route.Call) {
 // failureOf returns what has kept a finished call from being carried out, or nil.
 func (r *request) failureOf(c *route.Call) error {
 	if c.FixedID && errors.Is(c.Err, kv.ErrUntimely) {
-		return errUntimely.because("the time of write_id is too far from the cluster's; GET identity tells that time")
+		return errUntimely.because(
+			"the timestamp in write_id is too far from the cluster's time; GET identity returns the cluster's time")
 	}
 	return fromGateway(r.gateway.FailureOf(c))
 }

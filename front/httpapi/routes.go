@@ -135,10 +135,11 @@ func (r *request) parseURL() (resource, error) {
 	path := cmp.Or(r.http.URL.RawPath, r.http.URL.EscapedPath())
 	segments := strings.Split(strings.TrimPrefix(path, listen.RecordsPath), "/")
 	if slices.Contains(segments, "") {
-		return nil, errInvalid.because(`the path has an empty segment; give a key that is empty, "." or ".." in the query, as in record?hash_key=user1&sort_key=`)
+		return nil,
+			errInvalid.because(`the path has an empty segment; pass a key that is empty, "." or ".." in the query string, as in record?hash_key=user1&sort_key=`)
 	}
 	if r.table, err = url.PathUnescape(segments[0]); err != nil {
-		return nil, errInvalid.because("the table's name: %v", err)
+		return nil, errInvalid.because("invalid table name: %v", err)
 	}
 	for _, p := range patterns {
 		if slices.EqualFunc(p.segments, segments[1:], matchesSegment) {
@@ -148,9 +149,9 @@ func (r *request) parseURL() (resource, error) {
 			return p.resource, r.checkKeys()
 		}
 	}
-	return nil, errNoResource.because("there is no such resource; a table has record, records, count, query, " +
-		"batch, transaction, indexes, changes and groups (see /api/v1/openapi.yaml), " +
-		"and a slash within a key is written %%2F")
+	return nil, errNoResource.because("there is no such resource; a table's resources are record, records, count, " +
+		"query, batch, transaction, indexes, changes and groups (see /api/v1/openapi.yaml), and a slash within a key " +
+		"must be escaped as %%2F")
 }
 
 // pattern is an entry of resources or feedResources whose path is split into segments.
