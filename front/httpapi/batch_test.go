@@ -73,8 +73,8 @@ func TestBadBatchRunsNoOperation(t *testing.T) {
 	for second, says := range map[string]string{
 		`{"op": "set", ` + keys + `, "value": ""}`:                     `/operations/1: op must be`,
 		`{"op": "delete", "hash_key": "a"}`:                            "sort_key",
-		`{"op": "put", ` + keys + `}`:                                  "needs a value",
-		`{"op": "put", ` + keys + `, "value": null}`:                   "needs a value",
+		`{"op": "put", ` + keys + `}`:                                  "requires a value",
+		`{"op": "put", ` + keys + `, "value": null}`:                   "requires a value",
 		`{"op": "put", ` + keys + `, "value": 5}`:                      "/operations/1/value",
 		`{"op": "put", ` + keys + `, "value": "\ud800"}`:               "surrogate",
 		`{"op": "put", ` + keys + `, "value": "` + "\xe9" + `"}`:       "UTF-8",
@@ -85,8 +85,8 @@ func TestBadBatchRunsNoOperation(t *testing.T) {
 		`{"op": "put", ` + keys + `, "value": "", "ttl": 0}`:           "ttl must be",
 		`{"op": "put", ` + keys + `, "value": "", "if_version": ""}`:   "if_version",
 		`{"op": "get", ` + keys + `, "if_version": "1"}`:               "condition",
-		`{"op": "delete", ` + keys + `, "by": 1}`:                      "only an increment",
-		`{"op": "increment", ` + keys + `}`:                            "cannot increment",
+		`{"op": "delete", ` + keys + `, "by": 1}`:                      "only valid for an increment",
+		`{"op": "increment", ` + keys + `}`:                            "cannot contain an increment",
 		`{"op": "get", "hash_key": "z", "sort_key": ""}`:               "same hash key",
 	} {
 		require.Contains(t, s.fails(errInvalid, "POST batch", `{"atomic": true, "operations": [`+putAB+`, `+second+`]}`), says)
