@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// feedCursor is the content of a cursor, which is this structure as JSON in unpadded URL-safe base64. It grows with
-// the shards, and therefore travels in the body.
+// feedCursor is a decoded change feed cursor. Clients receive it as JSON, encoded in unpadded URL-safe
+// base64. Its size grows with the number of shards, so it is sent in the request body instead of the URL.
 type feedCursor struct {
 	Table  string       `json:"table"`
 	Group  string       `json:"group,omitempty"`
@@ -30,10 +30,11 @@ type progressJSON struct {
 	Failure string  `json:"failure"`
 }
 
-// keptFailureRunes bounds what a waiting poll keeps of a failure. The group stores less.
+// keptFailureRunes limits how much of a worker's failure message a poll keeps in memory while it waits. The
+// consumer group stores even less.
 const keptFailureRunes = 1000
 
-// parseBody reads the cursor and the failure, both of which may be absent.
+// parseBody parses the optional cursor and failure message from the request body.
 func (r *feedRequest) parseBody() error {
 	own := feedCursor{Table: r.table, Group: r.params["group"], Worker: r.params["worker"]}
 	r.cursor = own
@@ -70,11 +71,11 @@ type changesJSON struct {
 }
 
 func (r *feedRequest) answer() changesJSON {
-	cursor, _ := json.Marshal(r.cursor) // it has only numbers, strings and bytes
+	cursor, _ := json.Marshal(r.cursor) // cannot fail: the cursor contains only numbers, strings and bytes
 	return changesJSON{Changes: r.changes, Cursor: base64.RawURLEncoding.EncodeToString(cursor)}
 }
 
-// timeOfMS returns the zero time for 0.
+// timeOfMS converts Unix milliseconds to a UTC time. It returns the zero time for 0.
 func timeOfMS(ms uint64) time.Time {
 	if ms == 0 {
 		return time.Time{}
@@ -115,7 +116,8 @@ type wipeJSON struct {
 
 var changeNames = map[feed.Kind]string{feed.Put: "put", feed.Remove: "delete", feed.Expired: "expire", feed.Wipe: "wipe"}
 
-// changeJSONOf describes a change. A wipe is confined to slots.
+// changeJSONOf converts a change to its JSON form. If the change is a wipe, the result covers only the given
+// slots.
 func changeJSONOf(c *feed.Change, slots key.Slots, at feed.Position, place int, f form) (out changeJSON, err error) {
 	out = changeJSON{Change: changeNames[c.Kind], Existed: c.Existed, Place: place, Ends: c.Ends, Written: timeOfMS(c.TimeMS)}
 	out.Version = at.Version

@@ -15,10 +15,11 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// rangeParams are the filters that select one span of sort keys.
+// rangeParams are the filter parameters that select a contiguous range of sort keys.
 var rangeParams = []string{"sort_key_from", "sort_key_below", "sort_key_prefix"}
 
-// deleteRange deletes records of one hash key in one atomic step, whose time does not grow with their number.
+// deleteRange atomically deletes a range of records under one hash key. The time it takes does not depend on
+// the number of records.
 func (r *request) deleteRange(ctx context.Context) error {
 	if err := cmp.Or(r.refuseBody(), r.checkDeletedRange()); err != nil {
 		return err
@@ -54,7 +55,8 @@ func (r *request) deleteRange(ctx context.Context) error {
 	return nil
 }
 
-// checkDeletedRange refuses what would delete more than was meant, such as the URL of a record that has lost its sort key.
+// checkDeletedRange rejects requests that could delete more than intended, such as a record URL whose sort
+// key was accidentally omitted.
 func (r *request) checkDeletedRange() error {
 	switch all, err := r.params.flag("all"); {
 	case err != nil:

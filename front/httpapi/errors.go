@@ -10,29 +10,29 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// failure is an error as the client gets it. Programs go by Code, and people by Message.
+// failure is the body of an error response. Code is meant for programs, and Message for humans.
 type failure struct {
 	Status  int    `json:"-"`
 	Code    string `json:"code"`
 	Message string `json:"error"`
-	// At is the JSON pointer of the condition or operation at which a transaction has ended.
+	// At is the JSON pointer to the condition or operation that caused a transaction to fail.
 	At string `json:"at,omitempty"`
-	// ID is the id of a transaction whose outcome is unknown.
+	// ID identifies a transaction whose outcome is unknown.
 	ID string `json:"id,omitempty"`
 }
 
 func (f failure) Error() string { return f.Message }
 
-// Unwrap lets package gateway recognise the code.
+// Unwrap returns the error code as a gateway.Code, so that package gateway can match it with errors.Is.
 func (f failure) Unwrap() error { return gateway.Code(f.Code) }
 
-// because returns f with a message.
+// because returns a copy of f with the formatted message.
 func (f failure) because(format string, args ...any) error {
 	f.Message = fmt.Sprintf(format, args...)
 	return f
 }
 
-// Nothing was written after any of these, except errOutcomeUnknown and errInternal.
+// All of these errors guarantee that nothing was written, except errOutcomeUnknown and errInternal.
 var (
 	errInvalid         = failure{Status: http.StatusBadRequest, Code: "invalid"}
 	errUnauthenticated = failure{Status: http.StatusUnauthorized, Code: "unauthenticated"}
@@ -76,7 +76,8 @@ var failureOfCode = map[gateway.Code]failure{
 	gateway.OutcomeUnknown: errOutcomeUnknown, gateway.NoSpace: errNoSpace,
 }
 
-// fromGateway gives a gateway.Failure its status, and HTTP's own message if there is one. Other errors are kept.
+// fromGateway converts a gateway.Failure to the failure with the matching HTTP status. If that failure has
+// its own message, it replaces the gateway's. Other errors are returned unchanged.
 func fromGateway(err error) error {
 	shared, ok := errors.AsType[gateway.Failure](err)
 	if !ok {
@@ -87,7 +88,7 @@ func fromGateway(err error) error {
 	return f
 }
 
-// fromGate translates what kept a call from being carried out.
+// fromGate converts an error from the gate or the router to an HTTP failure.
 func fromGate(err error) error { return fromGateway(gateway.FromGate(err)) }
 
 func fromQuery(err error) error { return fromGateway(gateway.FromQuery(err)) }
@@ -101,8 +102,8 @@ func asFailure(err error) failure {
 	return f
 }
 
-// releaseHeader comes with every error. Servers up to 0.11 lack it, by which a client can tell that a request was
-// refused for being too new.
+// releaseHeader is set on every error response. Servers up to 0.11 do not send it, so a client can use its
+// absence to detect that a server is too old for the request.
 const releaseHeader = "Arion-Release"
 
 func writeError(w http.ResponseWriter, err error) {

@@ -12,7 +12,8 @@ import (
 // etag returns the entity tag of a record, which is its version in quotes.
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
 
-// entityTags returns the items of a header such as If-Match. An empty header has one, which is empty.
+// entityTags returns the comma-separated items of a header such as If-Match. A header with an empty value
+// yields one empty item.
 func entityTags(h http.Header, name string) (tags []string) {
 	for _, line := range h.Values(name) {
 		for tag := range strings.SplitSeq(line, ",") {
@@ -22,7 +23,8 @@ func entityTags(h http.Header, name string) (tags []string) {
 	return tags
 }
 
-// strong removes the marks of weak tags, which If-None-Match ignores.
+// strong strips the W/ prefix from weak entity tags, in place. If-None-Match does not distinguish between
+// weak and strong tags.
 func strong(tags []string) []string {
 	for i, tag := range tags {
 		tags[i] = strings.TrimPrefix(tag, "W/")
@@ -30,7 +32,7 @@ func strong(tags []string) []string {
 	return tags
 }
 
-// matches reports whether one of the tags stands for a record that has this version.
+// matches reports whether any of the entity tags matches a record with the given version.
 func matches(tags []string, version uint64) bool {
 	return slices.Contains(tags, "*") || slices.Contains(tags, etag(version))
 }
@@ -39,8 +41,8 @@ func hasPrecondition(r *http.Request) bool {
 	return has(r, "If-Match") || has(r, "If-None-Match") || has(r, "If-Unmodified-Since")
 }
 
-// addPreconditions turns the headers of a write into conditions. A header that cannot be honoured is
-// an error, since the write would otherwise be unconditional.
+// addPreconditions converts the conditional headers of a write to conditions on o. An unsupported header is
+// an error, because ignoring it would make the write unconditional.
 func addPreconditions(o *operation, h http.Header) error {
 	if len(h.Values("If-Unmodified-Since")) > 0 {
 		return errInvalid.because("If-Unmodified-Since is not supported; use If-Match with the record's ETag")

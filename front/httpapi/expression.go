@@ -13,7 +13,8 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// expression is a filter or an update with the JSON array of its parameters. Both are nil if they were left out.
+// expression holds the text of a filter or an update, and the JSON array of its arguments. text and args are
+// nil if the request omits them.
 type expression struct {
 	name string
 	text *string
@@ -31,8 +32,9 @@ func (p params) expression(name, argsName string) expression {
 	return e
 }
 
-// split returns an empty text for an expression that was left out. One that is given must not be empty, or a mistake of
-// a program would drop a filter.
+// split returns the expression's text and its decoded arguments. The text is empty if the expression was
+// omitted. An expression that is present but empty is an error, because a bug in the client could otherwise
+// silently drop a filter.
 func (e expression) split() (text string, args []any, _ error) {
 	var values boundedList[jsontext.Value]
 	switch {
@@ -49,7 +51,7 @@ func (e expression) split() (text string, args []any, _ error) {
 	return *e.text, args, nil
 }
 
-// encode parses an expression, and returns nil if it was left out.
+// encode parses an expression and returns its binary encoding, or nil if the expression was omitted.
 func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ...any) (T, error)) ([]byte, error) {
 	text, args, err := e.split()
 	if text == "" {
@@ -62,7 +64,7 @@ func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ..
 	return parsed.Encoded(), nil
 }
 
-// takeExpressions gives an operation its update and its condition.
+// takeExpressions parses an update expression (set) and a condition, and stores them in the operation.
 func (o *operation) takeExpressions(set, condition expression) error {
 	update, err := encode(set, o.parseUpdate)
 	switch {
@@ -91,7 +93,7 @@ func (o *operation) parseUpdate(text string, args ...any) (*expr.Update, error) 
 	return u, err
 }
 
-// update changes fields of a JSON value.
+// update handles a request that changes fields of a record's JSON value.
 func (r *request) update(ctx context.Context) error {
 	o, err := r.operation(kv.KindPatch)
 	if err != nil {
@@ -119,14 +121,14 @@ func (r *request) update(ctx context.Context) error {
 	return nil
 }
 
-// failureOfUpdate explains why an update does not apply to its record.
+// failureOfUpdate returns the error for an update that could not be applied to its record.
 func failureOfUpdate(fault object.Fault) failure {
 	f := errNotUpdated
 	f.Message, _ = kv.ExplainFault(fault)
 	return f
 }
 
-// unmet returns the error for conditions of which one does not hold.
+// unmet returns the error for a write that failed because one of its conditions was false.
 func unmet(conditions []kv.Condition) error {
 	if kv.HasFilter(conditions) {
 		return errPrecondition.because("a condition on a record does not hold")

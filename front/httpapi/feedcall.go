@@ -19,38 +19,44 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// The feed is served by the leaders of its shards. Any other server asks them in the name of its client.
+// The change feed is served by the shard leaders. A server that is not the leader forwards each call to the
+// leader on behalf of its client.
 
 const (
 	feedTopic = "http-feed"
-	// feedCallTimeout bounds the wait for one leader, so that it does not use up a worker's lease.
+	// feedCallTimeout is the timeout for a call to one leader. It is short so that a slow leader does not use
+	// up a worker's lease.
 	feedCallTimeout = 2 * time.Second
-	// pageTimeout takes its place for a page, which may be large, for as long as the server is known to lead.
+	// pageTimeout replaces feedCallTimeout when reading a page, which may be large. The call ends early if the
+	// server stops being the leader.
 	pageTimeout = 8 * time.Second
-	// lookUpEvery is how often a request that finds no leader asks whether its table has been replaced.
+	// lookUpEvery is the interval at which a request that cannot reach a leader checks whether its table has
+	// been replaced.
 	lookUpEvery = time.Second
-	// feedRetry is the pause while a shard has no leader.
+	// feedRetry is the delay between retries while a shard has no leader.
 	feedRetry = 100 * time.Millisecond
 )
 
-// feedCall has one of Follow and Group. Servers send it as JSON.
+// feedCall is a change feed request to a shard leader. Either Follow or Group is set. It is sent between
+// servers as JSON.
 type feedCall struct {
 	Identity []byte
 	Follow   *changefeed.Follow
 	Group    *changefeed.GroupCall
-	// RawPage asks for the page behind the answer and a newline, rather than within it. Older servers ignore it.
+	// RawPage requests that the page be appended to the JSON reply after a newline, instead of being embedded
+	// in it. Older servers ignore this field.
 	RawPage bool
 }
 
 type feedAnswer struct {
 	Changes changefeed.Changes
 	Reply   group.Reply
-	// Status is 0 unless the call has failed.
+	// Status is the HTTP status of Failure, or 0 if the call succeeded.
 	Status  int
 	Failure failure
 }
 
-// runFeedCall carries out a call on this server, without waiting for changes.
+// runFeedCall executes a feed call on this server. It returns immediately if there are no new changes.
 func (h *Handler) runFeedCall(ctx context.Context, who *auth.Caller, c *feedCall) (a feedAnswer, err error) {
 	switch {
 	case c.Group != nil:
@@ -60,7 +66,7 @@ func (h *Handler) runFeedCall(ctx context.Context, who *auth.Caller, c *feedCall
 		atOnce, cancel := context.WithCancel(ctx)
 		cancel()
 		c.Follow.Who = who
-		c.Follow.Afford = func(int) bool { return true } // the request pays for what it takes of the page
+		c.Follow.Afford = func(int) bool { return true } // the HTTP request reserves memory for the changes it uses
 		a.Changes, err = changefeed.Read(atOnce, h.gate, *c.Follow)
 	default:
 		err = kv.ErrInvalid
@@ -68,7 +74,8 @@ func (h *Handler) runFeedCall(ctx context.Context, who *auth.Caller, c *feedCall
 	return a, fromFeed(err)
 }
 
-// fromFeed is fromGate for the feed, all of whose calls may be repeated.
+// fromFeed is like fromGate, but for change feed calls. These are always safe to retry, so a timeout is
+// reported as unavailable instead of as an unknown outcome.
 func fromFeed(err error) error {
 	switch {
 	case err == nil:
@@ -81,7 +88,7 @@ func fromFeed(err error) error {
 	return fromGate(err)
 }
 
-// answerFeedCall serves another server.
+// answerFeedCall handles a JSON-encoded feedCall from another server and returns the encoded reply.
 func (h *Handler) answerFeedCall(question []byte) []byte {
 	var c feedCall
 	var a feedAnswer
@@ -101,16 +108,17 @@ func (h *Handler) answerFeedCall(question []byte) []byte {
 	if c.RawPage {
 		page, a.Changes.Page = a.Changes.Page, nil
 	}
-	encoded, _ := json.Marshal(a) // it has only numbers, strings and bytes
+	encoded, _ := json.Marshal(a) // cannot fail: the reply contains only numbers, strings and bytes
 	return slices.Concat(encoded, []byte("\n"), page)
 }
 
-// replacedError ends an attempt at a request whose table's name has passed to another table.
+// replacedError aborts an attempt at a request because the table name now refers to a different table.
 type replacedError struct{ by *route.Description }
 
 func (replacedError) Error() string { return "the name now refers to a different table" }
 
-// callLeader makes one attempt at a call. If that finds no leader, this server may have missed a swap or a drop.
+// callLeader makes one attempt to send c to the leader of slot. If no leader is available, this server may
+// have missed a table swap or drop, so callLeader looks the table up again.
 func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) (feedAnswer, error) {
 	a, err := r.sendCall(ctx, slot, c)
 	if !isUnavailable(err) || time.Since(r.lookedUp) < lookUpEvery {
@@ -175,7 +183,8 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 
 func isUnavailable(err error) bool { return err != nil && asFailure(err).Code == errUnavailable.Code }
 
-// patiently repeats an attempt through an election.
+// patiently retries attempt while it fails as unavailable, for example during a leader election. It gives up
+// after gateway.CallTimeout.
 func patiently[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
 	for end := time.Now().Add(gateway.CallTimeout); ; {
 		v, err := attempt()

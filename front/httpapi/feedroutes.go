@@ -2,7 +2,7 @@ package httpapi
 
 var changesParams = []string{"start", "limit", "wait", "base64", "documents", "where", "args", "departures"}
 
-// feedResources are like resources, for the change feed and its groups.
+// feedResources lists the paths of the change feed and its consumer groups, in the same format as resources.
 var feedResources = map[string]resource{
 	"changes": {"POST": onFeed((*feedRequest).follow, changesParams...)},
 

@@ -15,15 +15,17 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// needsFormerCursor reports whether the next page may go to a server that knows only the former cursors of listings.
+// needsFormerCursor reports whether a listing must return a cursor in the legacy format, because the request
+// for the next page may reach an older server that supports only that format.
 func (s *selection) needsFormerCursor(level int32) bool {
 	return s.NoIndex && !release.Scans.In(level)
 }
 
-// formerCursor returns the first of the keys that are left, after a checksum of that key and of the listing.
+// formerCursor returns a cursor in the legacy format: a checksum of the next key and the listing's
+// parameters, followed by the next key.
 func (r *request) formerCursor(s *selection, left expr.Span, last query.Answer) string {
 	next := left.From
-	if s.Reverse { // left ends before a key, which this form cannot say
+	if s.Reverse { // left has an exclusive upper bound, which the legacy format cannot express
 		next = last.Next
 		i := slices.IndexFunc(last.Rows, func(row kv.Row) bool { return bytes.Compare(row.Key, left.To) < 0 })
 		if i >= 0 {
@@ -34,7 +36,8 @@ func (r *request) formerCursor(s *selection, left expr.Span, last query.Answer) 
 	return base64.RawURLEncoding.EncodeToString(append(head, next...))
 }
 
-// takeFormerCursor replaces a cursor of that form by the positions that are left.
+// takeFormerCursor converts a legacy cursor in s to the range of positions that remain to be read. It leaves
+// any other cursor unchanged.
 func (r *request) takeFormerCursor(s *selection) {
 	b, err := base64.RawURLEncoding.DecodeString(s.Cursor)
 	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != r.checksum(b[crc32.Size:], s.Reverse) {

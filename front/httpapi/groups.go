@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/changefeed"
 )
 
-// coordinate sends the cursor, or other ranges, to the group.
+// coordinate sends an action, with the given ranges, to the coordinator of the consumer group. It retries
+// while no leader is available.
 func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges group.Ranges) (group.Reply, error) {
 	q := group.Request{Do: do, Group: r.cursor.Group, Worker: r.cursor.Worker, Epoch: r.cursor.Epoch, Ranges: ranges, Failure: r.failure}
 	q.Owner, q.Lost = r.params["owner"], r.lost
@@ -23,7 +24,8 @@ func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges gr
 	return a.Reply, err
 }
 
-// claim commits the cursor, and replaces it by the worker's share. A worker without a cursor creates a missing group.
+// claim commits the cursor's positions, and replaces the cursor with the worker's current share of the feed.
+// If the group does not exist and the worker sent no cursor, claim creates the group.
 func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	reply, err := r.coordinate(ctx, group.Claim, r.cursor.Ranges)
 	if reply.Missing && r.cursor.Epoch == 0 {
@@ -35,7 +37,7 @@ func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	return reply.Fenced, err
 }
 
-// placeGroup creates or resets the group.
+// placeGroup creates or resets the group, depending on do, at the requested start position.
 func (r *feedRequest) placeGroup(ctx context.Context, do group.Action) error {
 	start, err := r.startOfFeed(ctx)
 	if err == nil {
@@ -44,8 +46,9 @@ func (r *feedRequest) placeGroup(ctx context.Context, do group.Action) error {
 	return err
 }
 
-// poll commits what a worker has handled, and gives it the next changes. It claims anew while it waits, so that the wait
-// neither uses up the lease nor holds up other workers.
+// poll commits the changes that a worker has processed, and returns the next changes. While it waits for
+// changes, it repeats the claim periodically, so that the wait does not let the lease expire or block other
+// workers.
 func (r *feedRequest) poll(ctx context.Context) error {
 	fenced, err := r.claim(ctx)
 	r.limit = r.cursor.Pace.adjust(r.limit, fenced, r.now())
@@ -60,7 +63,7 @@ func (r *feedRequest) poll(ctx context.Context) error {
 	}
 	if err != nil && asFailure(err).Code == errChangesLost.Code {
 		r.lost = true
-		_, _ = r.coordinate(ctx, group.Leave, nil) // only to tell operators
+		_, _ = r.coordinate(ctx, group.Leave, nil) // best effort: only makes the loss visible to operators
 	}
 	if err == nil && time.Since(claimed) > group.Lease/4 { // a slow read must not use up the worker's lease
 		err = r.renew(ctx)
@@ -75,7 +78,7 @@ func (r *feedRequest) poll(ctx context.Context) error {
 	return nil
 }
 
-// renew renews the lease, and commits nothing.
+// renew extends the worker's lease without committing any progress.
 func (r *feedRequest) renew(ctx context.Context) error {
 	reply, err := r.coordinate(ctx, group.Commit, nil)
 	if reply.Fenced {
@@ -96,7 +99,7 @@ func (r *feedRequest) report(ctx context.Context, do group.Action) error {
 	return r.noContent(err)
 }
 
-// noContent answers a request that has no result, unless it has failed.
+// noContent responds with 204 No Content if err is nil. It returns err.
 func (r *feedRequest) noContent(err error) error {
 	if err == nil {
 		r.w.WriteHeader(http.StatusNoContent)
@@ -104,16 +107,19 @@ func (r *feedRequest) noContent(err error) error {
 	return err
 }
 
-// workerPace shortens the answers of a worker that has lost its share while it was handling one. Two slow workers
-// would otherwise take each other's shares for ever, and neither would commit.
+// workerPace reduces the response size for a worker that lost its share while it was still processing a
+// response. Without it, two slow workers could keep taking over each other's shares, and neither would ever
+// commit.
 type workerPace struct {
-	Limit int `json:"limit,omitempty"` // 0 = as the worker asks
-	// Changes and AnsweredMS describe the last answer, if it had any changes.
+	Limit int `json:"limit,omitempty"` // 0 means the limit that the worker requested
+	// Changes and AnsweredMS are the number of changes in the last response and the time it was sent. Both are
+	// 0 if it had no changes.
 	Changes    int   `json:"changes,omitempty"`
 	AnsweredMS int64 `json:"answered,omitempty"`
 }
 
-// adjust returns the limit of the next answer, which is to take a slow worker half a lease.
+// adjust returns the maximum number of changes for the next response. For a slow worker, it picks a number
+// that should take half a lease to process.
 func (p *workerPace) adjust(asked int, fenced bool, now time.Time) int {
 	took := max(now.Sub(time.UnixMilli(p.AnsweredMS)), time.Millisecond)
 	if p.Changes > 0 && (fenced || p.Limit > 0) {

@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/feed/group"
 )
 
-// This file serves the operators of consumer groups. groups.go serves their workers.
+// This file contains the endpoints for administering consumer groups. The endpoints for workers are in
+// groups.go.
 
 type groupJSON struct {
 	Name          string               `json:"name"`

@@ -1,8 +1,8 @@
-// Package httpapi serves the records of hash-key/sort-key tables over plain HTTP, below
-// /api/v1/tables/. docs/reference/http.md is its manual, and console/web/openapi.yaml its description.
+// Package httpapi serves the records of hash-key/sort-key tables over HTTP, under /api/v1/tables/.
+// docs/reference/http.md documents the API, and console/web/openapi.yaml is its OpenAPI specification.
 //
-// Every request becomes one or more calls of the router, which finds the table, forwards to the
-// leader, and applies rights, quotas and the audit log as for any other protocol.
+// Each request is translated to one or more router calls. The router finds the table, forwards the call to
+// the leader, and applies access control, quotas and audit logging, as it does for every other protocol.
 package httpapi
 
 import (
@@ -26,20 +26,20 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Options are what a Handler needs of its server.
+// Options configures a Handler.
 type Options struct {
 	Gate   *gate.Gate
 	Router *route.Router
-	// Now returns the cluster's time, from which TTLs count.
+	// Now returns the cluster time, which is used to compute expiry times from TTLs.
 	Now func() time.Time
-	// MaxBytes bounds the memory of all requests and answers in progress.
+	// MaxBytes limits the total memory used by all requests and responses in progress.
 	MaxBytes int64
-	// Admin, if set, answers the requests that create, list and drop tables and indexes.
+	// Admin, if set, handles the requests that create, list and drop tables and indexes.
 	Admin http.Handler
 }
 
-// Handler answers the requests for records. It must get them before any http.ServeMux does,
-// which would redirect a path with an empty segment to that of another record.
+// Handler serves the HTTP API for records. It must receive requests before any http.ServeMux does, because a
+// ServeMux redirects a path with an empty segment to a cleaned path, which refers to a different record.
 type Handler struct {
 	gate   *gate.Gate
 	router *route.Router
@@ -47,11 +47,11 @@ type Handler struct {
 	memory *semaphore.Weighted
 	admin  http.Handler
 
-	maxBytes int64 // of memory
+	maxBytes int64 // capacity of the memory semaphore
 	uploads  uploads
 
 	gateway   *gateway.Gateway
-	delegates auth.Delegates // the clients for whom other servers ask
+	delegates auth.Delegates // identities of clients whose calls other servers forward here
 }
 
 // New returns a Handler.
@@ -64,7 +64,7 @@ func New(o Options) *Handler {
 	return h
 }
 
-// Before returns a handler that serves records and leaves all other paths to next.
+// Before returns a handler that serves the records API and passes all other paths to next.
 func (h *Handler) Before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) || r.URL.Path == tablesPath {
@@ -79,7 +79,7 @@ func (h *Handler) Before(next http.Handler) http.Handler {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	forbidInterpretation(w.Header())
 	ctx := r.Context()
-	if r.Method != http.MethodGet && r.Method != http.MethodHead { // a client may send a write and leave
+	if r.Method != http.MethodGet && r.Method != http.MethodHead { // complete a write even if the client disconnects
 		ctx = context.WithoutCancel(ctx)
 	}
 	limited, cancel := gateway.WithRequestTimeout(ctx)
@@ -91,8 +91,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve checks a request in the order of cost. The body is read last, by the endpoint, so that a
-// caller who may not use the server cannot make it hold any.
+// serve validates a request, running the cheapest checks first, and then calls its endpoint. The body is read
+// last, so that an unauthorised caller cannot make the server buffer one.
 func (r *request) serve(ctx context.Context) error {
 	if err := refuseWebPages(r.http, r.gate.Guard().On()); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (r *request) serve(ctx context.Context) error {
 	if err := r.authenticate(); err != nil {
 		return err
 	}
-	var slot auth.Slot // a request in progress counts as one of its user's connections
+	var slot auth.Slot // a request in progress counts towards its user's connection limit
 	if err := r.gate.Guard().Occupy(&slot, r.who); err != nil {
 		return errThrottled.because("too many concurrent requests from this user: %v", err)
 	}
@@ -132,7 +132,7 @@ func (r *request) serve(ctx context.Context) error {
 	return e.serve(r, r.nameForAudit(ctx))
 }
 
-// takeCommonParams reads the parameters that mean the same for every endpoint that has them.
+// takeCommonParams parses the parameters that have the same meaning on every endpoint that accepts them.
 func (r *request) takeCommonParams() error {
 	maxAge, maxAgeErr := r.params.integer("max_age_ms", 0, 0, math.MaxInt32)
 	tableID, tableIDErr := r.params.integer("table_id", 0, 1, math.MaxInt32)
@@ -147,8 +147,8 @@ func (r *request) takeCommonParams() error {
 	return r.takeWriteID()
 }
 
-// authenticate sets r.who. An Authorization header takes precedence over the connection's
-// certificate or address.
+// authenticate identifies the caller and sets r.who. An Authorization header takes precedence over the
+// connection's client certificate or address.
 func (r *request) authenticate() error {
 	guard, conn := r.gate.Guard(), listen.ConnOf(r.http)
 	if guard.Starting() {

@@ -18,7 +18,8 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// idempotencyHeader names a request, whose writes then count once however often it is sent.
+// idempotencyHeader carries a client-chosen key for a request. The request's writes are applied at most once,
+// however often it is retried.
 const idempotencyHeader = "Idempotency-Key"
 
 var errKeyReused = failure{Status: http.StatusUnprocessableEntity, Code: "key_reused",
@@ -26,15 +27,18 @@ var errKeyReused = failure{Status: http.StatusUnprocessableEntity, Code: "key_re
 
 var errResultsLost = failure{Status: http.StatusConflict, Code: "results_lost", Message: kv.Detail(kv.ErrResultsLost)}
 
-// holdsUp returns the error for the operations on a record that follow a write which has ended with err, or nil if they
-// may run. A repetition of the batch would run a refused write again, and so after those that it only remembers.
+// holdsUp decides whether later operations on a record may run after a write to that record returned err. It
+// returns nil if they may, and otherwise the error to report for them.
+//
+// If the batch is idempotent, a retry executes the failed write again but only replays the stored results of
+// the later operations. Letting them run would therefore apply the writes out of order.
 func (r *request) holdsUp(err error) error {
 	if err == nil || r.key == "" && r.writeIDs.IsZero() {
 		return nil
 	}
 	switch asFailure(err).Code {
 	case errNoRecord.Code, errPrecondition.Code, errNotANumber.Code, errNotUpdated.Code, errResultsLost.Code:
-		return nil // these outcomes are remembered too
+		return nil // these outcomes are stored and replayed too
 	case errKeyReused.Code, errTableReplaced.Code:
 		return err
 	}
@@ -42,7 +46,8 @@ func (r *request) holdsUp(err error) error {
 		"so this request has not carried out the operation; repeat the batch")
 }
 
-// takeIdempotencyKey reads the header of a request that may write. The key may stand in quotes.
+// takeIdempotencyKey reads the Idempotency-Key header, unless the request is a GET or HEAD. The key may be
+// enclosed in quotes.
 func (r *request) takeIdempotencyKey() error {
 	keys := r.http.Header.Values(idempotencyHeader)
 	if len(keys) == 0 || r.http.Method == http.MethodGet || r.http.Method == http.MethodHead {
@@ -55,14 +60,16 @@ func (r *request) takeIdempotencyKey() error {
 	return nil
 }
 
-// noteBody completes the fingerprint of a request that has a key.
+// noteBody computes the request's fingerprint from its parameters and body, if the request has an idempotency
+// key.
 func (r *request) noteBody(body []byte) {
 	if r.key != "" {
 		r.fingerprint = r.fingerprintOf(r.params, body)
 	}
 }
 
-// fingerprintOf tells requests apart. Receipts store it, so it must not change between releases.
+// fingerprintOf returns a hash of the request, which is used to detect an idempotency key being reused for a
+// different request. The hash is stored in receipts, so the algorithm must not change between releases.
 func (r *request) fingerprintOf(p params, body []byte) uint64 {
 	h := r.http.Header
 	digest := sha256.Sum256(fmt.Appendf(nil, "%s %s %s %s %x", r.http.Method, p.quoted(),
@@ -70,11 +77,13 @@ func (r *request) fingerprintOf(p params, body []byte) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// named reports whether the request's key is heeded. A cluster below release.WriteIDs has always ignored the header.
+// named reports whether the request has an idempotency key that takes effect. Clusters below release.WriteIDs
+// ignore the header, as earlier releases did.
 func (r *request) named() bool { return r.key != "" && release.WriteIDs.In(r.gate.ReleaseLevel()) }
 
-// writeID returns the id of a write. index counts the operations of the request before it, and place the writes of the
-// same hash key. If the id is zero, the router makes its own.
+// writeID returns the ID for one write of the request. index is the number of preceding operations in the
+// request, and place is the number of preceding writes to the same hash key. If the result is zero, the
+// router generates an ID.
 func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 	if r.named() {
 		return kv.NamedID(fmt.Sprintf("%s %d %s", unicode15.Quote(hashKey), place, r.key), r.fingerprint)
@@ -86,19 +95,22 @@ func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 	return id
 }
 
-// recordID returns the id that the request's key has for the records that target describes, within a hash key.
+// recordID derives a write ID from the request's idempotency key. The ID is scoped to the record or range
+// that target identifies within hashKey.
 func (r *request) recordID(hashKey []byte, target ...string) kv.WriteID {
 	return kv.NamedID(fmt.Sprintf("%s %s %s", unicode15.Quote(hashKey), quotedList(target), r.key), r.fingerprint)
 }
 
-// soleWriteID returns the id of a request's only write. Its key belongs to the record or range that target describes,
-// so that a service can pass on the key of its caller to several writes.
+// soleWriteID returns the write ID for a request that makes a single write. The idempotency key is scoped to
+// the record or range that target identifies, so that a service can reuse its own caller's key for several
+// writes.
 //
-// Below release.RecordKeys the key belongs to the hash key. A request may be repeated across the change of level, so
-// around that time an outcome that is stored under the other id comes first.
+// Below release.RecordKeys, the key is scoped to the hash key instead. A request may be retried across the
+// change of release level. Around that time, if an outcome is already stored under the ID of the other scope,
+// that ID is used.
 func (r *request) soleWriteID(ctx context.Context, hashKey []byte, target ...string) (kv.WriteID, error) {
 	id := r.writeID(hashKey, 0, 0)
-	if !id.Named() || len(hashKey) == 0 { // without a hash key, the sort key decides where the outcome is stored
+	if !id.Named() || len(hashKey) == 0 { // with an empty hash key, the sort key determines where the outcome is stored
 		return id, nil
 	}
 	other := r.recordID(hashKey, target...)
@@ -115,7 +127,8 @@ func (r *request) soleWriteID(ctx context.Context, hashKey []byte, target ...str
 	return id, err
 }
 
-// isUsed reports whether a named id has an outcome. It sends an empty write under that id, which stores nothing.
+// isUsed reports whether an outcome is already stored under a named write ID. It finds out by sending an
+// empty write with that ID, which stores nothing.
 func (r *request) isUsed(ctx context.Context, hashKey []byte, id kv.WriteID) (bool, error) {
 	id.Fingerprint = ^id.Fingerprint | 1
 	c := route.Call{Op: load.Txn, Needs: acl.Write, Stage: gate.Free, Write: &kv.Txn{HashKey: hashKey}, ID: id}

@@ -10,8 +10,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// In JSON, each key and value has two members, of which one is present: NAME for UTF-8 text, and
-// NAME_base64 for any bytes.
+// In JSON, each key and value is represented by one of two alternative members: NAME for UTF-8 text, or
+// NAME_base64 for arbitrary bytes.
 
 // recordJSON is a record in a listing.
 type recordJSON struct {
@@ -22,26 +22,27 @@ type recordJSON struct {
 	valueJSON
 }
 
-// valueJSON is a record without its keys, or as much of that as an answer has.
+// valueJSON holds a record's value, version and TTL. Members that a response does not include are omitted.
 type valueJSON struct {
 	Value       *string `json:"value,omitempty"`
 	ValueBase64 *[]byte `json:"value_base64,omitempty"`
-	// Document takes the place of the other two; see form.
+	// Document replaces Value and ValueBase64 if the value is JSON and the client requested documents; see
+	// form.
 	Document json.RawMessage `json:"document,omitempty"`
-	// Version is a string, because JavaScript rounds large numbers.
+	// Version is encoded as a string, because JavaScript rounds large numbers.
 	Version uint64  `json:"version,omitempty,string"`
 	TTL     *uint32 `json:"ttl,omitempty"`
 }
 
-// form is how a client wants keys and values written.
+// form specifies how keys and values are encoded in a response.
 type form struct {
-	base64    bool // also text is written in base64
-	documents bool // a value that is JSON is written as it is, in the member "document"
+	base64    bool // use base64 even for valid UTF-8
+	documents bool // embed values that are valid JSON directly, in the "document" member
 }
 
 func (f form) isDocument(value []byte) bool { return f.documents && jsontext.Value(value).IsValid() }
 
-// setValue copies a value into the member that suits it.
+// setValue copies value into Document, Value or ValueBase64, depending on its content and on f.
 func (v *valueJSON) setValue(value []byte, f form) {
 	if f.isDocument(value) {
 		v.Document = bytes.Clone(value)
@@ -50,15 +51,17 @@ func (v *valueJSON) setValue(value []byte, f form) {
 	v.Value, v.ValueBase64 = textOrBytes(value, f.base64)
 }
 
-// textOrBytes returns b for one of the two members. base64 selects the second even for text.
+// textOrBytes returns b as a string if it is valid UTF-8, and otherwise as bytes for the base64 member. The
+// other result is nil. If base64 is true, it always returns bytes.
 func textOrBytes(b []byte, base64 bool) (*string, *[]byte) {
 	if !base64 && utf8.Valid(b) {
 		return new(string(b)), nil
 	}
-	return nil, new(append([]byte{}, b...)) // nil would be written as null
+	return nil, new(append([]byte{}, b...)) // a nil slice would be encoded as null
 }
 
-// fromMembers returns the bytes of whichever member is present. given is false if neither is.
+// fromMembers returns the content of the text member or the base64 member, whichever is present. given is
+// false if neither is present. It is an error if both are.
 func fromMembers(name string, text *string, bytes *[]byte) (b []byte, given bool, err error) {
 	switch {
 	case text != nil && bytes != nil:
@@ -84,5 +87,5 @@ func writeBody(w http.ResponseWriter, status int, contentType string, body []byt
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // the client may be gone, and nobody else is to be told
+	_, _ = w.Write(body) // fails only if the client has disconnected, so there is nobody to report to
 }

@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// keyCheckHeader lets a client prove that the keys of its URL have arrived unchanged. A proxy that rewrites paths can
-// turn a key with a slash into the key of another record, which the server could not otherwise notice.
+// keyCheckHeader carries checksums that let the server verify that the keys in the URL arrived unchanged. A
+// proxy that rewrites paths can turn a key that contains a slash into the key of a different record, and the
+// server could not detect that otherwise.
 const keyCheckHeader = "Arion-Key-Check"
 
-// checkKeys verifies the header, if there is one. It has the CRC-32 of the URL's hash key, and after a dot the CRC-32
-// of its sort key, each in eight hexadecimal digits.
+// checkKeys verifies the Arion-Key-Check header, if present. The header contains the CRC-32 of the URL's hash
+// key, a dot, and the CRC-32 of its sort key. Each checksum has eight hexadecimal digits.
 func (r *request) checkKeys() error {
 	given := r.http.Header.Get(keyCheckHeader)
 	if given == "" {

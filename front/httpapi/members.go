@@ -9,10 +9,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Queries and updates take their parameters in the URL, or as the members of a JSON object in the body. Members are
-// turned into parameters, so that each has one parser.
+// Queries and updates accept their parameters either in the URL or as members of a JSON object in the body.
+// Members are converted to URL parameters, so that each parameter needs only one parser.
 
-// takeMembers adds the members of the body, if there is one, to the parameters.
+// takeMembers adds the members of the JSON body, if there is one, to r.params. known lists the allowed
+// members.
 func (r *request) takeMembers(known []string) error {
 	body, err := r.body()
 	if err != nil || len(body) == 0 {
@@ -37,16 +38,18 @@ func (r *request) takeMembers(known []string) error {
 	return nil
 }
 
-// isKeyParam reports whether a parameter holds any bytes, so that its member has a twin in base64.
+// isKeyParam reports whether a parameter can hold arbitrary bytes, and therefore also has a NAME_base64 form
+// in a JSON body.
 func isKeyParam(name string) bool { return name == "sort_key" || slices.Contains(filterParams, name) }
 
-// maxMembers is more than any request takes.
+// maxMembers limits the number of members in a JSON body. No valid request has this many.
 const maxMembers = 64
 
-// boundedObject is an object of at most maxMembers members.
+// boundedObject is a JSON object with at most maxMembers members.
 type boundedObject map[string]jsontext.Value
 
-// UnmarshalJSONFrom stops at maxMembers, since a body of tiny members would take many times its size in memory.
+// UnmarshalJSONFrom fails as soon as the object exceeds maxMembers. Without this limit, a body full of tiny
+// members would use many times its size in memory.
 func (o *boundedObject) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if start, err := d.ReadToken(); err != nil || start.Kind() != '{' {
 		return errInvalid.because("the body must be a JSON object")
@@ -71,7 +74,7 @@ func (o *boundedObject) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// parameterOf returns a member as a URL would have it.
+// parameterOf converts the value of a JSON member to the string form of the equivalent URL parameter.
 func parameterOf(member string, value jsontext.Value) (string, error) {
 	if value.Kind() == 'n' {
 		return "", errInvalid.because("%s is null; specify a value or omit the member", member)
@@ -79,7 +82,7 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 	switch member {
 	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
 		"scan", "reverse", "keys_only", "create", "return", "dry_run":
-		return string(value), nil // their parsers refuse other types
+		return string(value), nil // the parameter's parser rejects values of the wrong type
 	case "fields", "order_by", "group_by", "aggregates":
 		list, err := memberAs[boundedList[string]](member, value, "an array of strings")
 		return strings.Join(list, ","), err

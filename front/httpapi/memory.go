@@ -9,13 +9,13 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// answerReserve is the memory that each request sets aside for its answer. A larger answer asks for more when its size
-// is known.
+// answerReserve is the memory that each request reserves for its response in advance. A larger response
+// reserves more once its size is known.
 const answerReserve = 64 << 10
 
 var errNoMemory = fromGateway(gateway.ErrNoMemory)
 
-// answerMemory is a request as a gateway.Memory.
+// answerMemory adapts a request to the gateway.Memory interface.
 type answerMemory struct{ *request }
 
 func (m answerMemory) Reserve(bytes int) bool { return m.afford(bytes) }
@@ -26,10 +26,11 @@ func (m answerMemory) ReserveAnew(ctx context.Context, bytes int64) error {
 	return m.reserveAnew(ctx, bytes)
 }
 
-// headroom is the memory that large bodies leave to the other requests.
+// headroom returns the amount of memory that large requests must leave free for other requests.
 func (h *Handler) headroom() int64 { return h.maxBytes / 8 }
 
-// reserveMemory waits until there is memory for a small answer. A request with a body does so once that has arrived.
+// reserveMemory waits until it can reserve enough memory for a small response. A request with a body skips
+// this step, and reserves the memory after the body has been received.
 func (r *request) reserveMemory(ctx context.Context) error {
 	r.end, _ = ctx.Deadline()
 	switch {
@@ -41,7 +42,8 @@ func (r *request) reserveMemory(ctx context.Context) error {
 	return r.awaitMemory(ctx, func() bool { return r.hold(answerReserve, answerReserve) })
 }
 
-// awaitMemory calls take until it succeeds. It polls, since in a queue small requests would wait behind a large one.
+// awaitMemory calls take until it succeeds or the request times out. It polls instead of queueing, because in
+// a queue small requests would be stuck behind a large one.
 func (r *request) awaitMemory(ctx context.Context, take func() bool) error {
 	backoff := retry.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
 	for !take() {
@@ -52,7 +54,8 @@ func (r *request) awaitMemory(ctx context.Context, take func() bool) error {
 	return nil
 }
 
-// hold takes bytes if they are free. spare is the part of them that is for the answer.
+// hold tries to reserve the given number of bytes without waiting, and reports whether it succeeded. spare is
+// the part of the reservation that is available for the response.
 func (r *request) hold(bytes, spare int64) bool {
 	if !r.memory.TryAcquire(bytes) {
 		return false
@@ -64,8 +67,8 @@ func (r *request) hold(bytes, spare int64) bool {
 	return true
 }
 
-// afford takes memory for a part of the answer. It does not wait, since requests that hold some
-// memory and wait for more could block each other.
+// afford reserves memory for a part of the response, and reports whether it succeeded. It never waits,
+// because requests that hold memory while waiting for more could deadlock.
 func (r *request) afford(bytes int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,21 +82,24 @@ func (r *request) afford(bytes int) bool {
 	return true
 }
 
-// refund makes memory that afford has taken available to the rest of the request.
+// refund returns memory that afford reserved to the request's own spare pool, so that the request can reuse
+// it.
 func (r *request) refund(bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.spare += bytes
 }
 
-// reserveAnew gives back the request's memory, and waits until there is enough for an answer of some size.
+// reserveAnew releases all of the request's memory, and then waits until it can reserve the given number of
+// bytes for the response.
 func (r *request) reserveAnew(ctx context.Context, bytes int64) error {
 	r.giveBack()
 	bytes = min(bytes, r.maxBytes-r.headroom())
 	return r.awaitMemory(ctx, func() bool { return r.hold(bytes, bytes) })
 }
 
-// giveBack frees the memory of a request that is about to wait, and needs neither its body nor its answer so far.
+// giveBack releases all of the request's memory, for example before a long wait. The request must no longer
+// need its body or any partial response.
 func (r *request) giveBack() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,7 +107,8 @@ func (r *request) giveBack() {
 	r.held, r.spare = 0, 0
 }
 
-// releaseMemory is giveBack at the end of the request. Calls that are still under way get no more memory.
+// releaseMemory releases the request's memory when the request ends. Calls that are still in progress cannot
+// reserve more afterwards.
 func (r *request) releaseMemory() {
 	r.mu.Lock()
 	r.ended = true

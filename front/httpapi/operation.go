@@ -14,24 +14,24 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// operation concerns one record. It comes from a request of its own or from a batch.
+// operation is a read or write of a single record. It is either a whole request or one item in a batch.
 type operation struct {
 	kind             kv.Kind // KindGet, KindPut, KindRemove, KindExpire, KindAdd or KindPatch
 	hashKey, sortKey []byte
 	value            []byte
-	asWritten        []byte // of an update; see expr.Update.AsWritten
+	asWritten        []byte // for an update; see expr.Update.AsWritten
 	expire, ttl      uint32 // see kv.Put
 	by               int64
-	conditions       []kv.Condition // all on this record
+	conditions       []kv.Condition // all conditions refer to this record
 	id               kv.WriteID
-	decimal          bool // an increment reads no octal or hexadecimal numbers
-	creates, returns bool // an update creates a missing record; it returns the record
+	decimal          bool // an increment parses the stored value as decimal, never as octal or hexadecimal
+	creates, returns bool // for an update: create the record if it is missing; return the updated record
 }
 
-// outcome is what an operation that succeeded has found or left.
+// outcome is the result of a successful operation.
 type outcome struct {
-	kv.Record        // after a write, only a Version that is safe to use in a condition, or none
-	now       uint32 // the second at which the record was read
+	kv.Record        // after a write, Version is set only if it is safe to use in a condition
+	now       uint32 // time of the read, in seconds
 	sum       int64
 }
 
@@ -49,12 +49,13 @@ func (o *operation) require(test kv.Test) {
 	o.conditions = append(o.conditions, kv.Condition{Test: test, SortKey: o.sortKey})
 }
 
-// requireVersion adds a condition on the record's version, which is 0 if there is no record.
+// requireVersion adds a condition that the record has the given version. Version 0 means that the record must
+// not exist.
 func (o *operation) requireVersion(version uint64) {
 	o.conditions = append(o.conditions, kv.Condition{Test: kv.IfVersion, SortKey: o.sortKey, Operand: binary.BigEndian.AppendUint64(nil, version)})
 }
 
-// mutations returns the operation as the steps of a transaction.
+// mutations converts the operation to the mutations of a transaction.
 func (o *operation) mutations() []kv.Mutation {
 	m := kv.Mutation{Kind: o.kind, SortKey: o.sortKey, Value: o.value, Expire: o.expire, TTL: o.ttl}
 	if o.kind == kv.KindAdd {
@@ -70,7 +71,7 @@ func (o *operation) storedKey() []byte { return key.AppendStored(nil, o.hashKey,
 
 func checkHashKey(hashKey []byte) error { return fromGateway(gateway.CheckHashKey(hashKey)) }
 
-// check refuses an operation that cannot be carried out, whatever is stored.
+// check rejects an operation that is invalid regardless of the stored data.
 func (o *operation) check() error {
 	switch {
 	case len(o.conditions) > 0 && (o.kind == kv.KindAdd || o.kind == kv.KindGet):
@@ -81,10 +82,11 @@ func (o *operation) check() error {
 	return checkHashKey(o.hashKey)
 }
 
-// operationCalls has calls for operation.prepare. They are large, and keep their buffers.
+// operationCalls is a pool of route.Call values for operation.prepare. Calls are pooled because they are
+// large and can reuse their buffers.
 var operationCalls = sync.Pool{New: func() any { return new(route.Call) }}
 
-// run carries out the only operation of a request. It must have passed check.
+// run executes o, the only operation of a request. The caller must have validated o with its check method.
 func (r *request) run(ctx context.Context, o *operation) (_ outcome, err error) {
 	if o.kind != kv.KindGet {
 		if o.id, err = r.soleWriteID(ctx, o.hashKey, string(o.sortKey)); err != nil {
@@ -100,7 +102,8 @@ func (r *request) run(ctx context.Context, o *operation) (_ outcome, err error) 
 	return r.outcomeOf(o, c)
 }
 
-// outcomeOf interprets a call that was carried out. The result shares no memory with it.
+// outcomeOf converts a completed call to the operation's outcome or error. The outcome shares no memory with
+// c, so c can be reused.
 func (r *request) outcomeOf(o *operation, c *route.Call) (outcome, error) {
 	switch {
 	case c.Status == kv.NotFound, c.Status == kv.Unmet && !o.conditional():
@@ -131,7 +134,8 @@ func (r *request) outcomeOf(o *operation, c *route.Call) (outcome, error) {
 // nowSec returns the cluster's time in seconds since key.EpochUnix.
 func (r *request) nowSec() uint32 { return uint32(r.now().Unix() - key.EpochUnix) }
 
-// conditional reports whether the client has given a condition. An update may also have the one that its record exists.
+// conditional reports whether the client specified a condition. It ignores the implicit condition of an
+// update that the record must exist.
 func (o *operation) conditional() bool {
 	if o.kind == kv.KindPatch && !o.creates {
 		return len(o.conditions) > 1
@@ -139,10 +143,11 @@ func (o *operation) conditional() bool {
 	return len(o.conditions) > 0
 }
 
-// prepare translates the operation into c, which may have been used for another.
+// prepare fills in c for the operation. c may be reused from an earlier operation.
 //
-// Most writes become a transaction. Even a plain put needs one for its ETag: puts in the same log entry share a
-// version, whereas a write that follows a transaction on its record gets a new one.
+// Most writes are sent as a transaction. Even a plain put needs one to get a unique ETag: plain puts in the
+// same log entry share a version, whereas a write that follows a transaction on the same record gets a new
+// version.
 func (o *operation) prepare(c *route.Call, level int32) {
 	c.ID, c.Needs = o.id, 0
 	c.Key, c.Write = nil, nil

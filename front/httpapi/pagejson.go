@@ -14,19 +14,20 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// Pages are written without reflection, which would cost more than reading their records. Each record has the members
-// of recordJSON.
+// Pages are encoded to JSON by hand, because reflection would cost more than reading the records. Each record
+// has the same members as recordJSON.
 
-// pageEnd is the members of a page after its records.
+// pageEnd holds the JSON members that follow the records in a page.
 type pageEnd struct {
-	// Cursor is present unless the selection has reached its end.
+	// Cursor is the position of the next page. It is omitted on the last page.
 	Cursor string `json:"cursor,omitempty"`
 	workJSON
 }
 
 var pageBuffers = sync.Pool{New: func() any { return new([answerReserve]byte) }}
 
-// writePage sends a large page in pieces, so that it is not in memory a second time.
+// writePage writes a page of records as JSON. A large page is streamed in chunks, to avoid holding a second
+// copy in memory.
 func (r *request) writePage(records []query.Record, keysOnly bool, end pageEnd) {
 	buffer := pageBuffers.Get().(*[answerReserve]byte)
 	defer pageBuffers.Put(buffer)
@@ -86,11 +87,12 @@ func (f form) appendRecord(s *stream, b []byte, record *query.Record, keysOnly b
 	return append(b, '}')
 }
 
-// appendMember appends a key or a value as text or in base64. opening is all up to the end of the member's name.
+// appendMember appends a key or a value as a JSON member, as text or in base64. opening is the JSON text up
+// to the end of the member's name, without the closing quote.
 func (f form) appendMember(b []byte, opening string, content []byte) []byte {
 	b = append(b, opening...)
 	if !f.base64 && utf8.Valid(content) {
-		b, _ = jsontext.AppendQuote(append(b, `":`...), content) // it fails only for invalid UTF-8
+		b, _ = jsontext.AppendQuote(append(b, `":`...), content) // cannot fail: content is valid UTF-8
 		return b
 	}
 	b = base64.StdEncoding.AppendEncode(append(b, `_base64":"`...), content)

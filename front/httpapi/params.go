@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// params are the parameters of a request's path and query, as bytes. One that is given and empty
-// differs from one that is absent.
+// params holds the decoded path and query parameters of a request. Values may contain arbitrary bytes. An
+// empty parameter is distinct from an absent one.
 type params map[string]string
 
 func parseQuery(query string) (params, error) {
@@ -27,7 +27,8 @@ func parseQuery(query string) (params, error) {
 	return p, nil
 }
 
-// addFromPath adds the escaped segments of a path that stand for the parameters of its pattern.
+// addFromPath adds the path parameters to p. It unescapes each segment that corresponds to a {name}
+// placeholder in pattern.
 func (p params) addFromPath(pattern, segments []string) (err error) {
 	for i, segment := range segments {
 		if !isParameter(pattern[i]) {
@@ -44,8 +45,8 @@ func (p params) addFromPath(pattern, segments []string) (err error) {
 	return nil
 }
 
-// allowOnly refuses unknown parameters. To ignore a misspelt filter or TTL would be to do something
-// other than what was asked.
+// allowOnly rejects parameters that are not in known. Ignoring a misspelt filter or TTL would silently change
+// the meaning of the request.
 func (p params) allowOnly(known []string) error {
 	var unknown []string
 	for name := range p {
@@ -65,10 +66,11 @@ func (p params) has(name string) bool {
 	return ok
 }
 
-// isEmpty reports whether a parameter is given and empty.
+// isEmpty reports whether a parameter is present but has an empty value.
 func (p params) isEmpty(name string) bool { return p.has(name) && p[name] == "" }
 
-// refuseEmpty is for the filters of a write, which a variable that is not set must not widen.
+// refuseEmpty returns an error if any of the named parameters is present but empty. It is used for the
+// filters of a write, where an unset variable in a script must not widen the set of affected records.
 func (p params) refuseEmpty(names []string) error {
 	if i := slices.IndexFunc(names, p.isEmpty); i >= 0 {
 		return errInvalid.because("%s is empty; specify a value or omit it", names[i])
@@ -76,7 +78,7 @@ func (p params) refuseEmpty(names []string) error {
 	return nil
 }
 
-// riskyFlags are the flags that make a write change more records when they are true.
+// riskyFlags are the Boolean parameters that make a write affect more records when they are true.
 var riskyFlags = []string{"all", "create"}
 
 // refuseEmptyFlags rejects "all=" and "create=", which is how shells and HTTP libraries send an unset variable.
@@ -95,7 +97,8 @@ func refuseEmptyFlags(query string) error {
 	return nil
 }
 
-// integer returns a parameter that must lie between least and most, or absent if it is not given.
+// integer parses an integer parameter, which must be between least and most inclusive. If the parameter is
+// missing, it returns the default value absent.
 func (p params) integer(name string, absent, least, most int64) (int64, error) {
 	if !p.has(name) {
 		return absent, nil
@@ -107,7 +110,7 @@ func (p params) integer(name string, absent, least, most int64) (int64, error) {
 	return n, nil
 }
 
-// flag returns a parameter that is true or false. It is true if it is given without a value.
+// flag parses a Boolean parameter. A parameter without a value is true, and a missing parameter is false.
 func (p params) flag(name string) (bool, error) {
 	if p[name] == "" {
 		return p.has(name), nil

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// selects makes an endpoint of a method that works on a selection.
+// selects returns an endpoint that parses the request's selection and passes it to serve.
 func selects(serve func(*request, context.Context, *selection) error, params ...[]string) endpoint {
 	return takes(func(r *request, ctx context.Context) error {
 		s, err := r.selection()
@@ -20,20 +20,22 @@ func selects(serve func(*request, context.Context, *selection) error, params ...
 	}, params...)
 }
 
-// read prepares a run of the selection, and hands it to use. It ends when the client leaves, even for a POST.
+// read prepares a query run for the selection and passes it to use. The read is cancelled if the client
+// disconnects, even for a POST request.
 func (r *request) read(ctx context.Context, s *selection, use func(*query.Run, *gateway.ShardReader) error) error {
 	shared := r.shared()
 	shared.Client = r.http.Context()
 	return fromGateway(shared.Read(ctx, &s.Selection, use))
 }
 
-// workJSON tells how a query was read.
+// workJSON reports which index a query used and how many records it examined.
 type workJSON struct {
 	Index    string `json:"index,omitempty"`
 	Examined *int64 `json:"examined,omitempty"`
 }
 
-// workOf is empty for a listing, whose answers scripts may compare whole.
+// workOf returns the execution statistics of a query. It returns none for a listing, because scripts may
+// compare entire listing responses.
 func workOf(s *selection, run *query.Run) workJSON {
 	if s.NoIndex {
 		return workJSON{}
@@ -41,7 +43,7 @@ func workOf(s *selection, run *query.Run) workJSON {
 	return workJSON{Index: run.Index, Examined: &run.Examined}
 }
 
-// list answers with a page of records in the order in which they are stored.
+// list responds with a page of records in storage order.
 func (r *request) list(ctx context.Context, s *selection) error {
 	if err := s.AsListing(); err != nil {
 		return fromGateway(err)
@@ -50,7 +52,7 @@ func (r *request) list(ctx context.Context, s *selection) error {
 	return r.query(ctx, s)
 }
 
-// query answers with a page of the selected records.
+// query responds with a page of the selected records.
 func (r *request) query(ctx context.Context, s *selection) error {
 	if err := s.AsPage(); err != nil {
 		return fromGateway(err)
@@ -73,13 +75,14 @@ type countJSON struct {
 	workJSON
 }
 
-// count answers with the number of records in a listing.
+// count responds with the number of records that the equivalent listing would return.
 func (r *request) count(ctx context.Context, s *selection) error {
 	s.NoIndex = true
 	return r.queryCount(ctx, s)
 }
 
-// queryCount answers with the whole number of selected records, or with an error.
+// queryCount responds with the total number of selected records. It returns an error instead of a partial
+// count.
 func (r *request) queryCount(ctx context.Context, s *selection) error {
 	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		n, err := run.Count(ctx)
@@ -95,14 +98,15 @@ type aggregatesJSON struct {
 	workJSON
 }
 
-// aggregateJSON is a query.Group.
+// aggregateJSON is the JSON form of a query.Group.
 type aggregateJSON struct {
 	Keys    []json.RawMessage `json:"keys"`
 	Values  []json.RawMessage `json:"values"`
 	Skipped []int64           `json:"skipped"`
 }
 
-// aggregate answers with all groups of the selected records, or with an error.
+// aggregate responds with the aggregates for all groups of the selected records. It returns an error instead
+// of a partial result.
 func (r *request) aggregate(ctx context.Context, s *selection) error {
 	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		groups, err := run.Groups(ctx)
@@ -132,7 +136,7 @@ type explanationJSON struct {
 	Shards int    `json:"shards"`
 }
 
-// explain tells how a query would be read.
+// explain responds with the execution plan of a query.
 func (r *request) explain(ctx context.Context, s *selection) error {
 	return r.read(ctx, s, func(run *query.Run, _ *gateway.ShardReader) error {
 		e, err := run.Explain(ctx)

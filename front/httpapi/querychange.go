@@ -18,10 +18,11 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// changeTime is the time after which a change by filter answers with a cursor.
+// changeTime is how long a filtered update or delete runs before it responds with a cursor, which the client
+// uses to continue.
 const changeTime = 5 * time.Second
 
-// tallyJSON is the answer to a change by filter; see query.Tally.
+// tallyJSON is the response to a filtered update or delete; see query.Tally.
 type tallyJSON struct {
 	Matched int64  `json:"matched"`
 	Changed int64  `json:"changed"`
@@ -30,7 +31,8 @@ type tallyJSON struct {
 	Unknown int64  `json:"unknown"`
 	Index   string `json:"index,omitempty"`
 	Cursor  string `json:"cursor,omitempty"`
-	// Stopped says that the error has ended the request early. Otherwise it concerns the first record that has failed.
+	// Stopped is true if the error in Code and Error ended the request early. Otherwise they describe the first
+	// record that failed.
 	Stopped bool   `json:"stopped,omitempty"`
 	Code    string `json:"code,omitempty"`
 	Error   string `json:"error,omitempty"`
@@ -38,7 +40,7 @@ type tallyJSON struct {
 	MayHaveMissed bool `json:"may_have_missed,omitempty"`
 }
 
-// updateWhere updates the records that pass a filter.
+// updateWhere updates the records that match a filter.
 func (r *request) updateWhere(ctx context.Context, s *selection) error {
 	text, args, err := r.params.expression("set", "set_args").split()
 	if text == "" {
@@ -51,7 +53,7 @@ func (r *request) updateWhere(ctx context.Context, s *selection) error {
 	return r.changeWhere(ctx, s, update)
 }
 
-// deleteWhere deletes the records that pass a filter.
+// deleteWhere deletes the records that match a filter.
 func (r *request) deleteWhere(ctx context.Context, s *selection) error {
 	return r.changeWhere(ctx, s, nil)
 }
@@ -61,7 +63,8 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	if err := cmp.Or(err, r.checkChange(s)); err != nil {
 		return err
 	}
-	// A repeated request may end elsewhere than its first attempt, so one key has to serve for all cursors.
+	// Exclude the cursor from the fingerprint. A retry may stop at a different position from the first attempt,
+	// so the same idempotency key must be valid with any cursor.
 	identifying := maps.Clone(r.params)
 	delete(identifying, "cursor")
 	r.fingerprint = r.fingerprintOf(identifying, nil)
@@ -80,7 +83,7 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	})
 }
 
-// checkChange refuses what could change more than was meant.
+// checkChange rejects a filtered update or delete that could change more records than intended.
 func (r *request) checkChange(s *selection) error {
 	switch {
 	case hasPrecondition(r.http):
@@ -92,7 +95,8 @@ func (r *request) checkChange(s *selection) error {
 	return r.params.refuseEmpty(filterParams)
 }
 
-// writeMatch applies the write of one record. A throttle slows it, since the work has begun.
+// writeMatch applies the write for one matching record. Because the request is already under way, throttling
+// delays the write instead of rejecting it.
 func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
 	if len(txn.HashKey) == 0 && !release.UnhashedUpdates.In(r.gate.ReleaseLevel()) {
 		return query.Rejected, errNotSupported.because("a record without a hash key requires release level %d",

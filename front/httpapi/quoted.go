@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// Stored ids and fingerprints spell their parts as the verb %q of Go 1.26 does. That verb follows the compiler.
+// The inputs of stored write IDs and fingerprints must be quoted exactly as the %q verb of Go 1.26 quotes
+// them. The verb itself is not used, because its output depends on the Go version.
 
 func quotedList(texts []string) string {
 	quoted := make([]string, len(texts))

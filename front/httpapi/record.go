@@ -10,10 +10,11 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// ttlHeader has the whole seconds for which a record lives on. A record without a TTL has none.
+// ttlHeader is the response header that holds a record's remaining TTL in whole seconds. It is omitted if the
+// record has no TTL.
 const ttlHeader = "Arion-TTL"
 
-// operation returns an operation on the record that the URL names.
+// operation builds an operation of the given kind on the record that the URL identifies.
 func (r *request) operation(kind kv.Kind) (*operation, error) {
 	for _, name := range []string{"hash_key", "sort_key"} {
 		if !r.params.has(name) {
@@ -27,7 +28,7 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 	o := &operation{kind: kind, hashKey: []byte(r.params["hash_key"]), sortKey: []byte(r.params["sort_key"])}
 	if kind == kv.KindPut {
 		o.value, err = r.body()
-	} else if kind != kv.KindPatch { // the body of an update has become parameters
+	} else if kind != kv.KindPatch { // an update's body was already parsed into parameters
 		err = r.refuseBody()
 	}
 	if err == nil && kind != kv.KindGet {
@@ -40,7 +41,7 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 	return o, o.check()
 }
 
-// get answers with the bytes of a value.
+// get responds with the record's value as raw bytes.
 func (r *request) get(ctx context.Context) error {
 	o, err := r.operation(kv.KindGet)
 	if err != nil {
@@ -62,7 +63,7 @@ func (r *request) get(ctx context.Context) error {
 	return nil
 }
 
-// describe sets the headers with a record's version and TTL.
+// describe sets the response headers for a record's version (ETag) and TTL.
 func (r *request) describe(record *outcome) {
 	r.w.Header().Set("ETag", etag(record.Version))
 	if left := gateway.SecondsLeft(&record.Record, record.now); left != nil {
@@ -74,7 +75,7 @@ func (r *request) put(ctx context.Context) error { return r.write(ctx, kv.KindPu
 
 func (r *request) delete(ctx context.Context) error { return r.write(ctx, kv.KindRemove) }
 
-// patch changes the TTL of a record and leaves its value.
+// patch changes the TTL of a record without changing its value.
 func (r *request) patch(ctx context.Context) error {
 	if !r.params.has("ttl") {
 		return errInvalid.because("PATCH changes the TTL: specify ttl=SECONDS, or ttl=none to remove it")
@@ -101,7 +102,8 @@ func (r *request) write(ctx context.Context, kind kv.Kind) error {
 	return nil
 }
 
-// increment answers with the sum as a decimal number, which is both the stored value and JSON.
+// increment adds to a counter and responds with the new value. The response is a decimal number, which is
+// both the stored form and valid JSON.
 func (r *request) increment(ctx context.Context) error {
 	o, err := r.operation(kv.KindAdd)
 	if err != nil {

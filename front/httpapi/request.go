@@ -14,13 +14,14 @@ import (
 )
 
 const (
-	// maxBody is the largest request body. It has room for the largest value, 16 MiB, in base64.
+	// maxBody is the maximum size of a request body. It is large enough for the largest value (16 MiB) encoded
+	// in base64.
 	maxBody = 32 << 20
-	// bodyTimeout is how long a client may take to send its body, while it holds memory for it.
+	// bodyTimeout is the time limit for receiving a request body, during which the server holds memory for it.
 	bodyTimeout = 10 * time.Second
 )
 
-// request is one HTTP request in progress.
+// request holds the state of one HTTP request.
 type request struct {
 	*Handler
 	w      http.ResponseWriter
@@ -28,27 +29,27 @@ type request struct {
 	who    *auth.Caller
 	table  string
 	params params
-	maxAge time.Duration // of its reads
+	maxAge time.Duration // maximum staleness that reads accept
 	form   form
 
-	tableID  int32      // unless 0, the id that table must stand for
-	writeIDs kv.WriteID // unless zero, the client's id for the first operation
+	tableID  int32      // if not 0, the ID that the named table must have
+	writeIDs kv.WriteID // if not zero, the client's write ID for the first operation
 
-	key         string // see idempotencyHeader
+	key         string // idempotency key; see idempotencyHeader
 	fingerprint uint64
 
-	mu    sync.Mutex // the operations of a batch run concurrently
-	held  int64      // of Handler.memory
-	spare int64      // the part of held that no answer uses yet
+	mu    sync.Mutex // needed because the operations of a batch run concurrently
+	held  int64      // bytes reserved from Handler.memory
+	spare int64      // the part of held that the response does not use yet
 	ended bool
 
-	end time.Time // of its waits for memory
+	end time.Time // deadline for waiting for memory
 }
 
 var errBodyTooLarge = errTooLarge.because("the body is larger than %d MiB", maxBody>>20)
 
-// body reads the whole body. Headers that would make it something other than the bytes to be used
-// are refused.
+// body reads the whole request body. It rejects Content-Encoding and Content-Range headers, because they mean
+// that the body is not the literal, complete value.
 func (r *request) body() ([]byte, error) {
 	for _, encoding := range r.http.Header.Values("Content-Encoding") {
 		if encoding != "" && encoding != "identity" {
@@ -70,8 +71,8 @@ func (r *request) body() ([]byte, error) {
 	return body, nil
 }
 
-// refuseBody is for requests that take their arguments in the URL. A client that sends a body means
-// something by it, which would be lost.
+// refuseBody returns an error if the request has a body. It is used by endpoints that take their arguments in
+// the URL, which would otherwise silently ignore the data that the client sent.
 func (r *request) refuseBody() error {
 	body, err := r.body()
 	if err == nil && len(body) > 0 {
@@ -82,7 +83,7 @@ func (r *request) refuseBody() error {
 
 var errOutOfTime = fromGateway(gateway.ErrOutOfTime)
 
-// shared returns the request as package gateway needs it.
+// shared converts the request to a gateway.Request.
 func (r *request) shared() *gateway.Request {
 	return &gateway.Request{
 		Gateway: r.gateway, Who: r.who, Peer: r.http.RemoteAddr, Table: r.table, TableID: r.tableID, MaxAge: r.maxAge,
@@ -90,23 +91,23 @@ func (r *request) shared() *gateway.Request {
 	}
 }
 
-// call runs c on the request's table in the name of its caller.
+// call executes c on the request's table on behalf of the caller.
 func (r *request) call(ctx context.Context, c *route.Call) error {
 	if ctx.Err() != nil {
 		return errOutOfTime
 	}
 	r.address(ctx, c)
-	_ = r.router.Do(ctx, c) // c has the error too
+	_ = r.router.Do(ctx, c) // the error is also stored in c
 	return r.failureOf(c)
 }
 
-// address fills in what all calls of the request have in common.
+// address sets the fields of c that are the same for all of the request's calls.
 func (r *request) address(ctx context.Context, c *route.Call) {
 	r.shared().Address(ctx, c)
 	c.FixedID = !r.writeIDs.IsZero()
 }
 
-// failureOf returns what has kept a finished call from being carried out, or nil.
+// failureOf returns the error of a finished call as an HTTP failure, or nil if the call was executed.
 func (r *request) failureOf(c *route.Call) error {
 	if c.FixedID && errors.Is(c.Err, kv.ErrUntimely) {
 		return errUntimely.because(

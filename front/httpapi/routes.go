@@ -12,17 +12,17 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 )
 
-// tablesPath lists the tables.
+// tablesPath is the URL path for listing tables.
 var tablesPath = strings.TrimSuffix(listen.RecordsPath, "/")
 
-// endpoint is one method of a resource.
+// endpoint handles one HTTP method of a resource.
 type endpoint struct {
 	serve   func(*request, context.Context) error
-	params  []string // all that it takes, in the path or in the query
-	members []string // the parameters that it takes in a JSON body
+	params  []string // parameters accepted in the path or the query string
+	members []string // parameters accepted in a JSON body
 }
 
-// takes returns an endpoint with some lists of parameters.
+// takes returns an endpoint that calls serve and accepts the parameters in all of the given lists.
 func takes(serve func(*request, context.Context) error, params ...[]string) endpoint {
 	return endpoint{serve: serve, params: slices.Concat(params...)}
 }
@@ -32,10 +32,10 @@ func (e endpoint) withBody(members ...[]string) endpoint {
 	return e
 }
 
-// resource has the endpoints of one path, by method.
+// resource maps HTTP methods to the endpoints of one path.
 type resource map[string]endpoint
 
-// Lists of parameters.
+// Groups of parameters that endpoints accept.
 var (
 	keyParams   = []string{"hash_key", "sort_key"}
 	tableParams = []string{"table_id"}
@@ -49,7 +49,8 @@ var (
 		"hash_key", "hash_key_prefix", "hash_key_suffix", "hash_key_contains",
 		"sort_key_from", "sort_key_below", "sort_key_prefix", "sort_key_suffix", "sort_key_contains",
 	}
-	listingParams   = slices.Concat(filterParams, []string{"part", "parts"}) // former cursors depend on this order
+	// the checksum in legacy cursors depends on this order
+	listingParams   = slices.Concat(filterParams, []string{"part", "parts"})
 	queryParams     = slices.Concat(listingParams, []string{"where", "args", "index", "scan"})
 	shapeParams     = []string{"fields", "order_by"}
 	aggregateParams = []string{"group_by", "aggregates"}
@@ -73,8 +74,9 @@ var (
 	allTables = resource{"GET": administers(acl.List)}
 )
 
-// resources are the paths below a table's. A segment in braces is a parameter. Paths without
-// one take the keys in the query, since clients rewrite a path segment that is empty, "." or "..".
+// resources maps the paths under a table's URL to their endpoints. A segment in braces is a parameter. There
+// are also paths that take the keys in the query string instead, because HTTP clients rewrite a path segment
+// that is empty, "." or "..".
 var resources = map[string]resource{
 	"record":           oneRecord,
 	"record/increment": oneCounter,
@@ -131,7 +133,8 @@ func (r *request) parseURL() (resource, error) {
 	if r.http.URL.Path == tablesPath {
 		return allTables, nil
 	}
-	// EscapedPath alone would turn %2F into a separator if the path also has a byte that should have been escaped.
+	// Prefer RawPath. If the path contains a byte that should have been escaped, EscapedPath turns %2F into a
+	// path separator.
 	path := cmp.Or(r.http.URL.RawPath, r.http.URL.EscapedPath())
 	segments := strings.Split(strings.TrimPrefix(path, listen.RecordsPath), "/")
 	if slices.Contains(segments, "") {
