@@ -59,10 +59,12 @@ func startCoordinator(rt *Router, reg prometheus.Registerer) {
 	c := &coordinator{
 		rt: rt, running: map[task]bool{},
 		outcomes: obs.Counters(reg, "arion_replica_transactions_total",
-			"Transactions across hash keys that this server has coordinated: done, not_done, refused or unknown.", "outcome"),
-		retries: obs.Counter(reg, "arion_replica_transaction_retries_total", "Further attempts at transactions, after a conflict, a split or a lost answer."),
+			"Transactions across hash keys coordinated by this server, by outcome: done, not_done, refused or unknown.",
+			"outcome"),
+		retries: obs.Counter(reg, "arion_replica_transaction_retries_total",
+			"Transaction retries after a conflict, a shard split or a lost reply."),
 		recovered: obs.Counters(reg, "arion_replica_transactions_recovered_total",
-			"Abandoned attempts at transactions whose locks this server has released: committed or aborted.", "outcome"),
+			"Abandoned transaction attempts whose locks this server has released, by outcome: committed or aborted.", "outcome"),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	rt.coordinator = c

@@ -72,7 +72,8 @@ func New(o Options) *Router {
 	rt := &Router{
 		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}), patience: cmp.Or(o.Patience, Patience),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
-		forwarded: obs.Counter(o.Registerer, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
+		forwarded: obs.Counter(o.Registerer, "arion_replica_forwarded_total",
+			"Attempts to forward a request to another server, across all protocols."),
 	}
 	rt.ids = kv.NewIDSource()
 	rt.Answer(appliedTopic, rt.answerApplied)

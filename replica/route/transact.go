@@ -100,7 +100,7 @@ func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byt
 // The error is kv.ErrCannotTell if another table may have done it. The caller needs the right to write to some part of the table.
 func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (kv.Verdict, error) {
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
-		return kv.Verdict{}, fmt.Errorf("%w: the id of a transaction has 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
+		return kv.Verdict{}, fmt.Errorf("%w: a transaction id must have 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
 	}
 	ctx, cancel := withPatience(ctx, rt.patience)
 	defer cancel()
@@ -299,7 +299,7 @@ func gaveUp(cause error) error {
 	if errors.Is(cause, kv.ErrBusy) {
 		return cause
 	}
-	return fmt.Errorf("%w: the transaction could not be done in time (last attempt: %v)", kv.ErrBusy, cause) //nolint:errorlint // an error has one class
+	return fmt.Errorf("%w: the transaction timed out (last attempt: %v)", kv.ErrBusy, cause) //nolint:errorlint // an error has one class
 }
 
 // planned replaces the bare parts of an attempt by those that plan returns, and gives their number. The others take

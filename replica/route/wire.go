@@ -198,7 +198,7 @@ func readFailure(c *cursor.Cursor) error {
 	place := c.UpTo(uint64(len(wireErrors)))
 	switch {
 	case !c.OK():
-		return fmt.Errorf("%w: the reply of the other server cannot be read", kv.ErrTimeout)
+		return fmt.Errorf("%w: cannot decode the other server's reply", kv.ErrTimeout)
 	case place > 0 && errors.Is(wireErrors[place-1], kv.ErrUntimely):
 		return &kv.UntimelyError{NowMS: c.Uint()}
 	case place > 0:
@@ -231,7 +231,7 @@ func (r *Result) decode(op load.Op, q kv.Query, reply []byte) (wipedTo uint32, e
 		}
 	}
 	if err != nil || !c.OK() {
-		return 0, fmt.Errorf("%w: the leader's reply of %d bytes cannot be read", kv.ErrTimeout, len(reply))
+		return 0, fmt.Errorf("%w: cannot decode the leader's reply of %d bytes", kv.ErrTimeout, len(reply))
 	}
 	return wipedTo, nil
 }
