@@ -21,38 +21,42 @@ import (
 )
 
 const (
-	// resolveInterval is the time between two looks at the locks and monitors of the shards, which are in memory.
+	// resolveInterval is the interval at which the shards' in-memory locks and monitors are checked for
+	// abandoned transactions.
 	resolveInterval = 500 * time.Millisecond
-	// maxTasks bounds the tasks of a server, and maxRolling the attempts that the task for a shard's monitors rolls at a time.
+	// maxTasks is the maximum number of concurrent cleanup tasks on a server. maxRolling is the maximum number
+	// of attempts that the task for one shard's monitors rolls forward concurrently.
 	maxTasks   = 1 << 14
 	maxRolling = 256
 )
 
-// coordinator is what the transactions of a router share. In the background it closes their monitors, and finishes
-// the attempts that have been abandoned in the shards which this server leads. All its steps may be repeated, so what
-// fails is left to the next look.
+// A coordinator holds the state shared by a router's transactions. In the background, it closes their
+// monitors, and finishes abandoned attempts in the shards that this server leads. All its steps are
+// idempotent, so anything that fails is retried in the next round.
 type coordinator struct {
 	rt     *Router
-	ctx    context.Context // ends when the router closes
+	ctx    context.Context // cancelled when the router closes
 	cancel context.CancelFunc
 
 	outcomes, recovered *prometheus.CounterVec
 	retries             prometheus.Counter
 
-	unfinished error // what the last look has found; it belongs to run
+	unfinished error // the result of the last round; accessed only by run
 
 	mu       sync.Mutex
 	closable map[int32][]gate.Attempt // by table
 	running  map[task]bool
 }
 
-// task names the work on the locks of an attempt in a shard, or with the id 0 on the monitors there.
+// A task identifies the cleanup of one attempt's locks in a shard or, if id is 0, the cleanup of that shard's
+// monitors.
 type task struct {
 	replica *host.Replica
 	id      uint64
 }
 
-// Tasks returns the record of the server's background work, for fronts that have some. It may be nil.
+// Tasks returns the board that tracks the server's background work, for fronts that have background work of
+// their own. It may be nil.
 func (rt *Router) Tasks() *tasks.Board { return rt.host.Tasks() }
 
 func startCoordinator(rt *Router, reg prometheus.Registerer) {
@@ -85,7 +89,8 @@ func (c *coordinator) count(v *kv.Verdict, err error) {
 	c.outcomes.WithLabelValues(outcome).Inc()
 }
 
-// closeLater takes an attempt whose locks are all rolled forward.
+// closeLater schedules the closing of an attempt's monitor. All the attempt's locks must have been rolled
+// forward.
 func (c *coordinator) closeLater(table int32, a gate.Attempt) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,8 +119,8 @@ func (c *coordinator) run() {
 	}
 }
 
-// look starts to finish what is abandoned in a shard. Each attempt that has locks is a task of its own, so that a
-// shard which does not answer holds up only the transactions that need it.
+// look starts cleaning up the abandoned transactions in a shard. Each attempt that holds locks gets its own
+// task, so that an unresponsive shard delays only the transactions that depend on it.
 func (c *coordinator) look(table, _ int32, r *host.Replica) {
 	if !r.Leading() {
 		return
@@ -133,7 +138,7 @@ func (c *coordinator) look(table, _ int32, r *host.Replica) {
 	}
 }
 
-// start runs a task in the background, unless it is under way or too many others are.
+// start runs a task in the background, unless it is already running or maxTasks has been reached.
 func (c *coordinator) start(t task, run func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -149,7 +154,8 @@ func (c *coordinator) start(t task, run func()) {
 	}()
 }
 
-// tidyMonitors rolls the committed attempts forward and retires their monitors, and closes the finished ones.
+// tidyMonitors rolls the committed attempts forward and retires their monitors. It also closes the monitors
+// of finished attempts.
 func (t target) tidyMonitors(left *gate.Abandoned) {
 	var work panics.WaitGroup
 	turns := make(chan struct{}, maxRolling)
@@ -177,7 +183,7 @@ func (c *coordinator) Uncommitted(ctx context.Context, table int32, l *gate.Lock
 	to := target{rt: c.rt, table: table}
 	r, err := to.send(ctx, &kv.KeyStep{Do: kv.KeyPeek, ID: l.ID, Home: l.Home})
 	if err == nil && r.status == kv.OK {
-		_ = to.roll(ctx, kv.KeyRollForward, l.Attempt, [][]byte{[]byte(l.HashKey)}) // the reader asks again
+		_ = to.roll(ctx, kv.KeyRollForward, l.Attempt, [][]byte{[]byte(l.HashKey)}) // on failure, the reader asks again
 	}
 	return err == nil && r.status != kv.OK
 }

@@ -13,45 +13,50 @@ import (
 )
 
 const (
-	// Patience is for how long a request waits for a leader at most: a few elections.
+	// Patience is the longest that a request waits for its shard to have a leader. It is enough for a few
+	// elections.
 	Patience = 5 * time.Second
-	// DoubtPatience is the same for a write with an id once it may have been done: the
-	// server can still find out, its client cannot.
+	// DoubtPatience replaces Patience for a write with an ID once its outcome is unknown. It is longer because
+	// the server can still determine the outcome by retrying, whereas the client cannot.
 	DoubtPatience = 15 * time.Second
-	// OnceMS is for how many milliseconds the id of a write stays valid. It leaves a margin for clock skew.
+	// OnceMS is how long a write ID remains valid, in milliseconds. It includes a margin for clock skew.
 	OnceMS = uint64(2 * DoubtPatience / time.Millisecond)
-	// AnswerTimeout bounds the wait for the answer of a leader.
+	// AnswerTimeout is the timeout for a leader's reply.
 	AnswerTimeout = 10 * time.Second
-	// scanPatience is for how long a read in the middle of a call waits for room.
+	// scanPatience is how long a read that continues an earlier step of the same call keeps retrying while the
+	// leader is busy.
 	scanPatience = 30 * time.Second
-	// Pauses between two attempts double from the one to the other.
+	// The pause between attempts starts at minPause and doubles up to maxPause.
 	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
-	// Without a retry budget they go on doubling up to this.
+	// When the retry budget is exhausted, the pause keeps doubling up to maxUnbudgetedPause.
 	maxUnbudgetedPause = 400 * time.Millisecond
 )
 
-// InDoubt is the error of a write that may have been done, whatever refused its last attempt.
+// InDoubt returns the error for a write that may have been applied, regardless of the error from its last
+// attempt.
 func InDoubt(last error) error {
 	return fmt.Errorf("%w: the write may have been done (last attempt: %s)", kv.ErrTimeout, fmt.Sprint(last))
 }
 
-// ErrNoReply ends a read whose last attempt got no reply. Its class is kv.ErrBusy, since clients may repeat it.
+// ErrNoReply is returned for a read whose last attempt got no reply. Its class is kv.ErrBusy, because clients
+// can safely retry.
 var ErrNoReply = fmt.Errorf("%w: the leader of the shard has not replied", kv.ErrBusy)
 
-// errNoLeader has the class kv.ErrNotLeader, whose own text would mislead a client that chose no replica.
+// errNoLeader has the class kv.ErrNotLeader, but a different message, because the standard one would mislead
+// a client that did not choose a replica.
 var errNoLeader = &leaderError{"no leader of the shard was reached in time, and nothing was changed", kv.ErrNotLeader}
 
-// retryPolicy is the set of failures after which another attempt is made, if there is time.
+// A retryPolicy is the set of failures that are retried, time permitting.
 type retryPolicy uint8
 
 const (
-	retryMisrouted retryPolicy = 1 << iota // the server does not lead the shard, or was not reached
-	retrySplit                             // a split has taken the slots away
+	retryMisrouted retryPolicy = 1 << iota // the server does not lead the shard, or was unreachable
+	retrySplit                             // a split has moved the slots to another shard
 	retryUnanswered
 	retryBusy
 )
 
-// policyOf returns the policy that is safe for any request of a kind.
+// policyOf returns the retry policy that is safe for every request of kind op.
 func policyOf(op load.Op) retryPolicy {
 	if op.Write() {
 		return retryMisrouted | retrySplit
@@ -73,8 +78,9 @@ func (c *Call) policy() retryPolicy {
 	return p
 }
 
-// setStage has work that has begun wait for room, also at a leader whose release knows no stages and refuses it.
-// A transaction on hash keys rather gives up its locks.
+// setStage sets the call's stage. Work that has already started is retried when the leader is busy, which
+// also covers leaders of releases that have no stages and would reject it. Transaction steps are not retried,
+// because it is better to release their locks.
 func (c *Call) setStage(stage gate.Stage) {
 	s := &c.state
 	s.request.Stage = stage
@@ -97,9 +103,10 @@ func (p retryPolicy) covers(err error) bool {
 	return gate.Elsewhere(err)
 }
 
-// Repeat makes attempts at a step that one Call cannot express, such as a read followed by a write, until one
-// returns true. It pauses between them as a Call does, and returns false if it has given up: at the time that until
-// returns after a failed attempt, or when stopped returns true.
+// Repeat calls attempt until it returns true. It is for steps that a single Call cannot express, such as a
+// read followed by a write. It pauses between attempts in the same way as a Call. It gives up and returns
+// false when stopped returns true, or when the time that until returns has passed; until is called after each
+// failed attempt.
 func Repeat(until func() time.Time, stopped func() bool, attempt func() (done bool)) bool {
 	var p pacer
 	for !attempt() {
@@ -110,27 +117,27 @@ func Repeat(until func() time.Time, stopped func() bool, attempt func() (done bo
 	return true
 }
 
-// pacer spaces the attempts of one request. It is not safe for concurrent use.
+// A pacer implements the backoff between the attempts of one request. It is not safe for concurrent use.
 type pacer struct {
-	Until time.Time // no attempt begins later
+	Until time.Time // no attempt starts after this time
 
 	stop     <-chan struct{} // closed when the server closes; may be nil
 	pause    time.Duration
-	taken    int  // from the retry budget
-	extended bool // to scanPatience
+	taken    int  // tokens taken from the retry budget
+	extended bool // Until has been extended to scanPatience
 }
 
-// retryBudgets is the number of a router's retry budgets. Tables beyond it share one with another table, which
-// spares each call a lookup and the router any tidying up.
+// retryBudgets is the number of retry budgets in a router. Tables are mapped to them by ID, and may share
+// one. A fixed array avoids a map lookup per call, and needs no cleanup.
 const retryBudgets = 256
 
-// retryBudget returns the budget of a table.
+// retryBudget returns the retry budget for a table.
 func (rt *Router) retryBudget(t *Description) *retry.Budget {
 	return &rt.retries[uint32(t.ID)%retryBudgets]
 }
 
-// awaitRetry pauses before the next attempt of a call, or reports that there is to be none. Once its table's
-// retries outnumber their share of its successes, calls back off much further, until gossip names another
+// awaitRetry pauses before the call's next attempt, or returns false if there should be no more attempts.
+// Once the table's retry budget is exhausted, calls back off for much longer, until gossip reports a new
 // leader.
 func (c *Call) awaitRetry(failure error) bool {
 	s := &c.state
@@ -138,7 +145,7 @@ func (c *Call) awaitRetry(failure error) bool {
 	if busy && s.request.Stage >= gate.Further && !c.Op.Write() && s.deadline.IsZero() && !s.retry.extended {
 		s.retry.Until, s.retry.extended = time.Now().Add(scanPatience), true
 	}
-	if s.table == nil || s.leader == "" && !busy { // no other server has had any work with it
+	if s.table == nil || s.leader == "" && !busy { // the attempt put no load on another server, so it needs no budget
 		return s.retry.wait(s.ctx)
 	}
 	if s.router.retryBudget(s.table).Take() {
@@ -148,13 +155,13 @@ func (c *Call) awaitRetry(failure error) bool {
 	return s.retry.backOff(s.ctx, func() bool { return s.leader != "" && s.router.ShardAt(s.table.ID, s.slot).Leader != s.known })
 }
 
-// wait pauses before the next attempt, or reports that there is to be none.
+// wait pauses before the next attempt, or returns false if there should be no more attempts.
 func (r *pacer) wait(ctx context.Context) bool {
 	r.pause = retry.Double(r.pause, minPause, maxPause)
 	return r.sleep(ctx, retry.Jitter(r.pause))
 }
 
-// backOff is wait with longer pauses, which end early once changed returns true.
+// backOff is like wait, but pauses for longer. The pause ends early if changed returns true.
 func (r *pacer) backOff(ctx context.Context, changed func() bool) bool {
 	r.pause = retry.Double(r.pause, 2*maxPause, maxUnbudgetedPause)
 	for left := retry.Jitter(r.pause); left > 0; left -= maxPause {

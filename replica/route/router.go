@@ -1,17 +1,17 @@
-// Package route takes a request to the leader of its shard, where the gate admits it:
+// Package route delivers a request to the leader of its shard, where the gate admits it:
 //
 //	Call ─► find the table ─► leads here? ─┬─► yes ─────────────────────► gate.Pass
 //	              ▲                        └─► no ─► Link ─► leader ────► gate.Pass
 //	              └────────────── pause, if nothing was applied ◄─────────────┘
 //
-// There is one entrance, the Call (call.go). A front whose clients know neither tables nor leaders fills one in.
-// A front whose clients route their own requests tries a gate.Pass first, and has CallFor make a Call of what
-// that rejects (caller.go, replay.go).
+// The only entry point is the Call (call.go). A front whose clients have no routing information fills one in
+// directly. A front whose clients route their own requests tries a gate.Pass first, and uses CallFor to turn
+// a rejected request into a Call (caller.go, replay.go).
 //
-// catalog.go and routes.go find tables, leaders.go finds leaders, and retry.go decides on further attempts.
-// remote.go and wire.go carry a Call to another server, and execution.go takes it through the gate there or here.
-// Fronts exchange questions of their own over the same links (ask.go). A transaction across hash keys is a
-// series of Calls (transact.go). See docs/design/0038-forwarding.md.
+// catalog.go and routes.go look up tables, leaders.go finds leaders, and retry.go decides when to retry.
+// remote.go and wire.go forward a Call to another server, and execution.go runs it through the gate, locally
+// or remotely. Fronts can send their own requests over the same links (ask.go). A transaction across hash
+// keys is a series of Calls (transact.go). See docs/design/0038-forwarding.md.
 package route
 
 import (
@@ -30,22 +30,22 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// Options of a Router. All fields are needed.
+// Options configures a Router. All fields except Patience are required.
 type Options struct {
 	Gate       *gate.Gate
 	Host       *host.Host
-	Node       int64  // id of this node
-	Address    string // of this node
+	Node       int64  // this node's ID
+	Address    string // this node's address
 	Cluster    Cluster
 	Peers      Peers
 	Registerer prometheus.Registerer
-	// Patience is for how long a transaction without a deadline is tried, and a leader's answer is awaited at
-	// least. 0 stands for the constant of that name.
+	// Patience is how long a transaction without a deadline is retried. It is also a lower bound on how long a
+	// leader's reply is awaited. 0 means the package constant Patience.
 	Patience time.Duration
 }
 
-// Router runs the calls of all fronts of a replica server, and those that other servers forward to it. It is safe
-// for concurrent use.
+// A Router runs the calls of all fronts on a replica server, and the calls that other servers forward to it.
+// It is safe for concurrent use.
 type Router struct {
 	gate      *gate.Gate
 	host      *host.Host
@@ -67,7 +67,7 @@ type Router struct {
 	workers     workers.Pool
 }
 
-// New makes a router. Close it after the fronts and before the gate.
+// New returns a Router. Close it after the fronts and before the gate.
 func New(o Options) *Router {
 	rt := &Router{
 		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}), patience: cmp.Or(o.Patience, Patience),
@@ -89,13 +89,14 @@ func New(o Options) *Router {
 	return rt
 }
 
-// Patience returns for how long a transaction without a deadline is tried.
+// Patience returns how long a transaction without a deadline is retried.
 func (rt *Router) Patience() time.Duration { return rt.patience }
 
-// Go runs a task that coordinates a transaction, on a goroutine whose stack has grown to that size already.
+// Go runs a task that coordinates a transaction. It uses a pooled goroutine, whose stack has already grown to
+// the necessary size.
 func (rt *Router) Go(task func()) { rt.workers.Go(task) }
 
-// Close ends the retries of calls. It does not wait for them.
+// Close stops all calls from retrying. It does not wait for them to finish.
 func (rt *Router) Close() {
 	rt.coordinator.cancel()
 	rt.workers.Close()

@@ -10,39 +10,40 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Routes are the servers of a table as the meta servers last knew them, for fronts that send clients there.
-// The last answer stays in use while the meta servers are down. It must not be modified.
+// Routes lists the servers of a table as last reported by the meta servers, for fronts that redirect their
+// clients. While the meta servers are down, their last response remains in use. A Routes must not be
+// modified.
 type Routes struct {
 	Table *Description
-	// RouteID is the id in the meta server's answer; see Description.RouteID.
+	// RouteID is the table ID in the meta server's response; see Description.RouteID.
 	RouteID int32
-	// Number is the table's number in that answer; see NumberOf.
+	// Number is the table's number in the meta server's response; see NumberOf.
 	Number int64
-	// SealKey is the key in that answer; see Router.SealKey.
+	// SealKey is the key for page tokens in the meta server's response; see Router.SealKey.
 	SealKey []byte
-	// Leaders has the address of each partition's leader, or "" if none is known.
+	// Leaders holds the address of each partition's leader, or "" if it is unknown.
 	Leaders []string
-	// Followers has the addresses of each partition's other replicas that are alive.
+	// Followers holds the addresses of each partition's other live replicas.
 	Followers [][]string
 }
 
-// RouteLife is how long cached routes count as current.
+// RouteLife is how long cached routes are considered current.
 const RouteLife = 250 * time.Millisecond
 
-// RoutesByName returns routes that are at most maxAge old, unless the meta servers are down. It checks no
-// rights. ErrNoTable is never taken from a cache, since clients treat it as final.
+// RoutesByName returns routes that are at most maxAge old, unless the meta servers are down. It does not
+// check permissions. It never returns ErrNoTable from a cache, because clients treat that error as final.
 func (rt *Router) RoutesByName(ctx context.Context, name string, maxAge time.Duration) (Routes, error) {
 	return rt.tables.routesByName(ctx, name, maxAge)
 }
 
-// RoutesByID is RoutesByName for the path of requests, so it accepts cached routes and refreshes them in the
-// background. For a table with a replica here it never waits, and may name no servers at first.
+// RoutesByID is like RoutesByName, but for the request path: it accepts cached routes, and refreshes them in
+// the background. For a table with a local replica it never waits, so the first result may list no servers.
 func (rt *Router) RoutesByID(ctx context.Context, id int32) (Routes, error) {
 	return rt.tables.routesByID(ctx, id)
 }
 
-// AllTables asks the meta servers for all tables, in the order of their ids. While they are down it returns
-// their last answer. It checks no rights, and the result must not be modified.
+// AllTables fetches all tables from the meta servers, sorted by ID. While the meta servers are down, it
+// returns their last response. It does not check permissions, and the result must not be modified.
 func (rt *Router) AllTables(ctx context.Context) ([]*Description, error) {
 	list, err := rt.tables.all.Fresh(ctx, 0)
 	if err != nil {
@@ -52,14 +53,14 @@ func (rt *Router) AllTables(ctx context.Context) ([]*Description, error) {
 }
 
 func (c *catalog) routesByName(ctx context.Context, name string, maxAge time.Duration) (Routes, error) {
-	for range 2 { // the name may have passed to another table, which the first try finds out
+	for range 2 { // the first try may discover that the name now belongs to another table
 		t, err := c.find(ctx, Named(name), c.named(name))
 		if err != nil {
 			return Routes{}, err
 		}
 		entry := c.routesOf(t.ID)
 		r, err := entry.Fresh(ctx, maxAge)
-		// While no meta server answers, the node still hears of renames from other replica servers.
+		// Even while no meta server responds, the node learns of renames from other replica servers.
 		if here, failed := c.replicated(t.ID), entry.Failure(); err == nil && failed != nil && here != nil && here.Name != name {
 			return Routes{}, failed
 		}
@@ -75,7 +76,7 @@ func (c *catalog) routesByID(ctx context.Context, id int32) (Routes, error) {
 	if r, ok := c.routesOfReplica(id); ok {
 		return r, nil
 	}
-	if _, known := c.routes.Load(id); !known { // ids that clients make up must not fill the memory
+	if _, known := c.routes.Load(id); !known { // do not let made-up IDs from clients fill the cache
 		if _, err := c.find(ctx, TableRef{id: id}, c.replicated(id)); err != nil {
 			return Routes{}, err
 		}
@@ -87,15 +88,16 @@ func (c *catalog) routesByID(ctx context.Context, id int32) (Routes, error) {
 	return r, err
 }
 
-// routesOfReplica returns the routes of a table that has a replica here, without waiting for the meta
-// servers: clients turn to this server when another stops, whether those are up or not.
+// routesOfReplica returns the routes of a table that has a local replica. It does not wait for the meta
+// servers, because clients fail over to this server when another one stops, whether or not the meta servers
+// are up.
 func (c *catalog) routesOfReplica(id int32) (Routes, bool) {
 	t := c.replicated(id)
 	if t == nil || t.ID != id {
 		return Routes{}, false
 	}
 	if list := c.last.Load(); list != nil && list.withID(id) == nil && c.all.Failure() == nil {
-		return Routes{}, false // it has been dropped, or is newer than the list
+		return Routes{}, false // the table has been dropped, or is newer than the list
 	}
 	r, known := c.routesOf(id).Peek(RouteLife)
 	if !known {
@@ -114,9 +116,9 @@ func (c *catalog) routesOf(id int32) *cached.Value[Routes] {
 	return entry.(*cached.Value[Routes])
 }
 
-// fetchRoutes asks the meta servers, which know tables by name. If their answer has another id, the name may
-// have passed to another table, and the list of tables is fetched again. For a table that is gone it drops
-// the cache entry and returns zero Routes without an error.
+// fetchRoutes fetches a table's routes from the meta servers, which look tables up by name. If the response
+// has a different ID, the name may now belong to another table, so the list of tables is fetched again. If
+// the table no longer exists, fetchRoutes deletes its cache entry, and returns zero Routes and no error.
 func (c *catalog) fetchRoutes(id int32) (Routes, error) {
 	ctx := context.Background()
 	for range 2 {
@@ -134,16 +136,16 @@ func (c *catalog) fetchRoutes(id int32) (Routes, error) {
 			return Routes{}, listErr
 		}
 		if now := list.withID(id); err == nil && c.all.Failure() == nil && now != nil && now.Name == t.Name {
-			return r, nil // it has got another id by a doubling or a swap
+			return r, nil // the table got a new ID when its partitions were doubled or it was swapped
 		}
 	}
 	c.routes.Delete(id)
 	return Routes{}, nil
 }
 
-// find returns the table that ref selects in the list. Only a list that was fetched during the call proves
-// that there is none. here, which may be nil, is the answer if there is no such list: meta servers without a
-// majority list no tables, but name leaders.
+// find returns the table that ref selects from the list of tables. Only a list fetched during this call can
+// prove that the table does not exist. If no list can be fetched, find returns here, if that is not nil. This
+// matters because meta servers without a quorum cannot list tables, but can still report leaders.
 func (c *catalog) find(ctx context.Context, ref TableRef, here *Description) (*Description, error) {
 	if list := c.last.Load(); list != nil && list.tables[ref] != nil {
 		return list.tables[ref], nil
@@ -163,8 +165,8 @@ func (c *catalog) find(ctx context.Context, ref TableRef, here *Description) (*D
 
 func (l *tableList) withID(id int32) *Description { return l.tables[TableRef{id: id}] }
 
-// leader returns the other server that leads a slot according to the meta servers, or "". It does not wait
-// for them. They know a new table sooner than gossip does.
+// leader returns the address of the slot's leader according to the meta servers, or "" if it is unknown or is
+// this server. It does not wait for them. The meta servers know about a new table before gossip does.
 func (c *catalog) leader(id int32, slot uint16) string {
 	r, _ := c.routesOf(id).Peek(RouteLife)
 	if len(r.Leaders) == 0 {

@@ -6,11 +6,12 @@ import (
 	"sync"
 )
 
-// ownSealKey serves until a meta server has told a key. No other server can open what it seals.
+// ownSealKey is a random fallback key, used until a meta server has supplied one. No other server can open
+// the tokens that it seals.
 var ownSealKey = sync.OnceValue(func() []byte { return []byte(rand.Text()) })
 
-// SealKey returns the key that seals the page tokens of a table. It waits for the meta servers only if it knows no key,
-// or if a fresh one is wanted.
+// SealKey returns the key that seals a table's page tokens. It waits for the meta servers only if no key is
+// cached, or if fresh is set.
 func (rt *Router) SealKey(ctx context.Context, table int32, fresh bool) []byte {
 	routes := rt.tables.routesOf(table)
 	known, _ := routes.Peek(listLife)

@@ -18,29 +18,30 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// target is the table to which all steps of an attempt go, also if another takes its name meanwhile.
+// A target is the table that all steps of an attempt are sent to, even if another table takes over its name
+// in the meantime.
 type target struct {
 	rt     *Router
 	table  int32
 	riders *kv.Riders // see Client
 }
 
-// reply is the answer to a kv.KeyStep. It owns its memory.
+// A reply is the response to a kv.KeyStep. It owns its memory.
 type reply struct {
 	kv.Verdict
-	status      kv.Status // of the step
+	status      kv.Status // the status of the step itself, as opposed to the verdict
 	fingerprint uint64
 	nowSec      uint32
 }
 
 func (r *reply) succeeded() bool { return r.status == kv.OK && r.Status == kv.OK }
 
-// send runs a step in the server's own name.
+// send runs a step with the server's own identity.
 func (t target) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
 	return t.sendAs(ctx, &Client{Who: auth.Server, Table: TableRef{id: t.table}}, acl.Write, s)
 }
 
-// sendAs runs a step. Locks and commits cannot be repeated as they are; see settlesItself.
+// sendAs runs a step on behalf of the client as. Lock and commit steps are not idempotent; see settlesItself.
 func (t target) sendAs(ctx context.Context, as *Client, needs acl.Rights, s *kv.KeyStep) (r reply, err error) {
 	c := t.rt.calls.Get().(*Call)
 	defer c.Release()
@@ -65,7 +66,8 @@ func (t target) sendAs(ctx context.Context, as *Client, needs acl.Rights, s *kv.
 	return r, nil
 }
 
-// spansSlots reports whether a split can divide a write, so that repeating it as it is may be in vain.
+// spansSlots reports whether w covers several slots. A split can then divide it between shards, so retrying
+// it unchanged may be pointless.
 func spansSlots(w kv.Write) bool {
 	s, ok := w.(*kv.KeyStep)
 	if !ok {
@@ -75,8 +77,8 @@ func spansSlots(w kv.Write) bool {
 	return !s.Within(key.Slots{From: uint32(slot), To: uint32(slot) + 1})
 }
 
-// slotsAround returns the slots of the shard that has a slot, or that slot alone if none is known. The news of a split
-// may come from the child first.
+// slotsAround returns the slot range of the shard that owns slot, or just that slot if the shard is unknown.
+// It allows for the child shard of a split being reported before its parent has shrunk.
 func slotsAround(shards []Shard, slot uint16) key.Slots {
 	end := uint32(key.SlotCount)
 	for _, s := range slices.Backward(shards) {
@@ -88,7 +90,7 @@ func slotsAround(shards []Shard, slot uint16) key.Slots {
 	return key.Slots{From: uint32(slot), To: uint32(slot) + 1}
 }
 
-// byShard groups hash keys by what this server knows of the shards.
+// byShard groups hash keys by shard, using this server's view of the shards.
 func (t target) byShard(hashKeys [][]byte) [][][]byte {
 	shards, groups := t.rt.Shards(t.table), map[key.Slots][][]byte{}
 	for _, hashKey := range hashKeys {
@@ -98,12 +100,13 @@ func (t target) byShard(hashKeys [][]byte) [][][]byte {
 	return slices.Collect(maps.Values(groups))
 }
 
-// fence returns the final decision on an attempt: the status is kv.OK if it has committed, and otherwise kv.Late.
+// fence returns the final outcome of an attempt, aborting the attempt if it is still undecided. The status is
+// kv.OK if it committed, and otherwise kv.Late.
 func (t target) fence(ctx context.Context, a gate.Attempt) (reply, error) {
 	return t.send(ctx, &kv.KeyStep{Do: kv.KeyFence, ID: a.ID, Home: a.Home, Deadline: a.Deadline})
 }
 
-// roll ends the locks on some hash keys, which are expected to be in one shard.
+// roll rolls the locks on the given hash keys forward or back. The keys are expected to be in one shard.
 func (t target) roll(ctx context.Context, do kv.KeyAction, a gate.Attempt, hashKeys [][]byte) error {
 	for some := range slices.Chunk(hashKeys, kv.MaxStepKeys) {
 		if err := t.rollInOneStep(ctx, do, a, some); err != nil {
@@ -124,7 +127,7 @@ func (t target) rollInOneStep(ctx context.Context, do kv.KeyAction, a gate.Attem
 	return nil
 }
 
-// rollAll rolls in several shards at once, and reports whether all have confirmed it.
+// rollAll rolls locks in several shards in parallel, and reports whether all shards confirmed it.
 func (t target) rollAll(do kv.KeyAction, a gate.Attempt, byShard [][][]byte) bool {
 	if len(byShard) == 1 {
 		return t.roll(t.rt.coordinator.ctx, do, a, byShard[0]) == nil
@@ -142,7 +145,8 @@ func (t target) rollAll(do kv.KeyAction, a gate.Attempt, byShard [][][]byte) boo
 	return !failed.Load()
 }
 
-// finish decides an attempt unless it is decided, and rolls its locks accordingly.
+// finish aborts an attempt unless it has already been decided, and then rolls its locks forward or back
+// accordingly.
 func (t target) finish(a gate.Attempt, byShard [][][]byte) {
 	r, err := t.fence(t.rt.coordinator.ctx, a)
 	if err != nil {
@@ -157,10 +161,10 @@ func (t target) finish(a gate.Attempt, byShard [][][]byte) {
 	}
 }
 
-// maxMonitorsPerStep keeps the apply of a step short.
+// maxMonitorsPerStep limits the monitors ended in one step, so that the step is quick to apply.
 const maxMonitorsPerStep = 1000
 
-// endMonitors retires or closes the monitors of attempts, with one step for many.
+// endMonitors retires or closes the monitors of the given attempts, in batches.
 func (t target) endMonitors(do kv.KeyAction, attempts []gate.Attempt) {
 	shards, byShard := t.rt.Shards(t.table), map[key.Slots][]gate.Attempt{}
 	for _, a := range attempts {
@@ -176,7 +180,7 @@ func (t target) endMonitors(do kv.KeyAction, attempts []gate.Attempt) {
 					s.Monitors = append(s.Monitors, kv.MonitorName(a.Home, a.ID)...)
 				}
 				if _, err := t.send(t.rt.coordinator.ctx, s); err != nil {
-					return // the leader of the shard finds the others
+					return // the shard's leader will clean up the rest
 				}
 			}
 		})

@@ -18,45 +18,48 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// This file has the entrances to transactions across hash keys. attempt.go has their protocol, steps.go turns its
-// steps into Calls, and resolver.go finishes what other servers have left. See
-// docs/design/0049-transactions-on-records.md.
+// This file contains the entry points for transactions across hash keys. attempt.go implements the protocol,
+// steps.go turns its steps into Calls, and resolver.go finishes transactions that other servers have
+// abandoned. See docs/design/0049-transactions-on-records.md.
 
-// Client is on whose behalf a transaction runs, and on which table. The fields are those of a Call.
+// A Client specifies on whose behalf a transaction runs, and on which table. The fields have the same meaning
+// as in a Call.
 type Client struct {
 	Who   *auth.Caller
 	Peer  string
 	Table TableRef
 	Trace *[24]byte
-	// Riders, if set, go along with the commit of a transaction on one hash key. A plan may still change them.
+	// Riders, if set, are sent with the commit of a transaction on a single hash key. A plan function may still
+	// modify them.
 	Riders *kv.Riders
-	// OnlyTable, unless 0, is the id that Table must stand for; see IsReplaced.
+	// OnlyTable, if non-zero, is the ID that Table is required to resolve to; see IsReplaced.
 	OnlyTable int32
-	// Hasty makes a transaction end with kv.ErrContended rather than queue for locks.
+	// Hasty makes a transaction fail with kv.ErrContended instead of queueing for locks.
 	Hasty bool
 
 	stage gate.Stage
 }
 
-// Confirming returns c for a transaction that only tests whether earlier reads still hold. The limits have counted
-// those reads, and must not refuse the test for their cost.
+// Confirming returns a copy of c for a transaction that only validates earlier reads. Those reads have
+// already been charged, so the validation is exempt from quotas and throttles.
 func (c Client) Confirming() Client {
 	c.stage = gate.Free
 	return c
 }
 
-// Transacts reports whether the cluster's release level allows transactions across hash keys. Just after the start
-// of the server it may wait for a moment.
+// Transacts reports whether the cluster's release level allows transactions across hash keys. It may block
+// briefly just after the server has started.
 func (rt *Router) Transacts() bool { return release.Transactions.In(rt.gate.ReleaseLevel()) }
 
-// Batches reports whether the release level allows a kv.Transaction that is a Batch.
+// Batches reports whether the cluster's release level allows a kv.Transaction with Batch set.
 func (rt *Router) Batches() bool { return release.Batches.In(rt.gate.ReleaseLevel()) }
 
-// Transact runs a transaction on a table of model records, with this server as its coordinator. It tries until ctx
-// ends, for a minute at most, or for Patience if ctx has no deadline (longer for a large one). The transaction is not
-// used after it has returned.
+// Transact runs a transaction on a table of model records, with this server as the coordinator. It retries
+// until ctx is done, but for at most a minute. If ctx has no deadline, it retries for Patience, or longer for
+// a large transaction. It does not retain t after returning.
 //
-// The error wraps kv.ErrTimeout if the outcome is unknown. After any other, this call has changed nothing.
+// The error wraps kv.ErrTimeout if the outcome is unknown. Any other error means that this call changed
+// nothing.
 func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
 	co := &coordination{rt: rt, client: c, given: t, pipeline: t.Pipeline}
 	if err := t.Check(); err != nil {
@@ -66,7 +69,8 @@ func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv
 	if !release.OwnConditions.In(level) {
 		parts = withConditionsFirst(parts)
 	}
-	if rt.Transacts() { // otherwise the attempt says so. A leader of an earlier release could not even read the step
+	// otherwise the attempt reports the error; a leader of an earlier release could not even decode the step
+	if rt.Transacts() {
 		if err := version.Check(&kv.KeyStep{Parts: parts}, level); err != nil {
 			return kv.Verdict{}, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 		}
@@ -79,12 +83,13 @@ func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv
 	return co.run(ctx)
 }
 
-// TransactLocked is Transact for changes that depend on what is stored. It waits its turn for the locks on some hash
-// keys, which must differ, calls plan, and commits the parts that plan returns. These may be about any of the hash
-// keys. With none, the verdict only confirms that nothing has changed while plan ran.
+// TransactLocked is like Transact, for changes that depend on the stored data. It queues for the locks on
+// hashKeys, which must be distinct, calls plan, and commits the parts that plan returns. The parts may use
+// any of the locked hash keys. If there are no parts, the verdict only confirms that nothing changed while
+// plan was running.
 //
-// plan reads by ordinary calls. If the locks are lost, which they are after some seconds, it is called again.
-// Its error is returned as it is.
+// plan reads with ordinary calls. Locks are lost after a few seconds, in which case plan is called again. An
+// error from plan is returned unchanged.
 func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byte, plan func() ([]kv.Part, error)) (kv.Verdict, error) {
 	t := kv.Transaction{Parts: bareParts(hashKeys), Batch: rt.Batches()}
 	if err := t.Check(); err != nil {
@@ -95,9 +100,10 @@ func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byt
 	return co.run(ctx)
 }
 
-// TransactionOutcome returns the verdict of the caller's transaction with an id. If none is remembered, the
-// status is kv.Late: that transaction was not done within the last kv.KeepReceiptSec, and for as long it will not be.
-// The error is kv.ErrCannotTell if another table may have done it. The caller needs the right to write to some part of the table.
+// TransactionOutcome returns the verdict of the caller's transaction with the given ID. If no verdict is
+// stored, the status is kv.Late: the transaction was not executed in the last kv.KeepReceiptSec seconds, and
+// is prevented from executing for the same period. The error is kv.ErrCannotTell if another table may have
+// executed it. The caller needs write permission on some part of the table.
 func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (kv.Verdict, error) {
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
 		return kv.Verdict{}, fmt.Errorf("%w: a transaction id must have 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
@@ -112,7 +118,7 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	step := &kv.KeyStep{Do: kv.KeySettle, Home: kv.SlotOfID(id), Receipt: rt.receiptName(c.Who, id), Verdict: cancelled.AppendTo(nil)}
 	deadline, _ := ctx.Deadline()
 	giveUp := time.After(min(time.Until(deadline)*3/4, reportPatience))
-	for ; ; c.stage = gate.Free { // the question counts once
+	for ; ; c.stage = gate.Free { // charge only the first poll
 		r, err := to.sendAs(ctx, &c, acl.Write, step)
 		if err != nil || r.status != kv.Incomplete {
 			return r.Verdict, err
@@ -125,14 +131,16 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	}
 }
 
-// reportPoll is the pause between two looks for the report of a sender. Each takes an entry of the log.
+// reportPoll is the interval at which TransactionOutcome checks for a duplicating table's report. Each check
+// uses a log entry.
 const reportPoll = 500 * time.Millisecond
 
-// reportPatience is how long a question about an id waits for a table that is duplicated into this one to report that it
-// has sent its receipts. It does so every five seconds.
+// reportPatience is how long TransactionOutcome waits for a table that duplicates into this one to report
+// that it has sent all its receipts. Such a table reports every five seconds.
 const reportPatience = 7 * time.Second
 
-// maxPatience keeps all attempts well within the time for which receipts and finished monitors are kept.
+// maxPatience is the longest that a transaction is retried. It is well below the retention time of receipts
+// and finished monitors.
 const maxPatience = time.Minute
 
 func withPatience(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
@@ -145,7 +153,7 @@ func withPatience(ctx context.Context, patience time.Duration) (context.Context,
 	return ctx, func() {}
 }
 
-// targetOf finds the table of a client's transaction.
+// targetOf looks up the table for a client's transaction.
 func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 	t, err := rt.FindTable(ctx, c.Who, c.Table)
 	switch {
@@ -161,13 +169,14 @@ func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 	return target{rt, t.ID, c.Riders}, nil
 }
 
-// receiptName digests an id together with its user, so that nobody learns the results of another.
+// receiptName hashes a transaction ID together with the user's name, so that no user can retrieve another
+// user's results.
 func (rt *Router) receiptName(who *auth.Caller, id string) []byte {
 	digest := sha256.Sum256(append(appendField(nil, rt.gate.Guard().Name(who)), id...))
 	return digest[:kv.DigestLen]
 }
 
-// withConditionsFirst returns a copy of the parts whose conditions all come before their mutations.
+// withConditionsFirst returns a copy of parts in which all conditions are tested before the mutations.
 func withConditionsFirst(parts []kv.Part) []kv.Part {
 	parts = kv.CloneParts(parts)
 	for _, p := range parts {
@@ -178,7 +187,7 @@ func withConditionsFirst(parts []kv.Part) []kv.Part {
 	return parts
 }
 
-// bareParts returns parts that only name their hash keys.
+// bareParts returns one empty part for each hash key.
 func bareParts(hashKeys [][]byte) []kv.Part {
 	parts := make([]kv.Part, len(hashKeys))
 	for i, k := range hashKeys {
@@ -187,31 +196,32 @@ func bareParts(hashKeys [][]byte) []kv.Part {
 	return parts
 }
 
-// coordination is a transaction at its coordinator, through all attempts.
+// A coordination is the coordinator's state for one transaction, across all its attempts.
 type coordination struct {
 	rt       *Router
 	client   Client
-	given    *kv.Transaction // nil if there is a plan, which has no receipt
+	given    *kv.Transaction // nil if plan is set; a planned transaction has no receipt
 	plan     func() ([]kv.Part, error)
 	pipeline bool
 
-	// parts are in the order of their slots, in which locks are awaited. places has their indexes for the client.
+	// parts is sorted by slot, which is the locking order. places holds each part's index in the client's
+	// transaction.
 	parts         []kv.Part
 	places, slots []uint16
 	home          uint16
 	receipt       []byte
 	fingerprint   uint64
 
-	// What the attempts so far have taught.
-	readsMuch bool   // the commit is to have no parts; see maxStoredResults
-	uneven    bool   // the results of one lock have exceeded its share of the room
-	patient   bool   // shards are locked one after the other
-	fenced    int    // attempts that were too slow
-	clockSec  uint32 // of a shard that is ahead of this server
-	contended int    // attempts that have met a lock
+	// State learnt from earlier attempts.
+	readsMuch bool   // the commit step must have no parts; see maxStoredResults
+	uneven    bool   // the results of one lock step exceeded its share of the size limit
+	patient   bool   // lock the shards one at a time
+	fenced    int    // number of attempts that were too slow
+	clockSec  uint32 // the clock of a shard that is ahead of this server's
+	contended int    // number of attempts that found a lock
 	doubtful  []uint64
-	splits    []uint16 // slots at which a shard seems to begin, though gossip may not say so yet
-	paid      []uint8  // for each part, the highest attempt.taken
+	splits    []uint16 // slots at which a shard appears to start, even if gossip does not show it yet
+	paid      []uint8  // for each part, the maximum of attempt.taken over all attempts
 
 	failedRehearsals int
 }
@@ -232,20 +242,20 @@ func (co *coordination) setParts(parts []kv.Part) {
 	co.home, co.paid = co.slots[n-1], make([]uint8, n)
 }
 
-// again is the error of an attempt that is to be followed by another. It has changed nothing, unless it has been
+// again wraps the error of an attempt that should be retried. The attempt changed nothing, unless it was
 // added to coordination.doubtful.
 type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
 
-// hastyTries is how often the transaction of a Hasty client may meet a lock.
+// hastyTries is the number of lock conflicts after which a Hasty client's transaction fails.
 const hastyTries = 2
 
-// run makes attempts until one has a verdict.
+// run makes attempts until one produces a verdict or a final error, or time runs out.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 	patience := co.rt.patience
 	long := exceedsOneStep(co.parts)
-	if long { // its first locks must outlast its other steps
+	if long { // the first locks must last until all the other steps are done
 		co.fenced = maxHoldDoublings
 	}
 	if long || anyLarge(co.parts) {
@@ -265,7 +275,7 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		}
 		hasty := co.client.Hasty
 		co.patient = !hasty
-		pauses := !first || hasty // which would meet its own locks
+		pauses := !first || hasty // an immediate hasty retry would conflict with its own locks
 		if hasty && co.contended >= hastyTries || pauses && !pace.wait(ctx) ||
 			ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
@@ -302,8 +312,8 @@ func gaveUp(cause error) error {
 	return fmt.Errorf("%w: the transaction timed out (last attempt: %v)", kv.ErrBusy, cause) //nolint:errorlint // an error has one class
 }
 
-// planned replaces the bare parts of an attempt by those that plan returns, and gives their number. The others take
-// the places behind them.
+// planned replaces the attempt's empty parts with the parts that plan returns, and returns their number.
+// Locked hash keys that plan does not use are numbered after them.
 func (a *attempt) planned() (int, error) {
 	parts, err := a.plan()
 	if err == nil && len(parts) > 0 {

@@ -17,8 +17,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// A forwarded Call and its reply. Numbers are unsigned varints, and a field is a length and as many
-// bytes. The last part runs to the end.
+// The wire format of a forwarded Call and its reply. Numbers are unsigned varints, and a field is a length
+// followed by that many bytes. The last part extends to the end of the message.
 //
 //	request: format │ table id │ partition │ first slot │ end slot │ hash │ bytes │ model │ rights │ stage and retries │
 //	         timeout in ms │ flags │ name of the op, field │ set, field │ setting, field │ value or name, field │
@@ -27,31 +27,33 @@ import (
 //	           get:   the row, if it was found
 //	           write: end slot of a wipe or drop │ outcome
 //	           query: count │ where the page ends, field; see pageEnd │ rows
-//	error:   1 + its place in wireErrors │ text, or the time of a kv.UntimelyError
+//	error:   1 + its index in wireErrors │ text, or the time of a kv.UntimelyError
 //
-// Package kv encodes the operations and their results, and auth the identity.
+// Package kv encodes the operations and their results, and package auth encodes the identity.
 const (
 	requestFormat  = 2
 	questionFormat = 3 // see ask.go
 )
 
-// The flags that come after those of flagsOf.
+// Request flags in the bits above those listed by flagsOf.
 const (
 	hasTerms   = 1 << 8
-	isFollowed = 1 << 9 // servers before release.FollowedWrites refuse it
+	isFollowed = 1 << 9 // servers before release.FollowedWrites reject this flag
 )
 
-// stageShift puts the stage into bits of the retries that releases without stages accept and ignore.
+// stageShift places the stage in the high bits of the retry policy, which releases without stages accept and
+// ignore.
 const stageShift = 4
 
-// wireErrors are the errors that keep their identity. The order is on the wire, so only append.
+// wireErrors lists the errors that keep their identity when sent between servers. Their indexes are part of
+// the wire format, so only append to the list.
 var wireErrors = [...]error{
-	errors.New("the leader has failed"), // stands for an error without a class
+	errors.New("the leader has failed"), // represents any error without a class
 	kv.ErrNotLeader, kv.ErrBusy, kv.ErrTimeout, kv.ErrForeign, kv.ErrDenied, kv.ErrForbidden, kv.ErrNoSpace, kv.ErrTooLarge,
 	kv.ErrInvalid, kv.ErrUnknown, kv.ErrOutdated, gate.ErrStandby, gate.ErrQuota, kv.ErrContended, kv.ErrUntimely, kv.ErrIDTaken, kv.ErrResultsLost,
 }
 
-// leaderError is an error with a text of its own.
+// A leaderError wraps an error, but has its own message.
 type leaderError struct {
 	text string
 	is   error
@@ -65,7 +67,8 @@ func appendField[T string | []byte](dst []byte, field T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(field))), field...)
 }
 
-// flagsOf lists the flags of a request in the order of their bits, so only append.
+// flagsOf returns pointers to a request's flags, in bit order. The order is part of the wire format, so only
+// append to the list.
 func flagsOf(r *gate.Request, countOnly *bool) [8]*bool {
 	return [...]*bool{countOnly, &r.Onward, &r.Keyed, &r.AnySet, &r.Heartbeat, &r.Wait, &r.Paged, &r.Routed}
 }
@@ -91,7 +94,7 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 		dst = binary.AppendUvarint(dst, n)
 	}
 	dst = appendField(appendField(appendField(appendField(dst, c.Op.String()), r.Set), c.Table.Setting), c.Table.Value)
-	var identity [256]byte // keeps most of them off the heap
+	var identity [256]byte // large enough to keep most identities off the heap
 	dst = appendField(appendField(dst, c.Who.AppendIdentity(identity[:0])), c.Peer)
 	if c.Trace != nil {
 		dst = appendField(dst, c.Trace[:])
@@ -111,7 +114,7 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 	}
 }
 
-// requestHead is a forwarded request without its operand. It aliases the request.
+// A requestHead is a decoded forwarded request without its operand. It aliases the request's bytes.
 type requestHead struct {
 	gate.Request
 	retries        retryPolicy
@@ -141,7 +144,7 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	for i, set := range flagsOf(&h.Request, &h.countOnly) {
 		*set = flags&(1<<i) != 0
 	}
-	switch { // for a sender that knows no stages
+	switch { // infer the stage, in case the sender's release has no stages
 	case h.Wait:
 		h.Stage = gate.Free
 	case h.retries&retryBusy != 0:
@@ -164,7 +167,8 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	return c.Unread(), nil
 }
 
-// opNamed returns load.Ops for an unknown name. Names are sent because the numbers may change.
+// opNamed returns the Op with the given name, or load.Ops if there is none. Names are sent instead of numbers
+// because the numbers may change between releases.
 func opNamed(name []byte) load.Op {
 	for op := range load.Ops {
 		if op.String() == string(name) {
@@ -178,7 +182,7 @@ func appendReplyHead(dst []byte, s kv.Status, nowSec uint32) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(append(dst, 0), uint64(s)), uint64(nowSec))
 }
 
-// appendError sends the class of err, or a more specific entry of wireErrors.
+// appendError encodes err as its class, or as a more specific entry of wireErrors.
 func appendError(dst []byte, err error) []byte {
 	place, class := 0, kv.Class(err)
 	for i, e := range wireErrors {
@@ -193,7 +197,7 @@ func appendError(dst []byte, err error) []byte {
 	return append(dst, err.Error()...)
 }
 
-// readFailure reads the beginning of a reply, and returns the error that it carries.
+// readFailure decodes the start of a reply, and returns the error that the reply contains, if any.
 func readFailure(c *cursor.Cursor) error {
 	place := c.UpTo(uint64(len(wireErrors)))
 	switch {
@@ -207,8 +211,9 @@ func readFailure(c *cursor.Cursor) error {
 	return nil
 }
 
-// decode reads the reply to an operation into r, which then aliases it, or returns the error that it
-// carries. wipedTo is the end slot of a wipe. An unreadable reply leaves the outcome unknown.
+// decode decodes the reply to an operation into r, which then aliases reply. If the reply contains an error,
+// decode returns it. wipedTo is the end slot of a wipe. A reply that cannot be decoded is reported as an
+// unknown outcome.
 func (r *Result) decode(op load.Op, q kv.Query, reply []byte) (wipedTo uint32, err error) {
 	c := cursor.New(reply, kv.ErrWire)
 	if err := readFailure(&c); err != nil {
@@ -236,7 +241,8 @@ func (r *Result) decode(op load.Op, q kv.Query, reply []byte) (wipedTo uint32, e
 	return wipedTo, nil
 }
 
-// pageEnd returns the field of a reply that says where a page ends. Each kind of query has its own released form.
+// pageEnd returns the reply field that specifies where a page ends. Its format depends on the kind of query,
+// and is fixed by earlier releases.
 func pageEnd(q kv.Query, rows *kv.Rows) []byte {
 	if _, ok := q.(*kv.Find); ok {
 		return rows.Last
