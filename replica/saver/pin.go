@@ -23,7 +23,8 @@ func takeCheckpoint(ctx context.Context, r Source, index uint64) (*checkpoint, e
 	return &checkpoint{db, r.Slots()}, nil // the slots after it: what a split gives away is looked for elsewhere
 }
 
-var errNoPin = errors.New("the checkpoint of this backup is gone: the server has restarted, or was not asked for too long")
+var errNoPin = errors.New(
+	"the checkpoint for this backup no longer exists: the server has restarted, or the upload was not requested in time")
 
 // Pin takes a checkpoint now, which includes the log up to index at least. Save with the same id
 // uploads it; if that is not called within patience, it is removed. The id must have a Cut.

@@ -166,10 +166,10 @@ func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	sent := t.status.Sent
 	s.mu.Unlock()
 	if err != nil {
-		log.WithError(err).Warn("shard could not be backed up")
+		log.WithError(err).Warn("shard backup failed")
 		return
 	}
-	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard is in the backup")
+	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard backup finished")
 }
 
 // fail leaves an error for the next poll.
@@ -280,7 +280,7 @@ func (p *paced) Read(b []byte) (int, error) {
 	}
 	// Stores may stop reading at the announced size.
 	if p.left -= int64(n); n > 0 && p.left <= 0 && hex.EncodeToString(p.hash.Sum(nil)) != p.sum {
-		return 0, errors.New("it reads otherwise than before: the disk may be damaged")
+		return 0, errors.New("the file's contents differ from an earlier read: the disk may be damaged")
 	}
 	return n, err
 }
@@ -333,7 +333,7 @@ func (t *task) files(ctx context.Context, db *shard.Copy) ([]backup.File, error)
 	}
 	text, _ := json.Marshal(next) // plain data always marshals
 	if err := durable.ReplaceFile(filepath.Join(t.dir, sumsFile), withCRC(text)); err != nil {
-		t.s.o.Log.WithError(err).Warn("hashes of files are not kept")
+		t.s.o.Log.WithError(err).Warn("cannot save the cache of file hashes")
 	}
 	return files, nil
 }
