@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// checkpoint is a copy of a replica's database, with the slots that belong to it.
+// A checkpoint is a copy of a replica's database, together with the slots that it covers.
 type checkpoint struct {
 	*shard.Copy
 	slots key.Slots
@@ -20,14 +20,16 @@ func takeCheckpoint(ctx context.Context, r Source, index uint64) (*checkpoint, e
 	if err != nil {
 		return nil, err
 	}
-	return &checkpoint{db, r.Slots()}, nil // the slots after it: what a split gives away is looked for elsewhere
+	// read the slots after the copy, so that slots moved by a concurrent split are backed up from the new shard
+	return &checkpoint{db, r.Slots()}, nil
 }
 
 var errNoPin = errors.New(
 	"the checkpoint for this backup no longer exists: the server has restarted, or the upload was not requested in time")
 
-// Pin takes a checkpoint now, which includes the log up to index at least. Save with the same id
-// uploads it; if that is not called within patience, it is removed. The id must have a Cut.
+// Pin takes a checkpoint now, which includes the log at least up to index. Calling Save with the same id
+// uploads it. If Save is not called within the timeout patience, the checkpoint is removed. id must have a
+// Cut.
 func (s *Saver) Pin(ctx context.Context, id ID, r Source, index uint64) error {
 	db, err := takeCheckpoint(ctx, r, index)
 	if err != nil {
@@ -46,7 +48,7 @@ func (s *Saver) Pin(ctx context.Context, id ID, r Source, index uint64) error {
 	return nil
 }
 
-// unpin removes a checkpoint that no task has taken over.
+// unpin removes a pinned checkpoint, unless an upload task has already taken it over.
 func (s *Saver) unpin(id ID) {
 	s.mu.Lock()
 	db := s.pins[id]
