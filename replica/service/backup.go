@@ -45,7 +45,7 @@ func (s *Service) answerBackup(arg *arion.BackupRequest, resp *arion.BackupRespo
 	case arg.Probe != "":
 		return s.probe(arg)
 	case !here:
-		return fmt.Errorf("%w: shard %d.%d is not here", kv.ErrUnknown, arg.TableID, arg.Shard)
+		return fmt.Errorf("%w: shard %d.%d is not on this server", kv.ErrUnknown, arg.TableID, arg.Shard)
 	case arg.Step != nil && *arg.Step != "":
 		return s.cutStep(r, arg, resp)
 	case arg.Backup == "":
@@ -108,7 +108,7 @@ func (s *Service) probe(arg *arion.BackupRequest) error {
 	}
 	r, err := at.Get(ctx, arg.Probe)
 	if err != nil {
-		return fmt.Errorf("it does not see what the meta server has put there: %w", err)
+		return fmt.Errorf("cannot read the test file that the meta server wrote to the backup location: %w", err)
 	}
 	return errors.Join(r.Close(), at.Remove(ctx, arg.Probe))
 }

@@ -20,10 +20,10 @@ const cutStepTimeout = 12 * time.Second
 // cutStep carries out one of the steps by which a backup keeps transactions whole.
 func (s *Service) cutStep(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
 	if arg.Cut == nil || *arg.Cut == 0 {
-		return fmt.Errorf("%w: step %q names no cut", kv.ErrInvalid, *arg.Step)
+		return fmt.Errorf("%w: step %q does not specify a cut", kv.ErrInvalid, *arg.Step)
 	}
 	if !release.WholeRestores.In(s.o.Host.ReleaseLevel()) { // so its changes have no marks yet
-		return fmt.Errorf("%w: this node has not heard of release level %d yet", kv.ErrBusy, release.WholeRestores.Level())
+		return fmt.Errorf("%w: this node has not reached release level %d yet", kv.ErrBusy, release.WholeRestores.Level())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cutStepTimeout)
 	defer cancel()

@@ -82,7 +82,7 @@ func (s *Service) diskMigrate(req *rpc.Request, arg *admin.ReplicaDiskMigrateReq
 
 func (s *Service) beginMove(arg *admin.ReplicaDiskMigrateRequest) error {
 	if arg.Pid == nil || arg.OriginDisk == "" || arg.OriginDisk == arg.TargetDisk {
-		return errors.New("want a partition and the tags of two different disks")
+		return errors.New("a partition and the tags of two different disks are required")
 	}
 	r, found := s.o.Host.Partition(arg.Pid.AppID, arg.Pid.PartitionIndex)
 	if !found {
@@ -101,7 +101,7 @@ func (s *Service) addDisk(req *rpc.Request, arg *admin.AddNewDiskRequest) {
 		if err != nil {
 			hint := err.Error()
 			if len(added) > 0 {
-				hint += "; added before that: " + strings.Join(added, ", ")
+				hint += "; added before the failure: " + strings.Join(added, ", ")
 			}
 			req.Reply(&admin.AddNewDiskResponse{Err: base.ErrorCodeOf(code.InvalidParameters), ErrHint: &hint})
 			return

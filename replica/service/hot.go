@@ -39,23 +39,23 @@ func (s *Service) detect(arg *admin.DetectHotkeyRequest) (c code.Code, hint, res
 	case admin.HotkeyType_WRITE:
 		sketch, asked = &r.Load.Writes, &r.Load.DetectWrites
 	default:
-		return code.InvalidParameters, "the type is neither READ nor WRITE", ""
+		return code.InvalidParameters, "the type must be READ or WRITE", ""
 	}
 	switch arg.Action {
 	case admin.DetectAction_START:
 		if !asked.CompareAndSwap(false, true) {
-			return code.Busy, "detection is started already: query it, or stop it first", ""
+			return code.Busy, "hot key detection is already running; query it, or stop it first", ""
 		}
 	case admin.DetectAction_STOP:
 		asked.Store(false)
 	case admin.DetectAction_QUERY:
 		hot, found := sketch.Hot(time.Now().Unix())
 		if !found {
-			return code.Busy, "no hash key stands out in the last seconds", ""
+			return code.Busy, "no hot hash key was detected in the last few seconds", ""
 		}
 		return code.OK, "", hotkey.Escape(hot.Key)
 	default:
-		return code.InvalidParameters, "the action is none of START, STOP and QUERY", ""
+		return code.InvalidParameters, "the action must be START, STOP or QUERY", ""
 	}
 	return code.OK, "", ""
 }
