@@ -14,15 +14,17 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// cutStepTimeout bounds one step of a cut. The meta server waits a little longer.
+// cutStepTimeout is the timeout for one step of a consistent backup cut. The meta server's timeout is
+// slightly longer.
 const cutStepTimeout = 12 * time.Second
 
-// cutStep carries out one of the steps by which a backup keeps transactions whole.
+// cutStep executes one step of a cut, the protocol by which a backup includes each transaction either
+// completely or not at all.
 func (s *Service) cutStep(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
 	if arg.Cut == nil || *arg.Cut == 0 {
 		return fmt.Errorf("%w: step %q does not specify a cut", kv.ErrInvalid, *arg.Step)
 	}
-	if !release.WholeRestores.In(s.o.Host.ReleaseLevel()) { // so its changes have no marks yet
+	if !release.WholeRestores.In(s.o.Host.ReleaseLevel()) { // its change feed has no transaction marks yet
 		return fmt.Errorf("%w: this node has not reached release level %d yet", kv.ErrBusy, release.WholeRestores.Level())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cutStepTimeout)

@@ -18,7 +18,7 @@ import (
 
 const megabyte = 1 << 20
 
-// diskInfo lists the disks for replicas, and last that of the raft log if it is none of them. Each
+// diskInfo lists the disks that store replicas, followed by the raft log's disk if it is a separate one. Each
 // shard is listed under its first partition.
 func (s *Service) diskInfo(req *rpc.Request, arg *admin.QueryDiskInfoRequest) {
 	capacity, available := s.o.Host.Space()
@@ -68,8 +68,8 @@ func describeDisk(d *storage.Disk) *admin.DiskInfo {
 	return info
 }
 
-// diskMigrate begins to move the replica that holds a partition. As in Pegasus, the reply does not
-// wait for the move.
+// diskMigrate starts moving the replica that holds a partition to another disk. As in Pegasus, it replies
+// without waiting for the move.
 func (s *Service) diskMigrate(req *rpc.Request, arg *admin.ReplicaDiskMigrateRequest) {
 	resp := &admin.ReplicaDiskMigrateResponse{Err: base.ErrorCodeOf(code.OK)}
 	if err := s.beginMove(arg); errors.Is(err, storage.ErrNoDisk) || errors.Is(err, host.ErrNoReplica) {
@@ -93,7 +93,8 @@ func (s *Service) beginMove(arg *admin.ReplicaDiskMigrateRequest) error {
 	return err
 }
 
-// addDisk adds the disks of a list "TAG:DIR,TAG:DIR", up to the first that is refused.
+// addDisk adds the disks in a list of the form "TAG:DIR,TAG:DIR". It stops at the first disk that is
+// rejected.
 func (s *Service) addDisk(req *rpc.Request, arg *admin.AddNewDiskRequest) {
 	var added []string
 	for text := range strings.SplitSeq(arg.DiskStr, ",") {

@@ -2,8 +2,8 @@ package service
 
 import "github.com/arionkv/arion/internal/rpc"
 
-// idFor returns the id by which the sender of a request knows a table. Arion's own tools go by its first
-// id, and those of Pegasus by the one in routing replies.
+// idFor returns the ID under which the sender of req knows a table. Arion's own tools use the table's
+// original ID, and Pegasus tools use the ID in routing replies.
 func (s *Service) idFor(req *rpc.Request, table int32) int32 {
 	if req.Reroutes {
 		return table
