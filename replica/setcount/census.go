@@ -1,16 +1,16 @@
 package setcount
 
-// Census is a count of all records of one moment, while later writes continue. Its fields are guarded by the mutex of
-// its Tally.
+// A Census counts all records as of one point in time, while writes continue. Its fields are guarded by its
+// Tally's mutex.
 type Census struct {
 	counts
 	tally *Tally
-	// truncated has the sets that were truncated after the census's moment. The empty name stands for all.
+	// truncated holds the sets that were truncated after the census started. The empty name means all sets.
 	truncated map[string]bool
 }
 
-// Begin starts a census, and abandons any earlier one. The caller must read the records as they are now: with all
-// changes that Apply has received, and without any others.
+// Begin starts a census, and abandons any earlier one. The caller must count the records exactly as they are
+// now, including all changes that have been passed to Apply and no others.
 func (t *Tally) Begin() *Census {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -18,7 +18,7 @@ func (t *Tally) Begin() *Census {
 	return t.census
 }
 
-// follow applies changes that were made after the census's moment.
+// follow applies changes that were made after the census started.
 func (c *Census) follow(changes *Changes) {
 	c.apply(changes)
 	for _, one := range changes.list {
@@ -28,7 +28,7 @@ func (c *Census) follow(changes *Changes) {
 	}
 }
 
-// Found counts the records that were added to page, and empties it.
+// Found adds the records in page to the census, and resets page.
 func (c *Census) Found(page *Changes) {
 	c.tally.mu.Lock()
 	defer c.tally.mu.Unlock()
@@ -41,7 +41,7 @@ func (c *Census) Found(page *Changes) {
 	page.reset()
 }
 
-// End finishes the census. If it is complete, its result replaces the counts.
+// End finishes the census. If complete is set, its result replaces the Tally's counts.
 func (c *Census) End(complete bool) {
 	t := c.tally
 	t.mu.Lock()

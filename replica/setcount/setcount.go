@@ -1,8 +1,8 @@
-// Package setcount counts the records of each set in a replica of model bins.
+// Package setcount counts the records of each set in a replica of a table of model bins.
 //
-// No counter is stored, because expiry and truncation remove records without touching them. Instead, a census reads all
-// records of one moment, and every write that is applied after that moment adjusts the result in memory. The counts
-// never influence what apply does.
+// The counts are not stored, because expiry and truncation remove records without visiting them. Instead, a
+// census scans all records as of one point in time, and every write applied after that adjusts the result in
+// memory. The counts never affect the result of applying a log entry.
 package setcount
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 )
 
-// maxSets bounds the sets of a replica that are counted separately. The records of further sets are counted with those
-// that have no set.
+// maxSets is the maximum number of sets that are counted separately in one replica. The records of any
+// further sets are counted together with the records that have no set.
 const maxSets = 100_000
 
-// Amount describes some records, or a difference between two such descriptions.
+// An Amount holds totals for a group of records, or the difference between two such totals.
 type Amount struct {
 	Objects  int64
-	Bytes    int64 // as bins.Size has it
+	Bytes    int64 // as computed by bins.Size
 	Expiring int64 // the number of objects with a TTL
 }
 
@@ -30,36 +30,36 @@ func (a Amount) Plus(b Amount) Amount {
 	return Amount{a.Objects + b.Objects, a.Bytes + b.Bytes, a.Expiring + b.Expiring}
 }
 
-// Accuracy says how far counts may have moved from the records.
+// Accuracy indicates how far the counts may differ from the actual records.
 type Accuracy uint8
 
-// The accuracies, from the best to the worst.
+// The accuracy levels, from best to worst.
 const (
 	Exact Accuracy = iota
-	// Drifted counts may include expired records, or lack the writes of other clusters.
+	// Drifted counts may include expired records, or miss writes from other clusters.
 	Drifted
-	// Invalid counts may be far off, as after a restart, a split or a truncation by time.
+	// Invalid counts may be completely wrong, for example after a restart, a split or a truncation by time.
 	Invalid
 )
 
-// Changes collects what some writes have done to the counts, in order. The zero value is empty.
+// Changes is an ordered list of the changes that writes have made to the counts. The zero value is empty.
 type Changes struct {
 	list     []change
 	accuracy Accuracy
-	// firstExpiry is the earliest expiry of the added records, or 0.
+	// firstExpiry is the earliest expiry of the added records, or 0 if none expires.
 	firstExpiry uint32
 }
 
 type change struct {
 	set      string
 	by       Amount
-	truncate bool // of all sets, if set is empty
+	truncate bool // truncates all sets if set is empty
 }
 
-// maxIdleChanges bounds the list that empty Changes retain.
+// maxIdleChanges is the maximum list capacity that a Changes keeps when it is reset.
 const maxIdleChanges = 256
 
-// Add counts a stored record, whose expiry is 0 if it has none.
+// Add counts a stored record. expire is 0 if the record does not expire.
 func (c *Changes) Add(value []byte, expire uint32) {
 	c.count(value, expire, 1)
 	c.firstExpiry = earlier(c.firstExpiry, expire)
@@ -69,7 +69,7 @@ func (c *Changes) Add(value []byte, expire uint32) {
 func (c *Changes) Remove(value []byte, expire uint32) { c.count(value, expire, -1) }
 
 func (c *Changes) count(value []byte, expire uint32, sign int64) {
-	r, _ := row.Decode(value) // a damaged record is still a record
+	r, _ := row.Decode(value) // a corrupt record is still counted
 	var size bins.Size
 	size.AddBins(r.Bins)
 	by := Amount{Objects: sign, Bytes: sign * int64(size.Total(len(r.Set), len(r.UserKey), expire != 0))}
@@ -83,13 +83,13 @@ func (c *Changes) count(value []byte, expire uint32, sign int64) {
 	c.list = append(c.list, change{set: string(r.Set), by: by})
 }
 
-// Truncate removes all records of a set, or of all sets if set is empty.
+// Truncate records the removal of all records of a set, or of all sets if set is empty.
 func (c *Changes) Truncate(set []byte) {
 	c.list = append(c.list, change{set: string(set), truncate: true})
-	c.Degrade(Drifted) // a record from a cluster whose clock is ahead survives
+	c.Degrade(Drifted) // records from a cluster whose clock is ahead survive the truncation
 }
 
-// Degrade notes that records may have changed without being counted.
+// Degrade lowers the accuracy, to record that records may have changed without being counted.
 func (c *Changes) Degrade(to Accuracy) { c.accuracy = max(c.accuracy, to) }
 
 func (c *Changes) reset() {
@@ -103,7 +103,7 @@ func (c *Changes) reset() {
 // earlier returns the earlier of two expiries, where 0 means never.
 func earlier(a, b uint32) uint32 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
-// counts is the result of a census, with the changes since its moment.
+// counts is the result of a census, plus all changes since the census started.
 type counts struct {
 	sets        map[string]Amount
 	accuracy    Accuracy
@@ -135,15 +135,16 @@ func (c *counts) apply(changes *Changes) {
 	c.accuracy, c.firstExpiry = max(c.accuracy, changes.accuracy), earlier(c.firstExpiry, changes.firstExpiry)
 }
 
-// Tally holds the counts of a replica. The zero value has had no census. It is safe for concurrent use.
+// A Tally holds the record counts of a replica. The zero value is ready to use, but invalid until its first
+// census. It is safe for concurrent use.
 type Tally struct {
 	mu      sync.Mutex
 	current counts
-	counted bool    // current comes from a census
-	census  *Census // in progress, or nil
+	counted bool    // a census has been completed
+	census  *Census // the census in progress, or nil
 }
 
-// Apply adjusts the counts by changes that have been stored, and empties changes.
+// Apply updates the counts with changes that have been stored, and resets changes.
 func (t *Tally) Apply(changes *Changes) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,10 +155,11 @@ func (t *Tally) Apply(changes *Changes) {
 	changes.reset()
 }
 
-// Invalidate says that the records have been replaced. The counts serve as an estimate until the next census.
+// Invalidate marks the counts as invalid because the records have been replaced. They remain available as an
+// estimate until the next census.
 func (t *Tally) Invalidate() { t.Apply(&Changes{accuracy: Invalid}) }
 
-// Accuracy returns that of the counts at a time, in the seconds of expiries.
+// Accuracy returns the accuracy of the counts at nowSec, which is in the same unit as record expiries.
 func (t *Tally) Accuracy(nowSec uint32) Accuracy {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -171,7 +173,7 @@ func (t *Tally) Accuracy(nowSec uint32) Accuracy {
 	return c.accuracy
 }
 
-// Sets returns the counts by set. During the first census, they cover the records that it has read so far.
+// Sets returns the counts for each set. During the first census, they cover only the records scanned so far.
 func (t *Tally) Sets() map[string]Amount {
 	t.mu.Lock()
 	sets := t.current.sets
@@ -180,7 +182,7 @@ func (t *Tally) Sets() map[string]Amount {
 	}
 	sets = maps.Clone(sets)
 	t.mu.Unlock()
-	for set, a := range sets { // a record can be removed without having been counted
+	for set, a := range sets { // a count can be negative if an uncounted record was removed
 		objects := max(a.Objects, 0)
 		sets[set] = Amount{objects, max(a.Bytes, 0), min(max(a.Expiring, 0), objects)}
 	}
