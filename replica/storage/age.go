@@ -40,7 +40,7 @@ func (s *Set) keepTrash() {
 		}
 		s.TrashTask.Report(err)
 		if err != nil {
-			s.Log.WithError(err).Warn("trash is not emptied")
+			s.Log.WithError(err).Warn("cannot empty the trash")
 		}
 	}
 }

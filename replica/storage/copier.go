@@ -36,7 +36,7 @@ func newCopier(ctx context.Context, from, to string, disk *Disk) *copier {
 // CopyDatabase durably copies the database of a closed replica to a directory on d, which it replaces.
 func (d *Disk) CopyDatabase(ctx context.Context, from shard.Inspection, to string) error {
 	if isDisputed(from.Dir) {
-		return fmt.Errorf("%s contradicts the log of its shard, as its file %s says", from.Dir, disputedFile)
+		return fmt.Errorf("%s is inconsistent with its shard's log, as recorded in its file %s", from.Dir, disputedFile)
 	}
 	if err := fsys.RemoveAll(to); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (c *copier) copyContent(out io.Writer, in io.Reader, rate *jobs.Pacer) erro
 		case rate != nil && !rate.Wait(n, c.ctx.Done()), c.ctx.Err() != nil:
 			return c.ctx.Err()
 		case c.disk.Low():
-			return fmt.Errorf("%w: a move leaves twice replica.disk_low_water free", engine.ErrNoSpace)
+			return fmt.Errorf("%w: a move must leave twice replica.disk_low_water free", engine.ErrNoSpace)
 		}
 		if _, err := out.Write(c.buf[:n]); err != nil {
 			return err

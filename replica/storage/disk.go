@@ -115,7 +115,7 @@ func (d *Disk) Measure() {
 	}
 	capacity, available, err := fsys.Space(d.dir)
 	if err != nil {
-		d.log.WithError(err).Warn("free disk space is unknown")
+		d.log.WithError(err).Warn("cannot determine the free disk space")
 		return
 	}
 	d.capacity.Store(capacity)
@@ -130,7 +130,7 @@ func (d *Disk) judge(available int64) {
 	case available < lowWater && d.full.CompareAndSwap(false, true):
 		d.log.WithFields(fields).Error("disk nearly full, writes are refused")
 	case available > lowWater+lowWater/8 && d.full.CompareAndSwap(true, false):
-		d.log.WithFields(fields).Warn("disk has room again, writes are accepted")
+		d.log.WithFields(fields).Warn("disk has enough free space again; accepting writes")
 	}
 }
 
