@@ -12,12 +12,13 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-// trashHours is how long discarded replicas stay on disk. It counts hours of uptime, so that a jump
+// trashHours is how long discarded replicas stay on disk. It is measured in hours of uptime, so that a jump
 // of the wall clock cannot empty the trash.
 const trashHours = 24
 
-// keepTrash ages the trash once an hour until the host closes, and empties that of each disk that is low.
-// A begun hour is lost at a restart, so the trash may be kept for longer than trashHours.
+// keepTrash ages the trash once an hour, and empties the trash of any disk that runs low on space. It runs
+// until the host closes. A partial hour is lost on restart, so the trash may be kept for longer than
+// trashHours.
 func (s *Set) keepTrash() {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
@@ -45,9 +46,9 @@ func (s *Set) keepTrash() {
 	}
 }
 
-// ageTrash makes everything in the trash of dir an hour older, and deletes what has
-// been there for trashHours, with its log. Names end with the age, since a full disk has no room for
-// a file that would hold it.
+// ageTrash adds one hour to the age of everything in the trash of dir, and deletes replicas that have reached
+// trashHours, together with their raft logs. The age is stored as a suffix of the name, because a full disk
+// has no room for a separate file.
 func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 	trash := filepath.Join(dir, trashDir)
 	entries, err := fsys.ReadDir(trash)
@@ -59,12 +60,12 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 		path := filepath.Join(trash, e.Name())
 		parts := trashName.FindStringSubmatch(e.Name())
 		if parts == nil {
-			continue // somebody else has put it there
+			continue // not created by ToTrash
 		}
 		if isDisputed(path) {
 			continue
 		}
-		if hours, _ := strconv.Atoi(parts[2]); hours+1 < trashHours { // no age is 0
+		if hours, _ := strconv.Atoi(parts[2]); hours+1 < trashHours { // a name without an age suffix has age 0
 			errs = append(errs, fsys.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", parts[1], hours+1))))
 		} else {
 			errs = append(errs, deleteReplica(path, removeLog))
@@ -73,5 +74,5 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 	return errors.Join(errs...)
 }
 
-// trashName matches the name that ToTrash gave, and the age in hours behind it if there is one.
+// trashName matches a name created by ToTrash, with an optional suffix for the age in hours.
 var trashName = regexp.MustCompile(`^(\d+\.\d+\.\d+-[0-9a-f]+\.\d+)(?:\.(\d{1,9})h)?$`)

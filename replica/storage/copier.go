@@ -16,15 +16,15 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// copyPiece is how much is copied between two looks at the rate and the free space.
+// copyPiece is the number of bytes copied between checks of the rate limit and the free space.
 const copyPiece = 1 << 20
 
-// copier copies the directory of a replica to another disk, in two passes.
+// A copier copies a replica's directory to another disk, in two passes.
 type copier struct {
 	ctx      context.Context
 	from, to string
 	disk     *Disk
-	// copied has the files of the first pass, by relative path, as they were before it read them.
+	// copied maps the relative path of each file copied in the first pass to its metadata from before the copy.
 	copied map[string]fs.FileInfo
 	buf    []byte
 }
@@ -33,7 +33,8 @@ func newCopier(ctx context.Context, from, to string, disk *Disk) *copier {
 	return &copier{ctx: ctx, from: from, to: to, disk: disk, copied: map[string]fs.FileInfo{}, buf: make([]byte, copyPiece)}
 }
 
-// CopyDatabase durably copies the database of a closed replica to a directory on d, which it replaces.
+// CopyDatabase durably copies the database of a closed replica to the directory to on d, replacing any
+// previous contents.
 func (d *Disk) CopyDatabase(ctx context.Context, from shard.Inspection, to string) error {
 	if isDisputed(from.Dir) {
 		return fmt.Errorf("%s is inconsistent with its shard's log, as recorded in its file %s", from.Dir, disputedFile)
@@ -44,7 +45,7 @@ func (d *Disk) CopyDatabase(ctx context.Context, from shard.Inspection, to strin
 	return newCopier(ctx, from.Engine, to, d).finish()
 }
 
-// walk visits what belongs to the replica, leaving out its temporary files.
+// walk visits the replica's files and directories, skipping temporary ones.
 func (c *copier) walk(visit func(name string, info fs.FileInfo, err error) error) error {
 	return fs.WalkDir(fsys.DirFS(c.from), ".", func(name string, e fs.DirEntry, err error) error {
 		if shard.Temporary(name) {
@@ -61,8 +62,8 @@ func (c *copier) walk(visit func(name string, info fs.FileInfo, err error) error
 	})
 }
 
-// copyTables copies the engine's table files, which are the bulk and do not change once they are
-// complete. The replica may be running, so files may come and go. rate may be nil.
+// copyTables is the first pass. It copies the engine's table files, which make up most of the data and are
+// immutable once complete. The replica may be running, so files may appear and disappear. rate may be nil.
 func (c *copier) copyTables(rate *jobs.Pacer) error {
 	return c.walk(func(name string, info fs.FileInfo, err error) error {
 		if ext := filepath.Ext(name); err == nil && (ext == ".sst" || ext == ".blob") {
@@ -77,7 +78,8 @@ func (c *copier) copyTables(rate *jobs.Pacer) error {
 	})
 }
 
-// finish makes the copy equal to the directory of the replica, which is closed, and durable.
+// finish is the second pass. It makes the copy identical to the replica's directory, and syncs it. The
+// replica must be closed.
 func (c *copier) finish() error {
 	var dirs []string
 	err := c.walk(func(name string, info fs.FileInfo, err error) error {
@@ -94,7 +96,7 @@ func (c *copier) finish() error {
 		}
 		return c.copyFile(name, nil)
 	})
-	for name := range c.copied { // compacted away meanwhile
+	for name := range c.copied { // deleted by a compaction since the first pass
 		err = errors.Join(err, fsys.Remove(filepath.Join(c.to, name)))
 	}
 	for _, dir := range dirs {
@@ -139,7 +141,8 @@ func (c *copier) copyContent(out io.Writer, in io.Reader, rate *jobs.Pacer) erro
 	}
 }
 
-// removeDurably deletes a directory tree, if it exists, so that no power failure brings it back.
+// removeDurably deletes a directory tree if it exists, and syncs its parent so that the deletion survives a
+// power failure.
 func removeDurably(dir string) error {
 	if err := fsys.RemoveAll(dir); err != nil {
 		return err

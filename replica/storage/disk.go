@@ -13,12 +13,12 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// Disk watches the free space under one of a node's directories. Writes are refused
-// before the file system is full: raft and RocksDB wait for space when they
-// cannot write, and a full disk needs room to be compacted.
+// A Disk monitors the free space under one of a node's directories. Writes are rejected before the file
+// system is completely full, because raft and RocksDB block when they cannot write, and compacting a full
+// disk needs some free space.
 //
-// It is safe for concurrent use. Full and Space return the last measurement, which the host renews
-// in every round, so the low water must exceed what the node can write between two rounds.
+// A Disk is safe for concurrent use. Full and Space return the last measurement, which the host refreshes in
+// every round, so the low-water mark must exceed what the node can write between two rounds.
 type Disk struct {
 	dir      string
 	lowWater atomic.Int64 // bytes
@@ -28,16 +28,16 @@ type Disk struct {
 	full                atomic.Bool
 	device              atomic.Pointer[any] // see fsys.Device
 
-	// The rest concerns the disks of replicas; see disks.go.
+	// The remaining fields apply only to disks that store replicas; see disks.go.
 	tag     string
 	id      identity.ID
 	removed atomic.Bool
 	failure atomic.Pointer[error]
-	stuck   atomic.Pointer[error]     // why a removed disk does not get empty
-	probing atomic.Pointer[time.Time] // since when a check is under way
+	stuck   atomic.Pointer[error]     // why a removed disk cannot be emptied
+	probing atomic.Pointer[time.Time] // start time of the health check in progress
 }
 
-// NewDisk measures dir once. dir must exist.
+// NewDisk returns a Disk for dir, which must exist, and takes an initial measurement.
 func NewDisk(dir string, lowWater int64, log *logrus.Entry) *Disk {
 	d := &Disk{dir: dir, tag: disks.HomeTag, log: log}
 	d.lowWater.Store(lowWater)
@@ -45,46 +45,48 @@ func NewDisk(dir string, lowWater int64, log *logrus.Entry) *Disk {
 	return d
 }
 
-// Full reports whether writes are to be refused.
+// Full reports whether writes should be rejected for lack of space.
 func (d *Disk) Full() bool { return d.full.Load() }
 
-// maxReserve bounds Reserve. It is room for a memtable to be flushed, without which RocksDB does not
-// resume after a full disk.
+// maxReserve is the upper limit of Reserve. It is enough to flush one memtable, which RocksDB must do before
+// it can resume after a full disk.
 const maxReserve = 64 << 20
 
-// Reserve is the free space, in bytes, that compactions leave to the raft log and to flushes.
+// Reserve returns the free space, in bytes, that compactions must leave for the raft log and for flushes.
 func (d *Disk) Reserve() int64 { return min(d.LowWater()/4, maxReserve) }
 
-// Exhausted reports whether even deletes are to be refused, because the raft log is about to have no
-// room for them.
+// Exhausted reports whether even deletes should be rejected, because the raft log is about to run out of
+// space.
 func (d *Disk) Exhausted() bool { return d.available.Load() < d.Reserve()/2 }
 
-// Low measures, and reports whether less than twice the low water is free. Work that can wait stops
-// there, so that it is never the reason why writes are refused.
+// Low takes a new measurement, and reports whether less than twice the low-water mark is free. Background
+// work that can wait pauses at that point, so that it never causes writes to be rejected.
 func (d *Disk) Low() bool {
 	d.Measure()
 	return d.available.Load()/2 < d.LowWater()
 }
 
-// Margin is for the writes that are under way when work stops at a threshold.
+// Margin returns the extra space, in bytes, allowed for writes that are still in flight when work stops at a
+// threshold.
 func (d *Disk) Margin() int64 { return d.Reserve() / 4 }
 
-// NearlyFull reports whether writes are refused, or are about to be.
+// NearlyFull reports whether writes are being rejected for lack of space, or are about to be.
 func (d *Disk) NearlyFull() bool { return !leaves(d.dir, 0, d.LowWater()+d.Margin()) }
 
-// KeepsReserve reports whether so many more bytes in dir leave the reserve alone. All disks of a node have the
-// same reserve, so dir may lie on another one.
+// KeepsReserve reports whether the given number of bytes can be written to dir without using the reserve. All
+// disks of a node have the same reserve, so dir may be on a different disk.
 func (d *Disk) KeepsReserve(dir string, bytes int64) bool {
 	return leaves(dir, bytes, d.Reserve()+d.Margin())
 }
 
-// leaves reports whether a write leaves so many bytes free. If that is unknown, the write itself will tell.
+// leaves reports whether writing write bytes to dir would leave at least free bytes available. If the free
+// space is unknown it returns true, because the write itself will fail if there is none.
 func leaves(dir string, write, free int64) bool {
 	_, available, err := fsys.Space(dir)
 	return err != nil || available-write >= free
 }
 
-// Trouble is why the node should not lead, or nil.
+// Trouble returns the reason why the node should not lead shards, or nil.
 func (d *Disk) Trouble() error {
 	if !d.Full() {
 		return nil
@@ -92,18 +94,18 @@ func (d *Disk) Trouble() error {
 	return fmt.Errorf("disk of %s nearly full, %d bytes available", d.dir, d.available.Load())
 }
 
-// Space returns the size of the file system and what is free of it, in bytes.
+// Space returns the total size and the available space of the file system, in bytes.
 func (d *Disk) Space() (capacity, available int64) {
 	return d.capacity.Load(), d.available.Load()
 }
 
-// Measure asks the file system and moves the switch. A little hysteresis keeps
-// it from flapping while a compaction frees and takes space.
+// Measure queries the file system's free space, and updates Full. A small hysteresis keeps Full from flapping
+// while a compaction frees and uses space.
 //
-// Blocks that are reserved for root do not count as available. If the call fails, the last
-// measurement stays in force.
+// Blocks reserved for root do not count as available. If the query fails, the last measurement remains in
+// effect.
 func (d *Disk) Measure() {
-	if d.Failure() != nil { // the path may lead to another file system now
+	if d.Failure() != nil { // the path may now be on a different file system
 		d.capacity.Store(0)
 		d.available.Store(0)
 		d.full.Store(false)
@@ -134,16 +136,17 @@ func (d *Disk) judge(available int64) {
 	}
 }
 
-// LowWater is the free space, in bytes, below which writes are refused.
+// LowWater returns the free space, in bytes, below which writes are rejected.
 func (d *Disk) LowWater() int64 { return d.lowWater.Load() }
 
-// SetLowWater changes it; the switch moves at the next Measure.
+// SetLowWater sets the low-water mark. It takes effect at the next call of Measure.
 func (d *Disk) SetLowWater(bytes int64) { d.lowWater.Store(bytes) }
 
-// Dir is the directory that is watched.
+// Dir returns the monitored directory.
 func (d *Disk) Dir() string { return d.dir }
 
-// DirBytes is the size of the files below dir. Those that cannot be read, or go meanwhile, count as empty.
+// DirBytes returns the total size of the files under dir. Files that cannot be read, or are deleted
+// concurrently, count as empty.
 func DirBytes(dir string) (bytes int64) {
 	_ = fsys.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
