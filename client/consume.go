@@ -262,7 +262,8 @@ func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool,
 			return err == nil, nil //nolint:nilerr // the next owner of the slots repeats the change
 		}
 		w.mu.Lock()
-		w.failure = fmt.Sprintf("attempt %d at the %s of %.60q : %.60q (%s) has failed: %.250v", attempt, c.Kind, c.HashKey, c.SortKey, c.ID(), err)
+		w.failure = fmt.Sprintf("attempt %d to handle the %s of %.60q : %.60q (%s) has failed: %.250v", attempt, c.Kind,
+			c.HashKey, c.SortKey, c.ID(), err)
 		w.mu.Unlock()
 		if w.o.OnError != nil {
 			if err := w.o.OnError(*c, attempt, err); err != nil {

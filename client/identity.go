@@ -80,7 +80,7 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 		c.wg.Go(func() {
 			_, err := c.pool.Connect(ctx, addr)
 			if err != nil {
-				err = fmt.Errorf("meta %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
+				err = fmt.Errorf("meta server %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
 			}
 			errs <- err
 		})

@@ -70,7 +70,7 @@ func (c *config) login(ctx context.Context, nc net.Conn) error {
 	case known && said == code.Unauthenticated:
 		return code.Errorf(said, "%v", secrets.ErrUnproven)
 	default:
-		return fmt.Errorf("login: the server answers %s", h.Error)
+		return fmt.Errorf("login: the server returned %s", h.Error)
 	}
 	return nc.SetDeadline(time.Time{})
 }

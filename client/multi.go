@@ -91,7 +91,8 @@ func (t *Table) MultiGetAsync(ctx context.Context, hashKey []byte, sortKeys [][]
 func (t *Table) multiGet(hashKey []byte, sortKeys [][]byte, o MultiGetOptions) prepared[Records] {
 	if len(sortKeys) == 0 {
 		// To the server no keys would mean all keys.
-		return prepared[Records]{err: invalid(opMultiGet.name, t.name, "no sort keys; use MultiGetRange for all of them")}
+		return prepared[Records]{err: invalid(opMultiGet.name, t.name,
+			"no sort keys were given; use MultiGetRange to read all records")}
 	}
 	if err := checkKey(opMultiGet.name, t.name, hashKey, true); err != nil {
 		return prepared[Records]{err: err}
@@ -114,7 +115,7 @@ func (t *Table) MultiGetRangeAsync(ctx context.Context, hashKey []byte, o RangeO
 
 func (t *Table) multiGetRange(spec *opSpec, hashKey []byte, o RangeOptions) prepared[Records] {
 	if !o.Filter.ok() {
-		return prepared[Records]{err: invalid(spec.name, t.name, "filter type %d", o.Filter.Type)}
+		return prepared[Records]{err: invalid(spec.name, t.name, "unknown filter type %d", o.Filter.Type)}
 	}
 	if err := checkKey(spec.name, t.name, hashKey, true); err != nil {
 		return prepared[Records]{err: err}
@@ -220,7 +221,7 @@ func (t *Table) multiSetAt(hashKey []byte, records []Record, e expiry) prepared[
 		return prepared[nothing]{err: err}
 	}
 	if len(records) == 0 {
-		return prepared[nothing]{err: invalid(opMultiSet.name, t.name, "no records")}
+		return prepared[nothing]{err: invalid(opMultiSet.name, t.name, "no records were given")}
 	}
 	req := &rrdb.MultiPutRequest{HashKey: base.BlobOf(hashKey), Kvs: make([]*rrdb.KeyValue, len(records)), ExpireTsSeconds: e.at}
 	for i, r := range records {
@@ -246,7 +247,7 @@ func (t *Table) multiDel(hashKey []byte, sortKeys [][]byte) prepared[nothing] {
 		return prepared[nothing]{err: err}
 	}
 	if len(sortKeys) == 0 {
-		return prepared[nothing]{err: invalid(opMultiDel.name, t.name, "no sort keys")}
+		return prepared[nothing]{err: invalid(opMultiDel.name, t.name, "no sort keys were given")}
 	}
 	req := &rrdb.MultiRemoveRequest{HashKey: base.BlobOf(hashKey), SortKeys: blobs(sortKeys)}
 	return prepare(t, &opMultiDel, key.Hash(hashKey, nil), frame.RPCMultiRemove, req, decodeNothing)

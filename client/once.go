@@ -63,7 +63,8 @@ func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
 	return c.identifiedLocked() && c.clock.UnixMS(now) < c.terms.ID.UntilMS()
 }
 
-var errIDTooOld = &code.Error{Code: code.Timeout, Hint: "the servers no longer know whether the write was applied"}
+var errIDTooOld = &code.Error{Code: code.Timeout,
+	Hint: "the servers can no longer determine whether the write was applied"}
 
 // untimelyAndUnlock follows the refusal of an id by the shard's clock, which the body tells.
 func (c *pendingCall) untimelyAndUnlock(body []byte) {

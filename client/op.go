@@ -153,7 +153,7 @@ var errNoField = errors.New("a field of the reply is missing")
 // checkShardEnd refuses an end slot with which a walk over the shards would never end.
 func (c *pendingCall) checkShardEnd(end int32) error {
 	if slot := int32(key.SlotOf(c.hash)); end <= slot {
-		return c.badDecode(fmt.Errorf("the shard of slot %d ends at %d", slot, end))
+		return c.badDecode(fmt.Errorf("the server reported that the shard containing slot %d ends at slot %d", slot, end))
 	}
 	return nil
 }
@@ -179,16 +179,18 @@ func (c *pendingCall) badStatus(status int32) error {
 	return e
 }
 
-const textInNumericCheck = "a check compares numbers, and the value or the operand is no 64-bit integer"
+const textInNumericCheck = "a numeric check requires both the value and the operand to be 64-bit integers"
 
 // invalidCauses explain the status InvalidArgument, which comes without a text. The client has checked
 // the arguments, so what remains are the causes that lie in the stored records.
 var invalidCauses = map[*opSpec]error{
-	&opIncr:           errors.New("the value is no 64-bit integer, or the sum would overflow"),
+	&opIncr:           errors.New("the value is not a 64-bit integer, or the sum would overflow"),
 	&opCheckAndSet:    errors.New(textInNumericCheck),
 	&opCheckAndMutate: errors.New(textInNumericCheck),
-	&opUpdateFields:   errors.New("the update does not apply to the value, or reads too much for one step"),
-	&opTxn:            errors.New(textInNumericCheck + "; or an increment meets text or overflows; or it reads or deletes too much for one step"),
+	&opUpdateFields: errors.New(
+		"the update cannot be applied to the stored value, or it reads more data than one operation may"),
+	&opTxn: errors.New(textInNumericCheck + "; or an increment found a non-numeric value or overflowed; " +
+		"or the transaction reads or deletes more data than one operation may"),
 }
 
 // check returns the error for a body that could not be decoded or has a status other than success.
@@ -229,7 +231,7 @@ func wholeSeconds(d time.Duration) int64 { return int64((d-1)/time.Second) + 1 }
 // whole: the call is about a hash key as a whole, which must not be empty then.
 func checkKey(op, table string, hashKey []byte, whole bool) error {
 	if len(hashKey) > key.MaxHashKeyLen {
-		return invalid(op, table, "hash key of %d bytes; the limit is %d", len(hashKey), key.MaxHashKeyLen)
+		return invalid(op, table, "the hash key is too long (%d bytes); the limit is %d", len(hashKey), key.MaxHashKeyLen)
 	}
 	if whole && len(hashKey) == 0 {
 		return invalid(op, table, "empty hash key")

@@ -220,21 +220,24 @@ func (c *config) validate() error {
 		}
 	}
 	t := c.timeouts
-	check(min(t.Read, t.Write, t.Scan, t.Meta, t.Dial) > 0, "time-outs must be positive")
+	check(min(t.Read, t.Write, t.Scan, t.Meta, t.Dial) > 0, "timeouts must be positive")
 	for _, b := range []Backoff{c.retry.Busy, c.retry.Route, c.retry.Connect} {
-		check(b.Min > 0 && b.Max >= b.Min, "backoff %v to %v: want 0 < min <= max", b.Min, b.Max)
+		check(b.Min > 0 && b.Max >= b.Min, "invalid backoff from %v to %v: want 0 < min <= max", b.Min, b.Max)
 	}
 	check(c.retry.MaxAttempts >= 0, "MaxAttempts %d is negative", c.retry.MaxAttempts)
-	check(c.connections >= 1 && c.connections <= 64, "connections per server %d: want 1 to 64", c.connections)
-	check(c.maxCalls >= 1, "maximum of calls in flight %d: want at least 1", c.maxCalls)
-	check(c.maxBytes >= 1, "maximum of bytes in flight %d: want at least 1", c.maxBytes)
-	check(c.overload == Block || c.overload == FailFast, "overload policy %d is unknown", c.overload)
-	check(c.batchBytes >= 0, "maximum of bytes in a batch %d is negative", c.batchBytes)
-	check(c.workers >= 0, "callback workers %d is negative", c.workers)
+	check(c.connections >= 1 && c.connections <= 64, "invalid number of connections per server %d: want 1 to 64",
+		c.connections)
+	check(c.maxCalls >= 1, "the maximum number of calls in flight must be at least 1 (got %d)", c.maxCalls)
+	check(c.maxBytes >= 1, "the maximum number of bytes in flight must be at least 1 (got %d)", c.maxBytes)
+	check(c.overload == Block || c.overload == FailFast, "unknown overload policy %d", c.overload)
+	check(c.batchBytes >= 0, "the maximum batch size in bytes must not be negative (got %d)", c.batchBytes)
+	check(c.workers >= 0, "the number of callback workers must not be negative (got %d)", c.workers)
 	check(c.hedgeAfter >= 0, "hedging delay %v is negative", c.hedgeAfter)
-	check(c.pingAfter > 0 && c.pingTimeout > 0, "keepalive %v, %v: want positive", c.pingAfter, c.pingTimeout)
-	check(c.breakerFailures >= 1, "breaker failures %d: want at least 1", c.breakerFailures)
-	check(c.breakerMin > 0 && c.breakerMax >= c.breakerMin, "breaker pause %v to %v: want 0 < min <= max", c.breakerMin, c.breakerMax)
+	check(c.pingAfter > 0 && c.pingTimeout > 0, "the keepalive interval and timeout must be positive (got %v and %v)",
+		c.pingAfter, c.pingTimeout)
+	check(c.breakerFailures >= 1, "the number of breaker failures must be at least 1 (got %d)", c.breakerFailures)
+	check(c.breakerMin > 0 && c.breakerMax >= c.breakerMin, "invalid breaker pause from %v to %v: want 0 < min <= max",
+		c.breakerMin, c.breakerMax)
 	check(!c.pinned || c.pinnedCluster > 0, "the cluster id must be positive (got %d)", c.pinnedCluster)
 	if c.certErr != nil {
 		errs = append(errs, c.certErr)

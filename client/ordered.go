@@ -243,7 +243,8 @@ func (c *pendingCall) unmet(s kv.Status) error {
 		e.Kind = ErrSessionEnded
 	default:
 		e.Kind = ErrInvalidArgument
-		e.Cause = errors.New("the sequence cannot go on so: its last key has more numbers than there are deltas, or one gets too large")
+		e.Cause = errors.New("cannot generate the next key of the sequence: its last key has more numbers than there " +
+			"are deltas, or a number would overflow")
 	}
 	return e
 }

@@ -57,7 +57,7 @@ func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 	}
 	if token != "" && !s.readToken(token, &d) && !s.readFormerToken(token, &d) {
 		return nil, invalid(opOpenScan.name, s.t.name,
-			"the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
+			"the cursor is damaged, or comes from a scan with a different table, hash key, range, filter or direction")
 	}
 	return s.siblingAt(&d), nil
 }

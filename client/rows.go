@@ -82,7 +82,8 @@ func checkExpires(op, table string, expires time.Time) (expiry, error) {
 	}
 	at := max(1, expires.Unix()-key.EpochUnix)
 	if at > math.MaxUint32 {
-		return expiry{}, invalid(op, table, "expiry time %s; the latest is %s", expires.UTC().Format(time.RFC3339), expiresAt(math.MaxUint32).UTC().Format(time.RFC3339))
+		return expiry{}, invalid(op, table, "the expiry time %s is too far in the future; the latest is %s",
+			expires.UTC().Format(time.RFC3339), expiresAt(math.MaxUint32).UTC().Format(time.RFC3339))
 	}
 	return expiry{at: int32(uint32(at))}, nil
 }

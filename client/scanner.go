@@ -153,7 +153,7 @@ func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
 // together, in order of their sort keys.
 func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptions) ([]*Scanner, error) {
 	if maxSplit < 1 {
-		return nil, invalid("scan", t.name, "%d scanners", maxSplit)
+		return nil, invalid("scan", t.name, "the number of scanners must be at least 1 (got %d)", maxSplit)
 	}
 	snap, err := t.routing(ctx)
 	if err != nil {
@@ -179,7 +179,7 @@ func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) 
 		return nil, err
 	}
 	if index < 0 || index >= int(snap.Count) {
-		return nil, invalid("scan", t.name, "partition %d of %d", index, snap.Count)
+		return nil, invalid("scan", t.name, "partition %d does not exist: the table has %d partitions", index, snap.Count)
 	}
 	return t.scanSlots(key.PartitionSlots(int32(index), snap.Count), o), nil
 }

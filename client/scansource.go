@@ -57,7 +57,7 @@ func (s *Scanner) isClosed() bool {
 func (s *Scanner) checkArguments() error {
 	const op = "scan"
 	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() || !s.bounds.Filter.ok() {
-		return invalid(op, s.t.name, "filter type")
+		return invalid(op, s.t.name, "unknown filter type")
 	}
 	if s.o.Reverse && !s.ordered {
 		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")

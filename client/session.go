@@ -42,7 +42,7 @@ const heartbeatsPerTimeout = 5
 // long the locks of a crashed program stay taken. End it with Close or Abandon.
 func (o *Ordered) Session(identity string, timeout time.Duration) (*Session, error) {
 	if timeout < 2*time.Second || timeout > 5*time.Minute {
-		return nil, invalid("session", o.t.name, "timeout of %v; it is from 2 seconds to 5 minutes", timeout)
+		return nil, invalid("session", o.t.name, "the timeout must be between 2 seconds and 5 minutes (got %v)", timeout)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Session{o: o, identity: identity, timeout: timeout, cancel: cancel, done: make(chan struct{}), open: map[placement]int64{}}
@@ -181,7 +181,8 @@ func (o *Ordered) EndSession(ctx context.Context, s SessionInfo) error {
 		return err
 	}
 	if s.Partition < 0 || s.Partition >= routing.Count {
-		return invalid("end session", o.t.name, "partition %d of %d", s.Partition, routing.Count)
+		return invalid("end session", o.t.name, "partition %d does not exist: the table has %d partitions", s.Partition,
+			routing.Count)
 	}
 	_, err = o.update(ctx, placement{s.Partition, routing.Count}, kv.Step{Act: kv.ActCloseSession, Session: s.ID})
 	return err

@@ -289,7 +289,8 @@ func (t *Table) incr(hashKey, sortKey []byte, by int64, ttl time.Duration) prepa
 	}
 	at := e.at
 	if at < 0 { // servers would take the TTL away
-		return prepared[int64]{err: invalid(opIncr.name, t.name, "time to live %v: that of an increment must end before 2084", ttl)}
+		return prepared[int64]{err: invalid(opIncr.name, t.name,
+			"time to live %v is too long: an increment must set an expiry time before 2084", ttl)}
 	}
 	if ttl == NoTTL {
 		at = -1

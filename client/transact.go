@@ -35,7 +35,8 @@ func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 		}
 		if run == retry.MaxConflicts {
 			return &Error{Op: opTransaction.name, Table: t.name, Partition: -1, Class: code.ClassRetryHere, Kind: ErrConflict,
-				Cause: fmt.Errorf("others have changed its records %d times, most recently %.64q %.64q", run, conflict.HashKey, conflict.Check.SortKey)}
+				Cause: fmt.Errorf("the transaction conflicted with other writes %d times, most recently on %.64q %.64q", run,
+					conflict.HashKey, conflict.Check.SortKey)}
 		}
 		backoff.Wait(ctx) // if ctx has ended, the next call reports it
 	}
@@ -87,7 +88,9 @@ func (tx *Tx) Get(ctx context.Context, hashKey, sortKey []byte) ([]byte, error) 
 func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned, error) {
 	k := txKey{string(hashKey), string(sortKey)}
 	if tx.computed[k] {
-		err := invalid(opTransaction.name, tx.t.name, "%.64q %.64q cannot be read after an increment or an update of fields; read it first", hashKey, sortKey)
+		err := invalid(opTransaction.name, tx.t.name,
+			"%.64q %.64q cannot be read after an increment or a field update in the same transaction; read it first", hashKey,
+			sortKey)
 		tx.Abort(err)
 		return Versioned{}, err
 	}
