@@ -136,7 +136,7 @@ func TestInvalidTransactionIsNotSent(t *testing.T) {
 			"the id is empty":          s.countBoth().WithID(""),
 			"129 bytes":                s.countBoth().WithID(string(make([]byte, 129))),
 			"must not be empty":        s.countBoth().If(nil, client.IsPresent(nil)),
-			"check of type 0":          s.countBoth().If(b("x"), client.Check{}),
+			"check type 0":             s.countBoth().If(b("x"), client.Check{}),
 			"ReturnValue":              s.countBoth().If(b("x"), client.Check{Type: client.ValueExist, ReturnValue: true}),
 			"unknown kind of write":    s.countBoth().Then(b("x"), client.Mutation{}),
 			"time to live":             s.countBoth().Then(b("x"), client.PutMutation(nil, nil, -time.Hour)),

@@ -54,10 +54,11 @@ func TestInvalidTxnsNeverLeave(t *testing.T) {
 		for text, err := range map[string]error{
 			"empty hash key":   errOf(s.tab.Txn(nil).Then(del).Commit(ctx)),
 			"nothing to do":    errOf(s.tab.Txn(h).If(client.HasVersion(h, 1)).Commit(ctx)),
-			"check of type 99": errOf(s.tab.Txn(h).If(client.Check{Type: 99}).Then(del).Commit(ctx)),
+			"check type 99":    errOf(s.tab.Txn(h).If(client.Check{Type: 99}).Then(del).Commit(ctx)),
 			"time to live -1h": errOf(s.tab.Txn(h).Else(client.PutMutation(h, h, -time.Hour), del).Commit(ctx)),
-			"for a Txn":        errOf(s.tab.CheckAndMutate(ctx, h, client.Check{}, []client.Mutation{client.DeleteRangeMutation(nil, nil)})),
-			"check type":       errOf(s.tab.CheckAndSet(ctx, h, client.HasVersion(h, 1), client.Put{})),
+			"used in a Txn": errOf(s.tab.CheckAndMutate(ctx, h, client.Check{},
+				[]client.Mutation{client.DeleteRangeMutation(nil, nil)})),
+			"check type": errOf(s.tab.CheckAndSet(ctx, h, client.HasVersion(h, 1), client.Put{})),
 		} {
 			require.ErrorIs(t, err, client.ErrInvalidArgument)
 			require.ErrorContains(t, err, text)

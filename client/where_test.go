@@ -194,10 +194,11 @@ func TestChangesByFilterRefuseWhatTheyWouldIgnore(t *testing.T) {
 			"needs a filter": errOf(s.tab.DeleteWhere(ctx, client.Query{Scan: true}, o)),
 			"negative":       errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Scan: true, Limit: -1}, o)),
 			"no fields":      errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Fields: []string{"n"}}, o)),
-			"only Set":       errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{If: "a = 1"}, o)),
-			"no checks":      errOf(s.tab.BatchDelIf(ctx, keys)),
-			"has a sort key": errOf(s.tab.BatchDelIf(ctx, keys, client.HasValue(b("other"), nil))),
-			"check of type":  errOf(s.tab.BatchDelIf(ctx, keys, client.IsAtLeast(nil, 1))),
+			"only Set": errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{If: "a = 1"},
+				o)),
+			"no checks":                errOf(s.tab.BatchDelIf(ctx, keys)),
+			"must not have a sort key": errOf(s.tab.BatchDelIf(ctx, keys, client.HasValue(b("other"), nil))),
+			"unsupported check type":   errOf(s.tab.BatchDelIf(ctx, keys, client.IsAtLeast(nil, 1))),
 		} {
 			require.ErrorIs(t, err, client.ErrInvalidArgument, cause)
 			require.ErrorContains(t, err, cause)
