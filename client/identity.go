@@ -10,27 +10,31 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
-// ErrOtherCluster is the cause of a failure at an address that leads to another cluster than the client's.
+// ErrOtherCluster is the cause of a failed call to a server that belongs to a different cluster than the
+// client's.
 var ErrOtherCluster = mux.ErrOtherCluster
 
-// majorityWait bounds how long Open waits for further meta servers, if the first answers leave open which cluster has
-// most of the given addresses. It leaves the caller at least half of its time.
+// majorityWait is the maximum time that Open waits for more meta servers to respond, if the first responses
+// do not show which cluster has a majority of the given addresses. The wait is also limited to half of the
+// caller's remaining time.
 const majorityWait = time.Second
 
-// ClusterID returns the random number that identifies the client's cluster. It is 0 if the servers do not tell it, as
-// the servers of Apache Pegasus do not.
+// ClusterID returns the random number that identifies the client's cluster. It returns 0 if the servers do
+// not report one, as is the case with Apache Pegasus.
 func (c *Client) ClusterID() int64 { return c.metas.Cluster() }
 
-// WithKnownCluster passes on the results of ClusterID and MetaServers of an earlier client. The new client then finds
-// that cluster even if its meta servers have left the addresses that Open is given. Unlike those addresses, metas are
-// used only while they lead to the same cluster. The option does nothing if id is 0.
+// WithKnownCluster gives a new client the ClusterID and MetaServers of an earlier client. The new client can
+// then find that cluster even if its meta servers are no longer at the addresses passed to Open. Unlike those
+// addresses, an address in metas is used only while it belongs to the same cluster. The option has no effect
+// if id is 0.
 func WithKnownCluster(id int64, metas []string) Option {
 	return func(c *config) { c.knownCluster, c.knownMetas = id, metas }
 }
 
-// WithClusterID pins the client to the cluster with this id, which ClusterID returns. The client then sends requests
-// only to servers that report this id, and never follows a cluster that replaces its own. Calls that reach no such
-// server fail with an error that matches ErrOtherCluster and names both ids. Open fails if id is not positive.
+// WithClusterID pins the client to the cluster with the given ID, as returned by ClusterID. The client then
+// sends requests only to servers that report this ID, and never switches to a cluster that replaces its own.
+// If a call reaches no such server, it fails with an error that matches ErrOtherCluster and includes both
+// IDs. Open fails if id is not positive.
 func WithClusterID(id int64) Option {
 	return func(c *config) { c.pinned, c.pinnedCluster = true, id }
 }
@@ -47,7 +51,8 @@ func (c *Client) onDisconnect(addr string, err error) {
 	c.cfg.hooks.onDisconnect(addr, err)
 }
 
-// withMismatch adds the reason why a pinned client finds no server to the cause of a timeout, which may be nil.
+// withMismatch adds the latest cluster ID mismatch, if any, to the cause of a timeout. This explains why a
+// pinned client found no server. cause may be nil.
 func (c *Client) withMismatch(cause error) error {
 	mismatch := c.mismatch.Load()
 	switch {
@@ -59,12 +64,12 @@ func (c *Client) withMismatch(cause error) error {
 	return fmt.Errorf("%w: %w", cause, mismatch)
 }
 
-// join chooses the client's cluster, and makes sure that one of its meta servers answers.
+// join determines which cluster the client belongs to, and verifies that one of its meta servers responds.
 func (c *Client) join(ctx context.Context) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	err := c.reach(ctx, c.metas.Known())
-	if errors.Is(err, mux.ErrOtherCluster) { // it may have replaced the cluster of WithKnownCluster
+	if errors.Is(err, mux.ErrOtherCluster) { // another cluster may have replaced the one given to WithKnownCluster
 		c.metas.Learn(ctx)
 		err = c.reach(ctx, c.metas.Known())
 	}
@@ -72,8 +77,9 @@ func (c *Client) join(ctx context.Context) error {
 	return err
 }
 
-// reach connects to all meta servers in parallel, and returns when one has answered and the cluster can be chosen.
-// Rejected credentials end it at once, unless another server has accepted them.
+// reach connects to all meta servers in parallel, and returns once one has responded and the cluster can be
+// determined. It fails immediately if a server rejects the credentials, unless another server has already
+// accepted them.
 func (c *Client) reach(ctx context.Context, metas []string) error {
 	errs := make(chan error, len(metas))
 	for _, addr := range metas {
@@ -100,9 +106,10 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 	return fmt.Errorf("%w: %w", noMetaServerError{}, errors.Join(all...))
 }
 
-// awaitMajority waits for the attempts to connect that are left, for as long as they can decide the cluster.
+// awaitMajority waits for the remaining connection attempts, for as long as their results could affect which
+// cluster is chosen.
 func (c *Client) awaitMajority(ctx context.Context, attempts <-chan error, left int) {
-	deadline, _ := ctx.Deadline() // join has set one
+	deadline, _ := ctx.Deadline() // join always sets a deadline
 	late := time.After(min(majorityWait, time.Until(deadline)/2))
 	for ; left > 0 && c.metas.Undecided(); left-- {
 		select {

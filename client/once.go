@@ -14,14 +14,16 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// A write gets a new id for each attempt until one may have been applied. From then on it keeps that id, and the
-// servers answer with the first outcome. See docs/design/0060-write-ids.md.
+// A write gets a new ID for each attempt, until an attempt may have been applied. All further attempts reuse
+// the ID of that attempt, so that the servers return the original outcome instead of applying the write
+// again. See docs/design/0060-write-ids.md.
 
-// setTermsLocked puts the terms of the next attempt behind the request, if the cluster knows terms.
+// setTermsLocked appends the terms of the next attempt, such as its write ID, to the request as a trailer. It
+// does nothing if the cluster's release level does not support terms.
 func (c *pendingCall) setTermsLocked(now wheel.Time) {
 	if !release.WriteIDs.In(c.snap.Level) && !c.snap.Simulated {
 		c.t.route.Recheck(c.snap)
-		if c.termsAt == 0 { // otherwise a meta server is behind: levels never go back
+		if c.termsAt == 0 { // if terms were sent before, this level is from a stale meta server: levels never decrease
 			return
 		}
 	}
@@ -42,22 +44,23 @@ func (c *pendingCall) setTermsLocked(now wheel.Time) {
 		c.termsAt = len(c.frame)
 	}
 	request := c.frame[:c.termsAt]
-	if c.attempts > 0 && len(c.frame) >= mux.BulkFrame { // a connection may still be reading it
+	if c.attempts > 0 && len(c.frame) >= mux.BulkFrame { // a connection may still be reading the old buffer
 		request = slices.Clip(request)
 	}
 	c.frame = frame.FinishTrailer(kv.AppendTerms(request, &c.terms), c.termsAt)
 }
 
-// identifiedLocked reports whether the servers would recognise a retry.
+// identifiedLocked reports whether the write has an ID, by which the servers would recognise a retry.
 func (c *pendingCall) identifiedLocked() bool { return !c.terms.ID.IsZero() }
 
-// outwaitsLocked reports whether a write that may have been applied goes on after a refusal that would end a first
-// attempt. A full disk or a denial says nothing about the earlier attempt, and may end while the servers know the id.
+// outwaitsLocked reports whether a write that may already have been applied should be retried after an error
+// that would be final for a first attempt. A full disk or a disabled operation reveals nothing about the
+// earlier attempt, and the condition may clear while the servers still retain the write's ID.
 func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
 	switch {
 	case !c.maybe || refusal != code.DiskInsufficient && refusal != code.OperationDisabled:
 		return false
-	case c.op == &opTransaction: // whose deadline is within the life of its id
+	case c.op == &opTransaction: // a transaction's deadline never exceeds the lifetime of its ID
 		return true
 	}
 	return c.identifiedLocked() && c.clock.UnixMS(now) < c.terms.ID.UntilMS()
@@ -66,7 +69,9 @@ func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
 var errIDTooOld = &code.Error{Code: code.Timeout,
 	Hint: "the servers can no longer determine whether the write was applied"}
 
-// untimelyAndUnlock follows the refusal of an id by the shard's clock, which the body tells.
+// untimelyAndUnlock handles a write ID that was rejected because its timestamp does not fit the shard's
+// clock. body contains the shard's time. The write is retried with a corrected clock, unless it may already
+// have been applied.
 func (c *pendingCall) untimelyAndUnlock(body []byte) {
 	var nowMS base.Int64
 	if c.maybe || wire.Decode(body, &nowMS) != nil {

@@ -10,10 +10,12 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// The error of one step says nothing about the steps before it or beside it. This file makes the error of the whole
-// true, for operations of several requests and for chains of Deferreds.
+// The error of one step does not show whether earlier or concurrent steps wrote anything. This file adjusts
+// errors so that they describe the outcome of the whole operation, both for operations that consist of
+// several requests and for chains of Deferreds.
 
-// amended returns a changed copy of an error of this package. Any other error is wrapped.
+// amended returns a copy of err that has been modified by change. An error that does not come from this
+// package is wrapped first.
 func amended(err error, change func(*Error)) error {
 	var own Error
 	switch e := err.(type) { //nolint:errorlint // a wrapper must not get lost
@@ -33,7 +35,8 @@ func amended(err error, change func(*Error)) error {
 	return &own
 }
 
-// amendedError stands for an error that wraps an *Error. errors.As finds the changed copy first.
+// amendedError replaces an error that wraps an *Error, so that errors.As finds the modified copy of the
+// *Error before the original.
 type amendedError struct{ original, inner error }
 
 func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
@@ -47,8 +50,10 @@ func (e *amendedError) Error() string {
 	return e.original.Error()
 }
 
-// afterWrites returns the error of a whole whose other steps have, or may have, stored something. An interruption gets
-// an unknown outcome, since it would otherwise say that nothing was done. An answer such as ErrNotFound stays as it is.
+// afterWrites adjusts the error of one step of an operation whose other steps have written, or may have
+// written, something. An interruption such as a timeout is marked as having an unknown outcome, because it
+// would otherwise imply that nothing was written. A definite result such as ErrNotFound is returned
+// unchanged.
 func afterWrites(err error) error {
 	if err == nil || !isInterruption(err) || isUnknownBeyondDoubt(err) {
 		return err
@@ -66,9 +71,10 @@ func isInterruption(err error) bool {
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrClosed)
 }
 
-// unrepeatable returns err in a form of which IsRetryable is false.
+// unrepeatable returns a version of err for which IsRetryable is false.
 func unrepeatable(err error) error {
-	if !anyError(err, (*Error).isTransient) && !errors.Is(err, ErrCanceled) { // AddTimeout turns that into a timeout
+	// AddTimeout converts ErrCanceled into a retryable timeout
+	if !anyError(err, (*Error).isTransient) && !errors.Is(err, ErrCanceled) {
 		return err
 	}
 	return amended(err, func(e *Error) { e.partial = true })
@@ -80,7 +86,8 @@ func (ch *chain) mayHaveWrittenLocked() bool {
 	return ch.writes.Load() > 0 || slices.ContainsFunc(ch.leftRunning, (*gatheredWork).mayWrite)
 }
 
-// answerForLocked makes the chain's errors take account of members that a gathering has left running.
+// answerForLocked makes the chain's errors account for possible writes by the members that a gathering left
+// running.
 func (ch *chain) answerForLocked(work *gatheredWork) {
 	switch {
 	case !work.mayWrite():
@@ -91,7 +98,8 @@ func (ch *chain) answerForLocked(work *gatheredWork) {
 	}
 }
 
-// errorOfWhole returns what the failure of one call means for this chain.
+// errorOfWhole converts the error of one call into the error of the whole chain, taking the chain's other
+// writes into account.
 func (ch *chain) errorOfWhole(err error) error {
 	if err == nil {
 		return nil
@@ -108,8 +116,8 @@ func (ch *chain) errorOfWhole(err error) error {
 	return err
 }
 
-// errorOfCallback is errorOfWhole for an error that a callback has brought in. Unless it invites a repetition, it stays
-// as the application has made it.
+// errorOfCallback is like errorOfWhole, for an error that a callback returned. The application's error is
+// left unchanged unless it is retryable or its outcome is in doubt.
 func (ch *chain) errorOfCallback(err error) error {
 	if IsRetryable(err) || len(doubtsOf(err)) > 0 {
 		return ch.errorOfWhole(err)
@@ -117,28 +125,29 @@ func (ch *chain) errorOfCallback(err error) error {
 	return err
 }
 
-// survey is the state of an unfinished chain and of all that it waits for.
+// A survey is a snapshot of the state of an unfinished chain and of everything that the chain is waiting for.
 type survey struct {
-	wrote    bool      // a write is in flight, or has or may have taken effect
-	mayStart bool      // a step that is still to run may make further calls
-	starting bool      // such a step is running
-	hasStep  bool      // a current step was found
-	live     bool      // the context of a current step has not ended
+	wrote    bool      // a write is in flight, has taken effect, or may have taken effect
+	mayStart bool      // a remaining step may make further calls
+	starting bool      // a step that may make further calls is running now
+	hasStep  bool      // a step in progress was found
+	live     bool      // the context of a step in progress is still active
 	shared   bool      // a call was made with the waiter's context
-	since    time.Time // when the latest result has arrived, or was due
-	err      error     // of a call whose callbacks are unfinished
-	// counted is wrote without the members that gatherings have left running.
+	since    time.Time // when the latest result arrived, or was due to arrive
+	err      error     // the error of a call whose callbacks have not finished
+	// counted is like wrote, but ignores the members that gatherings left running.
 	counted bool
-	// awaitsProgram says that a Deferred of NewDeferred has not fired.
+	// awaitsProgram is set if a Deferred created by NewDeferred has not fired yet.
 	awaitsProgram bool
-	// inFunction says that a function of Async or AsyncOn has not returned.
+	// inFunction is set if a function started by Async or AsyncOn has not returned yet.
 	inFunction bool
 }
 
-// isWorthWaiting reports whether waiting can show that nothing is written.
+// isWorthWaiting reports whether waiting longer could establish that the chain writes nothing.
 func (s *survey) isWorthWaiting() bool { return !s.counted && !s.awaitsProgram }
 
-// surveyOf examines a chain or a gathering. waiter is the Done channel of a waiter's context, or nil.
+// surveyOf examines a chain or a gathering. waiter is the Done channel of the waiting caller's context, or
+// nil.
 func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 	now := time.Now()
 	walk(root, func(ch *chain) {
@@ -149,7 +158,7 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 			s.addLocked(ch, now)
 		}
 	}, func(canceler) {})
-	if !s.hasStep { // a result is just passing from one chain to the next
+	if !s.hasStep { // a result is being handed from one chain to the next
 		s.since = now
 	}
 	return s
@@ -179,7 +188,8 @@ func (s *survey) addLocked(ch *chain, now time.Time) {
 	}
 }
 
-// endOf returns the latest time at which a context can have ended. The timer of its deadline may be late.
+// endOf reports whether ctx is done, and returns the latest time at which that can have happened. It compares
+// the deadline with now directly, because the context's timer may fire late.
 func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 	if ctx == nil {
 		return now, false
@@ -190,15 +200,16 @@ func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 	return now, ctx.Err() != nil
 }
 
-// callbackGrace is how long Wait gives a result to pass through the callbacks once the call's context has ended. It
-// counts from the arrival of the result, or for a function that lingers, from the end of its context. So the waits
-// for many Deferreds do not add up.
+// callbackGrace is how long Wait allows a result to pass through the callbacks after the call's context is
+// done. It is measured from the arrival of the result or, for a function that keeps running, from the
+// cancellation of its context. Because it does not start with the call of Wait, the delays do not add up when
+// waiting for many Deferreds in turn.
 const callbackGrace = 50 * time.Millisecond
 
-// lockOrExplain continues a Wait whose context has ended. If it returns nil, the chain has settled after all, and
-// unlock must follow.
+// lockOrExplain determines the error of a Wait whose context is done. If the chain settles after all, it
+// returns nil with the lock held, and the caller must call unlock.
 func (ch *chain) lockOrExplain(ctx context.Context) error {
-	_ = context.Cause(ctx) // returns only when the cancellation has reached the contexts that derive from ctx
+	_ = context.Cause(ctx) // blocks until the cancellation has propagated to the contexts derived from ctx
 	s := surveyOf(ch, ctx.Done())
 	if s.live && !s.shared {
 		return ctx.Err()
@@ -208,13 +219,13 @@ func (ch *chain) lockOrExplain(ctx context.Context) error {
 		return nil
 	}
 	s = surveyOf(ch, nil)
-	if !errors.Is(s.err, ctx.Err()) { // the callbacks may already have made something else of an earlier result
+	if !errors.Is(s.err, ctx.Err()) { // the callbacks may already have replaced this earlier error
 		s.err = ctx.Err()
 	}
 	if s.wrote || s.starting {
 		return afterWrites(s.err)
 	}
-	return unrepeatable(s.err) // an errback may be repeating the call
+	return unrepeatable(s.err) // an errback may be retrying the call
 }
 
 func (ch *chain) lockWithinGrace(since time.Time) (settled bool) {

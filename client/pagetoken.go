@@ -14,19 +14,20 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// A page token is a query.Token; docs/formats/queries.md has the layout of its bound. The checksum only finds mistakes.
-// A forged token is harmless because the scan comes from the program, and the place must lie within it.
+// A page token is a query.Token; docs/formats/queries.md describes the layout of its bound. The checksum only
+// detects accidental damage. A forged token is harmless, because the program defines the scan and the token's
+// position must be within that scan.
 
-// The kinds of page token, by what stands for the place.
+// The kinds of page token, which differ in how they encode the position.
 const (
-	tokenAtSlot   = 1 + iota // the slot, in 4 bytes; for the scan of a hash key, its beginning
-	tokenAfterKey            // the encoded key; for the scan of a hash key, the sort key alone
-	tokenAtEnd               // nothing
+	tokenAtSlot   = 1 + iota // the slot in 4 bytes; in a scan of one hash key, this means the start
+	tokenAfterKey            // the encoded key; in a scan of one hash key, only the sort key
+	tokenAtEnd               // no position: the scan is complete
 )
 
-// PageToken returns the scanner's place as a short text for ContinueAt. Unlike a Cursor it may be handed to a browser:
-// whatever comes back, the scan delivers only records that the program has asked for. The token is not encrypted, and
-// holds the key of the last record delivered.
+// PageToken returns the scanner's position as a short string for ContinueAt. Unlike a Cursor, a token is safe
+// to give to a browser: even if it is tampered with, the scan returns only records that the program asked
+// for. The token is not encrypted, and contains the key of the last record returned.
 func (s *Scanner) PageToken() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,11 +46,12 @@ func (s *Scanner) PageToken() string {
 	return token.Encode(s.strictIdentity(s.where))
 }
 
-// ContinueAt returns a new scanner for the same records as s, which goes on at a PageToken. The empty token stands for
-// the beginning. The error is ErrInvalidArgument if the token is damaged or comes from another scan.
+// ContinueAt returns a new scanner for the same records as s, starting at the position of a token from
+// PageToken. An empty token starts at the beginning. It fails with ErrInvalidArgument if the token is corrupt
+// or comes from a different scan.
 //
-// The filter of Where may change between pages, and then applies from the token's place on. ScanOptions.SameWhere
-// forbids that.
+// The filter given to Where may change between pages, in which case the new filter applies from the token's
+// position onwards. Set ScanOptions.SameWhere to forbid this.
 func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 	d := cursorData{
 		Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o,
@@ -74,7 +76,8 @@ func (s *Scanner) readToken(text string, d *cursorData) bool {
 	return err == nil && len(token.Bound) > 0 && d.moveTo(token.Bound[0], token.Bound[1:])
 }
 
-// checkTokenTable is called when a page has arrived. It fails if the scanner began at the token of another table.
+// checkTokenTable is called when a page arrives. It fails if the scanner was started from a token that
+// belongs to a different table.
 func (s *Scanner) checkTokenTable() error {
 	if !s.tokenTable.Admits(s.t.pin.number.Load()) {
 		return &Error{
@@ -85,12 +88,13 @@ func (s *Scanner) checkTokenTable() error {
 	return nil
 }
 
-// identity describes the scan for the checksum of its tokens, so it must never change.
+// identity returns a description of the scan that is included in the checksum of its tokens. Its format must
+// never change, or existing tokens would become invalid.
 func (s *Scanner) identity() []byte {
 	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
 }
 
-// strictIdentity is identity with a filter, if the options tie tokens to it.
+// strictIdentity returns identity, extended with the filter where if ScanOptions.SameWhere is set.
 func (s *Scanner) strictIdentity(where *expr.Filter) []byte {
 	if !s.o.SameWhere || where == nil {
 		return s.identity()
@@ -105,8 +109,9 @@ func (s *Scanner) formerIdentity() []byte {
 		o.SortKeys.Type, o.SortKeys.Pattern, o.HashKeys.Type, o.HashKeys.Pattern, o.Reverse, s.slots.From, s.slots.To)
 }
 
-// readFormerToken reads a token of release 0.11 or earlier. That is, in unpadded URL-safe base64: its kind (1 byte),
-// the table's number (8), the place, and a CRC-32 of these and of the scan (4).
+// readFormerToken parses a token from release 0.11 or earlier. Such a token is encoded in unpadded URL-safe
+// base64, and contains the kind (1 byte), the table number (8 bytes), the position, and a CRC-32 of these
+// fields and of the scan's identity (4 bytes).
 func (s *Scanner) readFormerToken(text string, d *cursorData) bool {
 	const headLen = 1 + 8
 	b, err := base64.RawURLEncoding.DecodeString(text)
@@ -119,7 +124,7 @@ func (s *Scanner) readFormerToken(text string, d *cursorData) bool {
 	return binary.BigEndian.Uint32(b[end:]) == sum && d.moveTo(b[0], b[headLen:end])
 }
 
-// moveTo takes the place of a token, and reports whether it lies within the scan.
+// moveTo sets the cursor to a token's position, and reports whether that position is within the scan.
 func (d *cursorData) moveTo(kind byte, at []byte) bool {
 	switch {
 	case kind == tokenAtEnd:

@@ -10,17 +10,19 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// ErrTableReplaced is the cause of an ErrTableNotFound: the table's name has passed to another table
-// in the middle of an operation that takes several calls, such as a scan. Begin it anew.
+// ErrTableReplaced is the cause of an ErrTableNotFound when the table's name is reassigned to a different
+// table during an operation that makes several calls, such as a scan. Restart the operation from the
+// beginning.
 var ErrTableReplaced = errors.New("its name has passed to another table meanwhile")
 
-// Pinned returns a handle that stays with one table, whereas t follows its name through swaps, drops and renames.
-// That table is the one which answers the handle's first call, or the table of the first cursor that it resumes.
-// While the name belongs to another table, calls fail with ErrTableReplaced.
+// Pinned returns a handle that is bound to one particular table. An ordinary handle instead follows the table
+// name through swaps, drops and renames. A pinned handle binds to the table that serves its first call, or to
+// the table of the first cursor that it resumes. While the name refers to a different table, its calls fail
+// with ErrTableReplaced.
 //
-// Scans, queries, batches and other methods that take several requests pin themselves. Use Pinned for a job of several
-// methods, such as a scan that decides what to delete. It does no I/O, and returns t if that is pinned already.
-// With Apache Pegasus it has no effect.
+// Scans, queries, batches and other methods that make several requests pin the table automatically. Use
+// Pinned for a job that calls several methods, such as a scan followed by deletes of the records it found.
+// Pinned does no I/O, and returns t if t is already pinned. It has no effect with Apache Pegasus.
 func (t *Table) Pinned() *Table {
 	if t.pin != nil {
 		return t
@@ -34,7 +36,8 @@ func (t *Table) withNewPin() *Table {
 	return &pinned
 }
 
-// pinnedTo is Pinned for the table of a cursor. If t is pinned to another table, all calls of the result fail.
+// pinnedTo returns a handle that is pinned to the table with the given number, which comes from a cursor. If
+// t is already pinned to a different table, all calls on the returned handle fail.
 func (t *Table) pinnedTo(number int64) *Table {
 	t = t.Pinned()
 	if !t.pin.settle(number) {
@@ -44,10 +47,11 @@ func (t *Table) pinnedTo(number int64) *Table {
 	return t
 }
 
-// Identify asks the meta servers for the number of the table, which no other table ever has, and ties a pinned handle
-// to that table. A job that can be resumed keeps the number with its progress, and passes it as earlier; a new job
-// passes 0. The error is ErrTableReplaced if the name has passed from the earlier or the pinned table to another one.
-// With Apache Pegasus the number is 0.
+// Identify asks the meta servers for the table's number, which is never reused for another table. If t is a
+// pinned handle, Identify also binds it to that table. A resumable job should store the number with its
+// progress and pass it as earlier when it resumes; a new job passes 0. Identify fails with ErrTableReplaced
+// if the name now refers to a table other than the earlier or the pinned one. With Apache Pegasus, the number
+// is always 0.
 func (t *Table) Identify(ctx context.Context, earlier int64) (number int64, _ error) {
 	routing, err := t.c.QueryRouting(ctx, t.name)
 	if err != nil {
@@ -62,24 +66,27 @@ func (t *Table) Identify(ctx context.Context, earlier int64) (number int64, _ er
 	return number, nil
 }
 
-// noTableNumber stands for a table that does not exist. Real numbers are random.
+// noTableNumber is a table number that matches no table. Real table numbers are random.
 const noTableNumber = -1
 
-// pin keeps the calls of a handle with one table. Tables are told apart by their numbers; 0 is one that is not known.
+// A pin restricts the calls of a handle to one table. Tables are identified by their numbers, where 0 means
+// unknown.
 //
-// The cached routing may be of a table that lost the name long ago, so only an answer settles a pin. Until then all
-// calls in flight go to one candidate. Otherwise the parts of a batch could be applied to two tables.
+// The cached routing may belong to a table that lost the name long ago, so a pin is settled only by a
+// server's reply. Until then, all calls in flight go to the same candidate table. Otherwise the parts of a
+// batch could be applied to two different tables.
 type pin struct {
 	number atomic.Int64 // 0 until the pin is settled
-	// lastExtent belongs to the read across hash keys that the handle has begun last.
+	// lastExtent is the extent of the handle's most recent read across hash keys.
 	lastExtent atomic.Pointer[firstExtent]
 
 	mu        sync.Mutex
 	candidate int64
-	claims    int // calls that may be on their way to the candidate
+	claims    int // the number of calls that may be in flight to the candidate
 }
 
-// settle ties the pin to a table unless it is settled, and reports whether that is the pin's table.
+// settle binds the pin to the table with the given number, unless the pin is already settled. It reports
+// whether the pin is bound to that table.
 func (p *pin) settle(number int64) bool {
 	if p == nil || number == 0 {
 		return true
@@ -87,7 +94,8 @@ func (p *pin) settle(number int64) bool {
 	return p.number.CompareAndSwap(0, number) || p.number.Load() == number
 }
 
-// claim reports whether the call may be sent to a table now.
+// claim reports whether the call may be sent to the table with the given number now. If the pin is not
+// settled, it makes that table the candidate.
 func (p *pin) claim(c *pendingCall, number int64) bool {
 	if p == nil || number == 0 || p.number.Load() == number {
 		return true
@@ -108,7 +116,8 @@ func (p *pin) claim(c *pendingCall, number int64) bool {
 	return true
 }
 
-// release ends the call's claim, if it has one. A write that may have been applied counts as answered.
+// release ends the call's claim, if it has one. A write that may have been applied settles the pin, as a
+// reply would.
 func (p *pin) release(c *pendingCall) {
 	if !c.claimed {
 		return
@@ -122,15 +131,16 @@ func (p *pin) release(c *pendingCall) {
 	c.claimed = false
 }
 
-// holdBackAndUnlock handles a call whose pin does not admit the table of the cached routing.
+// holdBackAndUnlock handles a call whose pin does not allow the table in the cached routing. It delays the
+// call, refreshes the routing once, or fails the call with ErrTableReplaced.
 func (c *pendingCall) holdBackAndUnlock(snap *route.Snapshot, now wheel.Time) {
 	settled := c.t.pin.number.Load()
 	switch {
-	case settled == 0 || settled == snap.Number: // the calls to the former candidate decide
+	case settled == 0 || settled == snap.Number: // wait for the outcome of the calls to the previous candidate
 		c.state, c.kind = stateWaiting, backoffRoute
 		c.t.c.wheel.Arm(&c.timer, now+wheel.Time(wheel.Tick))
 		c.mu.Unlock()
-	case !c.rerouted: // a cursor may be newer than the routing
+	case !c.rerouted: // the pin may come from a cursor that is newer than the cached routing
 		c.rerouted = true
 		c.awaitRoutingAndUnlock(snap, now)
 	default:

@@ -11,17 +11,20 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// PlacedRecord is a record of an ordered table, with what a copy needs to lie in the same partition.
+// PlacedRecord is a record of an ordered table, together with the information needed to copy it into the same
+// partition of another table.
 type PlacedRecord struct {
 	OrderedRecord
-	// PartitionKey is empty if the record lies in the partition of its own key. Otherwise it was written
-	// With another key, or is part of a sequence. That key is not stored, so this is a substitute: pass
-	// it to With, in a table of the same number of Partitions.
+	// PartitionKey is empty if the record is stored in the partition of its own key. Otherwise the record was
+	// written with the option With, or is part of a sequence. The original partition key is not stored, so
+	// PartitionKey is a substitute that maps to the same partition. Pass it to With when writing to a table
+	// that has the same number of Partitions.
 	PartitionKey string
 	Partitions   int
 }
 
-// ScanPlaced is Scan of the whole table, for tools that copy it.
+// ScanPlaced is like Scan over the whole table, but also returns each record's placement. It is intended for
+// tools that copy a table.
 func (o *Ordered) ScanPlaced(ctx context.Context) iter.Seq2[PlacedRecord, error] {
 	return func(yield func(PlacedRecord, error) bool) {
 		substitutes := map[placement]string{}
@@ -39,7 +42,7 @@ func (o *Ordered) ScanPlaced(ctx context.Context) iter.Seq2[PlacedRecord, error]
 	}
 }
 
-// holds reports whether a key belongs to the partition, as Ordered.partition decides it.
+// holds reports whether key k belongs to the partition, using the same hash as Ordered.partition.
 func (p placement) holds(k string) bool {
 	return key.PartitionAt(uint16(uint32(xxh3.HashString(k))>>16), p.count) == p.index
 }

@@ -11,79 +11,84 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// Query selects the records of one hash key, of an index or of the whole table that pass a filter, which the servers evaluate:
+// Query selects the records that match a filter, from one hash key, an index or the whole table. The servers
+// evaluate the filter:
 //
 //	client.Query{Index: "by_status", Where: "status = ? and total > 100", Args: []any{"open"}, Reverse: true, Limit: 20}
 //
-// All of its conditions must hold. Its fields are:
+// A record must satisfy all the conditions of the query. The fields are:
 //
 //	Where         string         // a filter; see docs/reference/expressions.md
-//	Args          []any          // the values of its question marks
-//	HashKey       []byte         // unless nil, the only hash key to read
-//	SortKeyPrefix []byte         // with which the sort keys begin
-//	SortKeyFrom   []byte         // the lowest sort key
-//	SortKeyBelow  []byte         // the sort key above the last
-//	Index         string         // the index to read; by default the servers choose
-//	Scan          bool           // allows reading the whole table if no index fits
-//	OrderBy       []string       // paths, each of which may be followed by "desc"
-//	Reverse       bool           // turns the order round
-//	Fields        []string       // the paths to return in place of the whole value
-//	NoValue       bool           // returns only keys
-//	GroupBy       []string       // for Aggregate: the paths that tell groups apart
+//	Args          []any          // the values for the filter's ? placeholders
+//	HashKey       []byte         // if not nil, read only this hash key
+//	SortKeyPrefix []byte         // the prefix that sort keys must have
+//	SortKeyFrom   []byte         // the inclusive lower bound of the sort keys
+//	SortKeyBelow  []byte         // the exclusive upper bound of the sort keys
+//	Index         string         // the index to use; by default the servers choose
+//	Scan          bool           // allow a full table scan if no index is suitable
+//	OrderBy       []string       // field paths to sort by, each optionally followed by "desc"
+//	Reverse       bool           // reverse the order
+//	Fields        []string       // field paths to return instead of the whole value
+//	NoValue       bool           // return only keys
+//	GroupBy       []string       // for Aggregate: the field paths to group by
 //	Aggregates    []string       // for Aggregate: count(*), or count, sum, min, max or avg of a path
-//	Limit         int            // the most records; 0 is 1,000 for a page, and otherwise no limit
-//	Cursor        string         // continues behind an earlier page of the same query
-//	Patience      time.Duration  // unless 0, ends a page after about that time even if it is short
+//	Limit         int            // maximum number of records; 0 means 1,000 for a page, otherwise unlimited
+//	Cursor        string         // continue after an earlier page of the same query
+//	Patience      time.Duration  // if not 0, return a page after about this time even if it is not full
 //
-// A query sees every write that was acknowledged before it. It is no snapshot: a record whose indexed fields change while
-// the query runs may be missed or come twice. Apache Pegasus and older servers answer ErrNotSupported.
+// A query sees every write that was acknowledged before the query started. It does not read from a snapshot:
+// a record whose indexed fields change while the query runs may be missed or returned twice. With Apache
+// Pegasus and older Arion servers, queries fail with ErrNotSupported.
 type Query = query.Query
 
-// Match is a record that a query has found.
+// Match is a record returned by a query.
 type Match struct {
 	HashKey, SortKey []byte
 	Versioned
 }
 
-// QueryPage is a page of a query's records.
+// QueryPage is one page of the results of a query.
 type QueryPage struct {
 	Records []Match
-	// Cursor is for Query.Cursor, and is empty if no more records can follow. It outlasts splits and failovers, and is safe to hand
-	// to a browser: it tells the keys and indexed fields of the last record, and no edit of it widens the query.
+	// Cursor is the value to pass as Query.Cursor to get the next page. It is empty if there are no more
+	// records. A cursor remains valid across splits and failovers. It is safe to give to a browser: it reveals
+	// the keys and indexed fields of the last record, but tampering with it cannot widen the query.
 	Cursor string
-	// Index is the name of the index that was used, if any, and Examined the number of records that the servers have tested.
+	// Index is the name of the index that was used, if any. Examined is the number of records that the servers
+	// evaluated.
 	Index    string
 	Examined int64
 }
 
 var opQuery = opSpec{name: "query", class: classRead}
 
-// Query returns the first page of q, or the page behind q.Cursor. It has q.Limit records, unless there are no more or they
-// exceed 16 MiB. The last page may be empty.
+// Query returns the first page of q, or the page after q.Cursor. The page contains q.Limit records, unless
+// there are fewer left or their size would exceed 16 MiB. The last page may be empty.
 func (t *Table) Query(ctx context.Context, q Query) (QueryPage, error) {
 	return queryCall(t, q, readPage)(ctx)
 }
 
-// QueryAsync is Query without waiting.
+// QueryAsync is the asynchronous version of Query.
 func (t *Table) QueryAsync(ctx context.Context, q Query) *Deferred[QueryPage] {
 	return inBackground(ctx, t, queryCall(t, q, readPage))
 }
 
-// QueryCount counts the records of q at the servers, up to q.Limit.
+// QueryCount returns the number of records that match q, up to q.Limit. The servers do the counting.
 func (t *Table) QueryCount(ctx context.Context, q Query) (int64, error) {
 	return queryCall(t, q, readCount)(ctx)
 }
 
-// QueryCountAsync is QueryCount without waiting.
+// QueryCountAsync is the asynchronous version of QueryCount.
 func (t *Table) QueryCountAsync(ctx context.Context, q Query) *Deferred[int64] {
 	return inBackground(ctx, t, queryCall(t, q, readCount))
 }
 
-// QueryAll yields the records of q, up to q.Limit. An error ends the loop.
+// QueryAll returns an iterator over the records that match q, up to q.Limit. The iteration stops after
+// yielding an error.
 func (t *Table) QueryAll(ctx context.Context, q Query) iter.Seq2[Match, error] {
 	return func(yield func(Match, error) bool) {
 		_, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (nothing, error) {
-			var ended error // buffered records need no request that would notice the end of ctx
+			var ended error // check ctx here, since yielding buffered records makes no request that would check it
 			err := r.Each(ctx, func(rec query.Record) bool {
 				ended = ctx.Err()
 				return ended == nil && yield(matchOf(&rec), nil)
@@ -111,7 +116,7 @@ func matchOf(r *query.Record) Match {
 	return Match{r.HashKey, r.SortKey, Versioned{Value: r.Value, Version: r.Version, Expires: expiresAt(r.Expire), Written: time.UnixMilli(int64(r.WriteTimeMS))}}
 }
 
-// queryCall copies q at once, and returns the function that runs it.
+// queryCall copies q immediately, and returns a function that runs the query.
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
 	r, err := query.New(t.forQuery(&q).queryTable(), q)
 	return func(ctx context.Context) (none T, _ error) {

@@ -6,24 +6,28 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// IndexProgress returns the percentage to which an index is built. At 100 it answers queries. Package admin creates indexes.
+// IndexProgress returns how much of an index has been built, as a percentage. The index can serve queries
+// once it reaches 100. Use package admin to create indexes.
 func (t *Table) IndexProgress(ctx context.Context, index string) (int, error) {
 	return queryCall(t, Query{Index: index}, func(ctx context.Context, r *query.Run) (int, error) { return r.Progress(ctx) })(ctx)
 }
 
 // IndexReport is the result of VerifyIndex.
 type IndexReport struct {
-	// Indexed counts the records that the index finds, and Missing those that it should find and does not.
+	// Indexed is the number of records that are found through the index. Missing is the number of records that
+	// should be in the index but are not.
 	Indexed, Missing int64
-	// Unused counts the entries whose records have expired, were deleted in bulk, or have just changed. Queries skip them.
+	// Unused is the number of index entries whose records have expired, were deleted in bulk, or have just
+	// changed. Queries skip these entries.
 	Unused int64
-	// Examples are the first missing records, without their values.
+	// Examples contains the first few missing records, without their values.
 	Examples []Match
 }
 
 const maxIndexExamples = 10
 
-// VerifyIndex has the leaders compare an index with all records, in both directions. Writes may go on meanwhile.
+// VerifyIndex checks an index against the table's records on the shard leaders. It looks both for records
+// without an index entry and for entries without a record. Writes may continue during the check.
 func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, error) {
 	t = t.Pinned()
 	q := Query{Index: index, NoValue: true}
@@ -45,30 +49,31 @@ func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, err
 	})(ctx)
 }
 
-// IndexProgressAsync is IndexProgress without waiting.
+// IndexProgressAsync is the asynchronous version of IndexProgress.
 func (t *Table) IndexProgressAsync(ctx context.Context, index string) *Deferred[int] {
 	return inBackground(ctx, t, func(ctx context.Context) (int, error) { return t.IndexProgress(ctx, index) })
 }
 
-// VerifyIndexAsync is VerifyIndex without waiting.
+// VerifyIndexAsync is the asynchronous version of VerifyIndex.
 func (t *Table) VerifyIndexAsync(ctx context.Context, index string) *Deferred[IndexReport] {
 	return inBackground(ctx, t, func(ctx context.Context) (IndexReport, error) { return t.VerifyIndex(ctx, index) })
 }
 
-// Explanation says how a query would run. Reason and Order are for people, and their wording may change.
+// Explanation describes how a query would be executed. Reason and Order are human-readable, and their wording
+// may change.
 type Explanation struct {
-	Index  string // that would be read; empty for none
-	Reason string // for that choice
-	Order  string // in which the records would come
-	Shards int    // that would be asked
+	Index  string // the index that would be used; empty if none
+	Reason string // why that index, or no index, was chosen
+	Order  string // the order in which records would be returned
+	Shards int    // the number of shards that would be queried
 }
 
-// Explain returns how q would run, without running it.
+// Explain returns the plan for q without running the query.
 func (t *Table) Explain(ctx context.Context, q Query) (Explanation, error) {
 	return queryCall(t, q, readExplanation)(ctx)
 }
 
-// ExplainAsync is Explain without waiting.
+// ExplainAsync is the asynchronous version of Explain.
 func (t *Table) ExplainAsync(ctx context.Context, q Query) *Deferred[Explanation] {
 	return inBackground(ctx, t, queryCall(t, q, readExplanation))
 }

@@ -15,9 +15,10 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// This file carries the requests of a query.Run.
+// This file sends the requests of a query.Run to the servers.
 
-// queryTable returns the table for the requests of one query. t comes from forQuery.
+// queryTable returns the query.Table through which one query sends its requests. t must be a handle returned
+// by forQuery.
 func (t *Table) queryTable() query.Table {
 	return query.Table{
 		Name: t.name, Layout: t.layout, Ask: t.askShard,
@@ -41,8 +42,9 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	return query.Description{Number: snap.Number, Level: levelOf(snap)}, nil
 }
 
-// levelOf returns the release level whose expressions and queries to try. Apache Pegasus and package fakekv tell
-// neither a level nor a table's number. The former refuses all queries, and the latter takes all.
+// levelOf returns the release level that determines which expression and query features the client uses.
+// Apache Pegasus and package fakekv report neither a level nor a table number, and are treated as the latest
+// level: Pegasus rejects all queries anyway, and fakekv accepts all.
 func levelOf(snap *route.Snapshot) int32 {
 	if snap.Level == 0 && snap.Number == 0 {
 		return release.Latest
@@ -50,7 +52,8 @@ func levelOf(snap *route.Snapshot) int32 {
 	return snap.Level
 }
 
-// refreshRouting asks the meta servers again. If they fail, the cached routing stays.
+// refreshRouting fetches the table's routing from the meta servers again. If that fails, the cached routing
+// remains in use.
 func (t *Table) refreshRouting(ctx context.Context) {
 	refreshed := make(routeWaiter, 1)
 	if t.route.Refresh(t.route.Current(), refreshed) {
@@ -66,7 +69,7 @@ func (t *Table) sealKey(ctx context.Context, fresh bool) []byte {
 		t.refreshRouting(ctx)
 	}
 	snap := t.route.Current()
-	if snap == nil { // the table is gone, so nobody needs to open the token
+	if snap == nil { // the table no longer exists, so the token will never need to be decrypted
 		return []byte(rand.Text())
 	}
 	return snap.SealKey
@@ -94,7 +97,8 @@ func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 	return prepared[query.Answer]{op: o}
 }
 
-// decodeSelectedAcross is decodeSelected for a select across hash keys.
+// decodeSelectedAcross is like decodeSelected for a select across hash keys. It also checks that the user has
+// not lost read access since the first page.
 func decodeSelectedAcross(c *pendingCall, body []byte) (query.Answer, error) {
 	a, err := decodeSelected(c, body)
 	if err != nil {

@@ -9,27 +9,29 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// This file fetches the pages of a scanner with ScanOptions.Reverse. Servers keep no state for it. Each
-// page is a reverse multi-get below the last record, so it works with every release and with Apache Pegasus.
+// This file fetches the pages of a scanner that has ScanOptions.Reverse set. The servers keep no state for
+// such a scan. Each page is a reverse multi-get of the keys before the last record, which works with every
+// Arion release and with Apache Pegasus.
 //
-// A multi-get tells neither expiry times nor where it has stopped examining records. If those matter and the
-// servers lack kv.Select, it only finds the keys between which the page lies, and a forward scan reads them.
+// A multi-get returns neither expiry times nor the position at which it stopped examining records. If the
+// scan needs either and the servers do not support kv.Select, the multi-get is used only to find the key
+// range of the page, and a forward scan then reads that range.
 
-// isRange reports whether the keys that pass f lie next to each other.
+// isRange reports whether the keys that match f form a contiguous range.
 func (f Filter) isRange() bool { return f.Type == MatchPrefix || f.matcher().Trivial() }
 
 func (s *Scanner) fitsMultiGet() bool {
 	return !s.o.Expiry && s.o.SortKeys.isRange() && s.bounds.Filter.isRange()
 }
 
-// fetchReverse runs on a goroutine of its own, and owns s.at.
+// fetchReverse fetches the next page of a reverse scan. It runs on its own goroutine, and owns s.at.
 func (s *pegasusSource) fetchReverse() {
 	rows, below, err := s.readReverse()
 	if err != nil {
 		s.failed(err)
 		return
 	}
-	// No sort key lies below the empty one.
+	// The empty sort key is the smallest, so the scan is complete when it is reached.
 	if s.at.over = len(below) == 0; !s.at.over {
 		s.at.After = key.Append(s.at.After[:0], s.hashKey, below)
 	}
@@ -37,8 +39,8 @@ func (s *pegasusSource) fetchReverse() {
 	s.deliver(&page{rows: rows, end: place{After: clone(s.at.After)}, last: s.at.over})
 }
 
-// readReverse returns the next page in ascending order, and the sort key below which the scan goes on.
-// That is empty at the end.
+// readReverse returns the next page in ascending order, and the exclusive upper bound for the sort keys of
+// the following page. The bound is empty if the scan is complete.
 func (s *pegasusSource) readReverse() (rows []Row, below []byte, err error) {
 	rest := s.narrowed()
 	if len(s.at.After) > 0 {
@@ -68,7 +70,7 @@ func (s *pegasusSource) readReverse() (rows []Row, below []byte, err error) {
 	return rows, below, err
 }
 
-// lastRows returns the last records of a range, with results like those of readReverse.
+// lastRows returns the last records of a range. Its results have the same meaning as those of readReverse.
 func (s *pegasusSource) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
 	last := RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}
 	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, last).wait(context.Background())
@@ -79,7 +81,7 @@ func (s *pegasusSource) lastRows(r Range, o MultiGetOptions) (rows []Row, below 
 	for _, record := range got.Records {
 		rows = append(rows, Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value})
 	}
-	if more && len(rows) == 0 { // Apache Pegasus stops at its limit even if all records so far had expired
+	if more && len(rows) == 0 { // Apache Pegasus stops at its limit even if every record it examined had expired
 		rows, more, err = s.scanForLast(r, ScanOptions{NoValue: o.NoValue})
 	}
 	if more {
@@ -88,7 +90,8 @@ func (s *pegasusSource) lastRows(r Range, o MultiGetOptions) (rows []Row, below 
 	return rows, below, err
 }
 
-// scanForLast scans a range forwards and keeps a page of its last records. more says that others precede them.
+// scanForLast scans a range forwards and returns its last page of records. more reports whether other records
+// precede that page.
 func (s *pegasusSource) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
 	forward := s.t.Scan(s.hashKey, r, ScanOptions{NoValue: o.NoValue, SortKeys: o.SortKeys, Expiry: o.Expiry})
 	defer forward.Close()

@@ -8,17 +8,18 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// SetRows writes rows as a scan delivers them, each with its own expiry time. It is meant for
-// copying records: unlike a TTL, that time depends neither on this machine's clock nor on how long
-// the copy takes. Fractions of a second are dropped. A row without an expiry time gets the table's
-// default TTL, and one whose time has passed replaces its record and is then invisible.
+// SetRows writes rows in the form that a scan returns them, each with its own absolute expiry time. It is
+// intended for copying records: unlike a TTL, an absolute time depends neither on the local clock nor on how
+// long the copy takes. Expiry times are truncated to whole seconds. A row without an expiry time gets the
+// table's default TTL. A row whose expiry time has passed still overwrites the existing record, which is then
+// no longer visible.
 //
-// Grouping, atomicity and results are those of BatchSet.
+// Grouping, atomicity and results are the same as for BatchSet.
 func (t *Table) SetRows(ctx context.Context, rows []Row) ([]error, error) {
 	return waitOrCancel(ctx, t.SetRowsAsync(ctx, rows))
 }
 
-// SetRowsAsync is SetRows without waiting.
+// SetRowsAsync is the asynchronous version of SetRows.
 func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error] {
 	type group struct {
 		hashKey string
@@ -37,7 +38,8 @@ func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error]
 	return b.d
 }
 
-// setGroup prepares the write of the rows at indexes, which share their hash key and expiry time.
+// setGroup prepares the write of the rows at the given indexes, which must all have the same hash key and
+// expiry time.
 func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 	first := rows[indexes[0]]
 	at, err := checkExpires(opSet.name, t.name, first.Expires)
@@ -54,13 +56,14 @@ func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 	return t.multiSetAt(first.HashKey, records, at)
 }
 
-// SetRowIfAbsent writes a row as SetRows does, unless its record exists; Passed says whether it
-// was written. It is a CheckAndSet on one record, so the hash key may be empty.
+// SetRowIfAbsent writes a row like SetRows, but only if the record does not exist. The result's Passed field
+// reports whether the row was written. It is implemented as a CheckAndSet on a single record, so the hash key
+// may be empty.
 func (t *Table) SetRowIfAbsent(ctx context.Context, row Row) (CheckResult, error) {
 	return waitOrCancel(ctx, t.SetRowIfAbsentAsync(ctx, row))
 }
 
-// SetRowIfAbsentAsync is SetRowIfAbsent without waiting.
+// SetRowIfAbsentAsync is the asynchronous version of SetRowIfAbsent.
 func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[CheckResult] {
 	at, err := checkExpires(opCheckAndSet.name, t.name, row.Expires)
 	if err == nil {
@@ -74,8 +77,9 @@ func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[Chec
 	return t.checkAndSetAt(&opCheckAndSet, row.HashKey, absent, put, at).async(ctx, t.c)
 }
 
-// checkExpires is the inverse of expiresAt. A time before the protocol's epoch becomes its first
-// second, because 0 would mean never.
+// checkExpires validates an expiry time and converts it to the protocol's format; it is the inverse of
+// expiresAt. A time before the protocol's epoch is rounded up to 1, because 0 means that the record never
+// expires.
 func checkExpires(op, table string, expires time.Time) (expiry, error) {
 	if expires.IsZero() {
 		return expiry{}, nil

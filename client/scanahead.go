@@ -10,30 +10,32 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// A page tells where the next one begins, so a server would be idle while each page travels and is decoded. But hashing
-// spreads records evenly over the slots. Once a long scan knows how many slots fill a page, it divides the rest of the
-// shard into segments of about that size, and keeps requests for two of them in flight.
+// The start of a page is normally known only once the previous page has arrived, so the server would be idle
+// while each page is transferred and decoded. Read-ahead avoids this by relying on the even distribution of
+// records over slots. Once a long scan has measured how many slots fill a page, it divides the rest of the
+// shard into segments of about that size, and keeps requests for two segments in flight.
 //
-// Servers keep nothing for a segment. After any surprise the scanner drops its segments, and goes on in the plain way
-// behind the last record.
+// The servers keep no state for a segment. If anything unexpected happens, the scanner discards its segments
+// and continues page by page after the last record.
 
-// segmentsAhead is the number of segments that are requested at a time.
+// segmentsAhead is the number of segment requests that are kept in flight.
 const segmentsAhead = 2
 
-// readAhead is the state of a scan by segments. It belongs to the running fetch.
+// readAhead is the state of a scan that reads ahead in segments. It is owned by the running fetch.
 type readAhead struct {
-	segments []*segment // in order; the first begins where the scan stands
-	width    uint32     // of the next one, in slots
+	segments []*segment // in key order; the first starts at the scan's current position
+	width    uint32     // the width of the next segment, in slots
 }
 
-// segment is a request for the records behind one encoded key, up to and including another.
+// segment is a request for the records after one encoded key, up to and including the key stop.
 type segment struct {
 	stop   []byte
-	result chan *arrival // nil after a failure
+	result chan *arrival // receives nil if the request fails
 }
 
-// hashKeyOfSlot has a hash key for each slot. A scan's bounds are keys, so segments end at these. The hash happens to
-// give any two bytes, followed by two zeros, a slot of their own.
+// hashKeyOfSlot returns a table that contains one hash key for each slot. A scan's bounds must be keys, so
+// these keys serve as segment boundaries. The table relies on a property of the hash function: every two-byte
+// value followed by two zero bytes maps to a different slot.
 var hashKeyOfSlot = sync.OnceValue(func() *[key.SlotCount][4]byte {
 	keys := new([key.SlotCount][4]byte)
 	var k [4]byte
@@ -44,8 +46,9 @@ var hashKeyOfSlot = sync.OnceValue(func() *[key.SlotCount][4]byte {
 	return keys
 })
 
-// beginSegments is called after a page that began at a slot and left more of its shard. It divides that rest if the
-// scan is a plain one whose pages the caller has left to the client.
+// beginSegments is called after a page that started at slot began and did not reach the end of its shard. It
+// starts reading the rest of the shard in segments, provided that the scan is an unfiltered scan across hash
+// keys with the default page size and prefetching enabled.
 func (s *pegasusSource) beginSegments(began uint16) {
 	unfiltered := s.o.HashKeys.matcher().Trivial() && s.o.SortKeys.matcher().Trivial()
 	if s.ordered || s.o.NoPrefetch || s.o.PageSize > 0 || !unfiltered || s.t.c.pegasus.Load() {
@@ -58,7 +61,8 @@ func (s *pegasusSource) beginSegments(began uint16) {
 	}
 }
 
-// addSegments requests further segments. The end of the shard is left to a plain request.
+// addSegments requests more segments until segmentsAhead are in flight. The last part of the shard is left to
+// an ordinary scan request.
 func (s *pegasusSource) addSegments() {
 	a := &s.ahead
 	for a.width > 0 && len(a.segments) < segmentsAhead {
@@ -84,7 +88,8 @@ func (s *pegasusSource) requestSegment(from place, stop []byte) *segment {
 	call.op.c.fixed, call.op.c.sameCount = at.partition, at.count
 
 	seg := &segment{stop: stop, result: make(chan *arrival, 1)}
-	call.startPart(context.Background(), byClient, func(got *arrival, _ error) { // the plain way reports errors
+	// errors are reported by the ordinary request that replaces a failed segment
+	call.startPart(context.Background(), byClient, func(got *arrival, _ error) {
 		if got != nil {
 			at.context = got.Context
 			s.clear(at)
@@ -94,19 +99,20 @@ func (s *pegasusSource) requestSegment(from place, stop []byte) *segment {
 	return seg
 }
 
-// fetchSegment runs on a goroutine of its own, and owns s.at.
+// fetchSegment delivers the first pending segment as the next page. It runs on its own goroutine, and owns
+// s.at.
 func (s *pegasusSource) fetchSegment() {
 	a := &s.ahead
 	stop := a.segments[0].stop
 	got := <-a.segments[0].result
-	// A shard that ends before the segment does has split.
+	// If the shard ends before the segment does, the shard has been split.
 	usable := got != nil && got.Status == 0 && got.EndSlot > int32(place{After: stop}.slot())
 	switch {
 	case usable && got.Context <= 0:
 		s.at.After = clone(stop)
 		a.segments = a.segments[1:]
 		a.width += a.width/64 + 1
-	case usable && got.last != nil: // the segment exceeds a page
+	case usable && got.last != nil: // the segment did not fit in one page
 		s.at.After = clone(got.last)
 		a.segments[0] = s.requestSegment(s.at.place, stop)
 		a.width = a.width * 7 / 8

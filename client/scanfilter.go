@@ -10,13 +10,16 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// This file has what a scanner selects. Each request carries as much of that as it can, and passing tests the rest.
+// This file implements a scanner's filters. Each request includes as many of the filters as it supports, and
+// the method passing applies the rest on the client.
 
-// Where returns a scanner that goes on where s stands, and delivers only the records that also pass a filter; see
-// docs/reference/expressions.md. The servers test it, or the client if they cannot. It uses no index, as a Query may.
+// Where returns a scanner that continues from the current position of s, and returns only the records that
+// also match a filter; see docs/reference/expressions.md. The servers evaluate the filter if they support it,
+// and the client does otherwise. Unlike a Query, a scanner never uses an index.
 //
-// Next waits until a record passes, however many do not. A Cursor keeps the filter, and a PageToken does not.
-// On a scanner that has its filter from a Cursor, Where replaces that filter.
+// Next blocks until a record matches, no matter how many records must be skipped. A Cursor includes the
+// filter, but a PageToken does not. If the scanner's filter came from a Cursor, Where replaces that filter
+// instead of adding to it.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)
 	if err == nil && !s.whereOfCursor {
@@ -41,7 +44,8 @@ func (r Range) owned() Range {
 	return r
 }
 
-// narrowed returns the bounds of an ordered scanner, within the prefixes that its sort keys must have.
+// narrowed returns the bounds of an ordered scanner, restricted to the range that its sort key prefix filters
+// allow.
 func (s *Scanner) narrowed() Range {
 	r := s.bounds
 	r.Filter = Filter{}
@@ -71,12 +75,13 @@ func (r Range) sortKeys() kv.SortKeys {
 	return keys
 }
 
-// expression returns the filter for a kv.Select, in the form that all servers with that call know.
+// expression combines the scanner's filters into one filter for a kv.Select. It uses only features that every
+// server with kv.Select supports.
 func (s *Scanner) expression() *expr.Filter {
 	where := s.where
 	add := func(path string, f Filter) {
 		narrower, err := query.WithKeyFilter(where, path, f.matcher(), release.Queries.Level())
-		if err == nil { // otherwise it exceeds the limits of an expression
+		if err == nil { // an error means that the combined filter would exceed the limits of an expression
 			where = narrower
 		}
 	}
@@ -86,17 +91,19 @@ func (s *Scanner) expression() *expr.Filter {
 	return where
 }
 
-// matcher relies on FilterType and kv.Match having the same numbers, which are Pegasus's.
+// matcher converts f to a kv.Filter. It relies on FilterType and kv.Match using the same numeric values,
+// which come from Pegasus.
 func (f Filter) matcher() kv.Filter { return kv.Filter{Match: kv.Match(f.Type), Pattern: f.Pattern} }
 
-// asked returns the options of the plain requests. A filter that the client tests needs the values.
+// asked returns the options to send in Pegasus scan requests. It requests values despite NoValue if the
+// client needs them to evaluate a filter.
 func (s *Scanner) asked() ScanOptions {
 	o := s.o
 	o.NoValue = o.NoValue && s.where == nil
 	return o
 }
 
-// passing removes the rows of a page that fail a filter which its request could not carry.
+// passing applies the filters that a page's request could not include, and returns the rows that match.
 func (s *Scanner) passing(rows []Row) []Row {
 	hashKeys, sortKeys := s.o.HashKeys.matcher(), s.o.SortKeys.matcher()
 	ofRange := s.bounds.Filter.matcher()

@@ -11,10 +11,11 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// selectSource is the pageSource that asks for each page with a kv.Select. Servers keep nothing for it.
+// selectSource is the pageSource that requests each page with a kv.Select. The servers keep no state between
+// its requests.
 type selectSource struct {
 	*Scanner
-	// unexamined holds the stored keys that no request has tested yet.
+	// unexamined is the range of stored keys that no request has examined yet.
 	unexamined expr.Span
 }
 
@@ -24,13 +25,14 @@ func (*selectSource) testsWhere() bool { return true }
 
 func (*selectSource) release() {}
 
-// filterIsTooNew reports whether the cluster may have servers that call the filter malformed.
+// filterIsTooNew reports whether the filter uses features above the cluster's release level, so that some
+// servers may reject it as malformed.
 func (s *selectSource) filterIsTooNew() bool {
 	snap := s.t.route.Current()
 	return s.where != nil && snap != nil && levelOf(snap) < s.where.Level()
 }
 
-// fetchSelected runs on a goroutine of its own, and owns s.at.
+// fetchSelected fetches the next page. It runs on its own goroutine, and owns s.at.
 func (s *selectSource) fetchSelected() {
 	rows, err := s.readSelected()
 	switch {
@@ -44,7 +46,7 @@ func (s *selectSource) fetchSelected() {
 	}
 }
 
-// readSelected returns the next page, which may be empty, and moves s.at behind it.
+// readSelected returns the next page, which may be empty, and advances s.at past it.
 func (s *selectSource) readSelected() (rows []Row, _ error) {
 	q := s.selection()
 	if q.Where.ParameterSteps() != 0 {
@@ -85,12 +87,12 @@ func (s *selectSource) moveBehind(a *query.Answer) {
 		s.unexamined = a.Left(s.unexamined, s.o.Reverse)
 	case s.ordered || a.Shard.To >= s.slots.To:
 		s.at.over = true
-	default: // unexamined stays, since after a split it may begin in the next shard
+	default: // keep unexamined, because after a split it may start in the next shard
 		s.at.place = place{Slot: a.Shard.To}
 	}
 }
 
-// selection asks for what follows s.at.
+// selection builds the request for the records after s.at.
 func (s *selectSource) selection() *kv.Select {
 	q := &kv.Select{
 		Slots: key.Slots{From: uint32(s.at.slot()), To: s.slots.To}, Positions: s.unexamined, Reverse: s.o.Reverse,

@@ -2,22 +2,25 @@ package client
 
 import "github.com/arionkv/arion/kv/key"
 
-// This file is the half of Scanner that obtains pages. One fetch runs at a time, and owns s.at and s.source. It does
-// not use any caller's context.Context, so a cancelled Next leaves the page for the next call.
+// This file contains the half of Scanner that fetches pages. Only one fetch runs at a time, and it owns s.at
+// and s.source. A fetch does not use any caller's context, so if Next is cancelled, the page remains
+// available for the next call.
 
-// pageSource is one of the two ways to ask the servers: selectSource or pegasusSource. Both return records in the same
-// order and go on at Scanner.at, so they have the same cursors, and one can take over from the other.
+// pageSource fetches pages from the servers. There are two implementations, selectSource and pegasusSource.
+// Both return records in the same order and continue from Scanner.at, so their cursors are interchangeable
+// and one can take over from the other during a scan.
 type pageSource interface {
-	// requestPage asks for the next page without blocking. It ends with one call of Scanner.deliver or Scanner.failed,
-	// or of Scanner.fetch to start over.
+	// requestPage requests the next page without blocking. It eventually makes exactly one call to
+	// Scanner.deliver, to Scanner.failed, or to Scanner.fetch to try again.
 	requestPage()
-	// testsWhere reports whether the servers test the filter of Where.
+	// testsWhere reports whether the servers evaluate the filter given to Where.
 	testsWhere() bool
-	// release frees what the servers hold.
+	// release frees any scan state that the servers hold.
 	release()
 }
 
-// newSource prefers the calls of Pegasus where one of them does all that is asked, since every server has them.
+// newSource chooses the scanner's pageSource. It prefers the Pegasus calls whenever one of them can do
+// everything that the scan needs, because all servers support them.
 func (s *Scanner) newSource() pageSource {
 	if s.where != nil || s.o.Reverse && !s.fitsMultiGet() {
 		return &selectSource{Scanner: s}
@@ -32,9 +35,9 @@ func (s *Scanner) dropSource() {
 	}
 }
 
-// fetch gets the next page.
+// fetch starts fetching the next page.
 func (s *Scanner) fetch() {
-	if s.isClosed() { // Close has left the source to the fetch
+	if s.isClosed() { // Close leaves it to the running fetch to release the source
 		s.dropSource()
 		return
 	}
@@ -72,16 +75,18 @@ func (s *Scanner) pageSize() int {
 	return defaultPage
 }
 
-// deliver ends a fetch with a page, or fetches again if that is empty and not the last.
+// deliver completes a fetch with the given page. If the page is empty after filtering and is not the last,
+// deliver starts another fetch instead.
 func (s *Scanner) deliver(p *page) {
 	if err := s.checkTokenTable(); err != nil {
 		s.dropSource()
-		s.at = position{place: place{Slot: s.slots.From}} // so that each further page is fetched, and fails too
+		// reset the position, so that later calls fetch again and also fail
+		s.at = position{place: place{Slot: s.slots.From}}
 		s.failed(err)
 		return
 	}
 	p.rows = s.passing(p.rows)
-	if len(p.rows) > 0 && len(p.end.After) > 0 { // no cursor shows the key of a record that has failed a filter
+	if len(p.rows) > 0 && len(p.end.After) > 0 { // a cursor must not reveal the key of a record that was filtered out
 		last := &p.rows[len(p.rows)-1]
 		p.end.After = key.Append(p.end.After[:0], last.HashKey, last.SortKey)
 	}
@@ -93,7 +98,7 @@ func (s *Scanner) deliver(p *page) {
 	}
 	if len(p.rows) == 0 && !p.last {
 		s.mu.Unlock()
-		s.fetch() // everything was filtered away
+		s.fetch() // all rows were filtered out
 		return
 	}
 	s.next, s.fetching = p, false
@@ -103,8 +108,8 @@ func (s *Scanner) deliver(p *page) {
 	s.serveAndUnlock()
 }
 
-// failed ends a fetch and fails all waiting requests. The position is unchanged, so the next
-// request retries. The error of a prefetch that nobody waits for is dropped.
+// failed completes a fetch with an error, and fails all waiting requests. The position is unchanged, so the
+// next request retries. If the fetch was a prefetch and no request is waiting, the error is dropped.
 func (s *Scanner) failed(err error) {
 	s.mu.Lock()
 	s.fetching = false

@@ -10,14 +10,14 @@ import (
 	"github.com/arionkv/arion/client/internal/limit"
 )
 
-// task is the context of a function or a batch that runs behind a Deferred. Through it, the calls that are made on
-// behalf of that Deferred report their client and their writes.
+// A task is the context of a function or a batch whose result is a Deferred. Calls made with this context use
+// it to report their client and their writes to that Deferred.
 type task struct {
 	context.Context
 	stop   context.CancelCauseFunc
 	chain  *chain
 	parent *task
-	// slot is the limiter in which a function has a place until its first call, or nil.
+	// slot is the limiter in which the function holds a slot until its first call, or nil.
 	slot atomic.Pointer[limit.Limiter]
 }
 
@@ -29,13 +29,14 @@ func taskOf(ctx context.Context) *task {
 	return t
 }
 
-// errReturned is the cause with which the context of a function of Async or AsyncOn ends after a success. It cancels
-// reads and new calls, but not the writes that have been issued.
+// errReturned is the cancellation cause for the context of an Async or AsyncOn function that returned
+// successfully. It cancels reads and new calls, but not writes that were already issued.
 var errReturned = fmt.Errorf("%w: the asynchronous function has returned", context.Canceled)
 
 func hasReturned(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errReturned) }
 
-// outliveReturn returns a context that ends as ctx does, except for errReturned.
+// outliveReturn returns a context that is cancelled together with ctx, unless the cause of the cancellation
+// is errReturned.
 func outliveReturn(ctx context.Context) (context.Context, context.CancelFunc) {
 	if taskOf(ctx) == nil || (ctx.Err() != nil && !hasReturned(ctx)) {
 		return ctx, func() {}
@@ -59,10 +60,12 @@ func withoutCancelButDeadline(ctx context.Context) (context.Context, context.Can
 	return context.WithCancel(context.WithoutCancel(ctx))
 }
 
-// start makes t the task of a new chain, whose Cancel ends it. The caller must call end once.
+// start initialises t as the task of a new chain, so that cancelling the chain cancels t. The caller must
+// call end exactly once.
 //
-// A task that is one write of several requests outlives the return of the function that has issued it. It counts as a
-// write while it runs, even before its first request.
+// If write is set, the task is a single write that consists of several requests. Such a task keeps running
+// after the function that issued it returns. It counts as a write for as long as it runs, even before its
+// first request.
 func (t *task) start(ctx context.Context, ch *chain, write bool) (end func(cause error)) {
 	t.chain, t.parent = ch, taskOf(ctx)
 	ch.ctx, ch.source = ctx, t
@@ -81,10 +84,10 @@ func (t *task) start(ctx context.Context, ch *chain, write bool) (end func(cause
 	}
 }
 
-// cancel implements canceler. It cancels the task's calls, which then end the whole.
+// cancel implements canceler. It cancels the task's calls, whose errors then make the task fail.
 func (t *task) cancel(cause error) {
-	// A cause is the error of the caller's context, which the calls watch themselves. Cancelling
-	// them here could overtake its deadline, and report a timeout as ErrCanceled.
+	// A non-nil cause is the error of the caller's context, which the calls already watch. Cancelling them here
+	// could pre-empt that context's deadline, so that a timeout would be reported as ErrCanceled.
 	if cause == nil {
 		t.stop(nil)
 	}
@@ -110,12 +113,14 @@ func (t *task) countWrites(n int64) {
 	}
 }
 
-// longestStart bounds how long a function keeps its slot. It may make no call at all, or wait for a later function.
+// longestStart is the maximum time for which a function holds its slot. The limit is needed because a
+// function may never make a call, or may wait for a function that is started later.
 const longestStart = 100 * time.Millisecond
 
-// admit waits until c has room, like a single call. The limit on calls cannot see a function that has yet to make its
-// first call, so such functions have a limit of their own. Otherwise a fast caller would pile up goroutines, whose
-// timeouts would run while they wait. If ctx ends, the function reports it.
+// admit blocks until c can accept another call, as a single call would. The limit on calls in flight does not
+// cover functions that have not made their first call yet, so such functions have a separate limit. Without
+// it, a fast caller would accumulate goroutines that time out while waiting. If ctx is done, admit returns
+// and leaves it to the function to report the error.
 func (t *task) admit(ctx context.Context, c *Client) {
 	if c.cfg.overload != Block {
 		return
@@ -129,7 +134,8 @@ func (t *task) admit(ctx context.Context, c *Client) {
 	}
 }
 
-// releaseSlots notes that t and the tasks around it have made a call, or have had their time for it.
+// releaseSlots releases the slots of t and its parent tasks. It is called when they make a call, or when
+// longestStart has passed.
 func (t *task) releaseSlots() {
 	for ; t != nil; t = t.parent {
 		if slot := t.slot.Swap(nil); slot != nil {

@@ -11,20 +11,23 @@ import (
 	"github.com/arionkv/arion/internal/retry"
 )
 
-// Transact runs f, and then commits its writes as one [Transaction], on the condition that nothing it has read has
-// changed since. Otherwise it runs f again, so f should have no other effects. After 100 conflicts the error is
-// ErrConflict. No locks are held while f runs. If the table is swapped meanwhile, f runs again on the new one.
+// Transact runs f and then commits its writes as one [Transaction], provided that nothing f read has changed
+// in the meantime. If something has changed, Transact runs f again, so f should have no other side effects.
+// After 100 conflicts, Transact fails with ErrConflict. No locks are held while f runs. If the table is
+// swapped in the meantime, f runs again on the new table.
 //
-// If f fails, nothing is written and its error is returned as it is. The reads of a run need not fit together, so
-// Transact checks them before it returns such an error, and runs f again if they have changed. If that check fails,
-// its error is returned instead.
+// If f returns an error, nothing is written and Transact returns that error unchanged. The reads within one
+// run of f are not guaranteed to be consistent with each other, so Transact validates them before returning
+// the error, and runs f again if they have changed. If the validation itself fails, Transact returns the
+// validation's error instead.
 //
-// Other errors are those of [Transaction.Commit]. After an unknown outcome, Error.TransactionID is the id to ask for.
+// Other errors are the same as for [Transaction.Commit]. If the outcome is unknown, use Error.TransactionID
+// to look it up.
 func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 	defer t.c.work.begin().end()
 	backoff := retry.Conflicts()
 	for run := 1; ; run++ {
-		pinned := t.Pinned() // a version means nothing in another table
+		pinned := t.Pinned() // record versions are only meaningful within one table
 		tx := &Tx{t: pinned, origin: t, seen: map[txKey]Versioned{}, txn: pinned.Transaction()}
 		conflict, err := tx.finish(ctx, f(tx))
 		if pinned != t && pinned.wasReplaced(err) && run < retry.MaxConflicts {
@@ -38,53 +41,56 @@ func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 				Cause: fmt.Errorf("the transaction conflicted with other writes %d times, most recently on %.64q %.64q", run,
 					conflict.HashKey, conflict.Check.SortKey)}
 		}
-		backoff.Wait(ctx) // if ctx has ended, the next call reports it
+		backoff.Wait(ctx) // if ctx is done, the next call reports the error
 	}
 }
 
-// wasReplaced reports whether err says that the table of this pinned handle has lost its name, with nothing written.
+// wasReplaced reports whether err means that this pinned handle's table no longer has its name, and that
+// nothing was written.
 func (t *Table) wasReplaced(err error) bool {
 	now := t.route.Current()
 	return errors.Is(err, ErrTableReplaced) && !IsUnknownOutcome(err) && now != nil && now.Number != t.pin.number.Load()
 }
 
-// TransactAsync is Transact without waiting. f runs on a goroutine of its own.
+// TransactAsync is the asynchronous version of Transact. f runs on its own goroutine.
 func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferred[struct{}] {
 	return writeInBackground(ctx, t, mayLinger(func(ctx context.Context) (nothing, error) {
 		return nothing{}, t.Transact(ctx, f)
 	}))
 }
 
-// Tx is one run of the function of [Table.Transact], and is valid until that returns. It reads from the servers at
-// once, and collects the writes for the commit. It belongs to one goroutine, and copies keys and values.
+// Tx represents one run of the function passed to [Table.Transact], and is valid only until that function
+// returns. Reads go to the servers immediately, while writes are buffered until the commit. A Tx copies the
+// keys and values passed to it, and is not safe for concurrent use.
 type Tx struct {
-	t      *Table       // pinned
-	origin *Table       // on which Transact was called
-	txn    *Transaction // has a condition for each record read, and the writes
-	// seen has the records as this run has read or left them. The Value of a record that does not exist is nil.
+	t      *Table       // the pinned handle
+	origin *Table       // the handle on which Transact was called
+	txn    *Transaction // holds the writes, and one condition for each record that was read
+	// seen holds each record as this run last read or wrote it. A record that does not exist has a nil Value.
 	seen map[txKey]Versioned
-	// computed has the records whose values only the commit will tell.
+	// computed is the set of records whose values are computed by the commit, and are therefore not known yet.
 	computed map[txKey]bool
-	checks   []ConditionError // of If
-	numbered int              // the conditions of If and Create so far
-	unmet    error            // of a Create that follows a write of its record
+	checks   []ConditionError // the conditions added by If
+	numbered int              // the number of conditions that If and Create have added
+	unmet    error            // the error of a Create for a record that this run has already written
 	err      error            // see Abort
 }
 
 type txKey struct{ hashKey, sortKey string }
 
-// Table returns the table on which the transaction runs. Calls on it are not part of the transaction.
+// Table returns the table on which the transaction runs. Calls made directly on the table are not part of the
+// transaction.
 func (tx *Tx) Table() *Table { return tx.origin }
 
-// Get reads a value, or returns ErrNotFound. It sees the transaction's own writes, and otherwise gives the same answer
-// each time. Any other error aborts the transaction.
+// Get returns the value of a record, or ErrNotFound. It sees the transaction's own writes. Apart from those,
+// repeated reads of a record return the same value. Any error other than ErrNotFound aborts the transaction.
 func (tx *Tx) Get(ctx context.Context, hashKey, sortKey []byte) ([]byte, error) {
 	r, err := tx.GetRecord(ctx, hashKey, sortKey)
 	return r.Value, err
 }
 
-// GetRecord is Get with the record's version and times. A record that the transaction has written has only its Value
-// and Expires.
+// GetRecord is like Get, but also returns the record's version and timestamps. For a record that the
+// transaction has written, only Value and Expires are set.
 func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned, error) {
 	k := txKey{string(hashKey), string(sortKey)}
 	if tx.computed[k] {
@@ -116,21 +122,21 @@ func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned
 	return r, nil
 }
 
-// Set writes a value that never expires, unless the table has a default TTL.
+// Set writes a value without a TTL. The table's default TTL applies, if it has one.
 func (tx *Tx) Set(hashKey, sortKey, value []byte) { tx.SetTTL(hashKey, sortKey, value, 0) }
 
-// Create is Set on the condition that the record does not exist, as the transaction's earlier writes have left it.
-// Otherwise Transact ends with ErrConditionFailed.
+// Create is like Set, but requires that the record does not exist, taking the transaction's earlier writes
+// into account. If the record exists, Transact fails with ErrConditionFailed.
 func (tx *Tx) Create(hashKey, sortKey, value []byte) {
 	k := txKey{string(hashKey), string(sortKey)}
 	switch r, known := tx.seen[k]; {
-	case tx.computed[k] || (r.Value != nil && r.Version == 0): // the transaction has written it
+	case tx.computed[k] || (r.Value != nil && r.Version == 0): // the transaction has already written the record
 		failed := &ConditionError{Index: tx.numbered, HashKey: clone(hashKey), Check: IsAbsent(clone(sortKey))}
 		tx.unmet = cmp.Or[error](tx.unmet, &Error{
 			Op: opTransaction.name, Table: tx.t.name, Partition: -1,
 			Class: code.ClassPermanent, Kind: ErrConditionFailed, Cause: failed,
 		})
-	case known && r.Value == nil: // it has deleted the record, or its read is a condition already
+	case known && r.Value == nil: // the transaction deleted the record, or an earlier read already added the condition
 		tx.numbered++
 	default:
 		tx.If(hashKey, IsAbsent(sortKey))
@@ -138,14 +144,15 @@ func (tx *Tx) Create(hashKey, sortKey, value []byte) {
 	tx.Set(hashKey, sortKey, value)
 }
 
-// SetTTL writes a value that expires after ttl, counted from the commit.
+// SetTTL writes a value that expires after ttl, measured from the commit.
 func (tx *Tx) SetTTL(hashKey, sortKey, value []byte, ttl time.Duration) {
 	e, err := checkTTL(opTransaction.name, tx.t.name, ttl)
 	tx.Abort(err)
 	tx.put(hashKey, PutMutation(sortKey, value, ttl), expiresAt(uint32(e.at)))
 }
 
-// SetUntil writes a value that expires at a given time. Pass the Expires of GetRecord to keep a record's expiry.
+// SetUntil writes a value that expires at the given time. To keep a record's expiry time, pass the Expires
+// field that GetRecord returned.
 func (tx *Tx) SetUntil(hashKey, sortKey, value []byte, expires time.Time) {
 	m, old := PutUntilMutation(sortKey, value, expires), tx.seen[txKey{string(hashKey), string(sortKey)}]
 	m.keeps = old.Value != nil && old.Expires.Equal(expires)
@@ -156,7 +163,7 @@ func (tx *Tx) put(hashKey []byte, m Mutation, expires time.Time) {
 	tx.replace(hashKey, m, Versioned{Value: append([]byte{}, m.put.Value...), Expires: expires})
 }
 
-// replace adds a mutation whose result is known.
+// replace adds a mutation whose result is known in advance, and records that result for later reads.
 func (tx *Tx) replace(hashKey []byte, m Mutation, result Versioned) {
 	k := txKey{string(hashKey), string(m.put.SortKey)}
 	tx.seen[k] = result
@@ -164,13 +171,14 @@ func (tx *Tx) replace(hashKey []byte, m Mutation, result Versioned) {
 	tx.txn.Then(hashKey, m)
 }
 
-// Del deletes a record; one that does not exist is fine.
+// Del deletes a record. It is not an error if the record does not exist.
 func (tx *Tx) Del(hashKey, sortKey []byte) {
 	tx.replace(hashKey, DeleteMutation(sortKey), Versioned{})
 }
 
-// If adds conditions, which the commit tests on the records as they were before the transaction. If one does not hold,
-// Transact ends with ErrConditionFailed. Unlike a read, a condition costs no round trip and causes no conflict.
+// If adds conditions, which the commit evaluates against the records as they were before the transaction. If
+// a condition is false, Transact fails with ErrConditionFailed. Unlike a read, a condition needs no extra
+// round trip and cannot cause a conflict.
 func (tx *Tx) If(hashKey []byte, checks ...Check) {
 	for _, c := range checks {
 		c.SortKey, c.Operand = clone(c.SortKey), clone(c.Operand)
@@ -179,11 +187,12 @@ func (tx *Tx) If(hashKey []byte, checks ...Check) {
 	}
 }
 
-// Incr adds an IncrMutation. The commit computes the sum, so it causes no conflict, and a later Get of the record in
-// this transaction is ErrInvalidArgument.
+// Incr adds an IncrMutation to the transaction. The sum is computed at commit time, so an increment cannot
+// cause a conflict. A later Get of the record in the same transaction fails with ErrInvalidArgument.
 func (tx *Tx) Incr(hashKey, sortKey []byte, by int64) { tx.compute(hashKey, IncrMutation(sortKey, by)) }
 
-// Update adds an UpdateMutation, and is otherwise like Incr.
+// Update adds an UpdateMutation to the transaction. As with Incr, the result is computed at commit time and
+// cannot be read in the same transaction.
 func (tx *Tx) Update(hashKey, sortKey []byte, actions string, args ...any) {
 	tx.compute(hashKey, UpdateMutation(sortKey, actions, args...))
 }
@@ -196,12 +205,12 @@ func (tx *Tx) compute(hashKey []byte, m Mutation) {
 	tx.txn.Then(hashKey, m)
 }
 
-// Abort makes sure that nothing is written. Transact returns the first such err, unless the function returns an error
-// of its own. A nil err has no effect.
+// Abort prevents the transaction from writing anything. Transact returns the first error passed to Abort,
+// unless the function returns an error of its own. A nil err has no effect.
 func (tx *Tx) Abort(err error) { tx.err = cmp.Or(tx.err, err) }
 
-// finish ends a run whose function has returned result. It returns the read that is out of date, or else the result
-// of Transact.
+// finish completes a run in which the function returned result. If one of the run's reads is stale, finish
+// returns that read as conflict. Otherwise its error is the result of Transact.
 func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionError, _ error) {
 	if tx.err != nil {
 		return nil, cmp.Or(result, tx.err)
@@ -219,8 +228,8 @@ func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionErro
 		case tx.computed == nil || !errors.Is(result, ErrInvalidArgument) || IsUnknownOutcome(result):
 			return nil, result
 		}
-		// What has failed may have been chosen by a read that is out of date.
-	} else if len(reads) < 2 { // a single read is consistent by itself
+		// The failed condition or mutation may have been based on a stale read, so validate the reads.
+	} else if len(reads) < 2 { // a single read is always consistent
 		return nil, result
 	}
 	err := tx.recheck(ctx, reads)
@@ -235,13 +244,14 @@ func (tx *Tx) commit(ctx context.Context) error {
 	}
 	_, err := x.Commit(ctx)
 	e, failed := errors.AsType[*Error](err)
-	if failed && e.Code == code.InvalidParameters && !e.Unknown && x.withoutKeptExpiries() { // for an earlier release
+	// retry in the form that older servers accept
+	if failed && e.Code == code.InvalidParameters && !e.Unknown && x.withoutKeptExpiries() {
 		_, err = x.Commit(ctx)
 	}
 	return err
 }
 
-// recheck tests that reads are still current.
+// recheck verifies that the records that were read have not changed.
 func (tx *Tx) recheck(ctx context.Context, reads []ConditionError) error {
 	if len(reads) == 0 {
 		return nil
