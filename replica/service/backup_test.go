@@ -44,7 +44,7 @@ func TestProbeShowsThatTheStoreIsShared(t *testing.T) {
 
 	got := s.backup(arion.BackupRequest{Probe: "probe"})
 	require.Equal(t, code.FileOperationFailed, got.Err.Code())
-	require.Contains(t, got.Hint, "does not see")
+	require.Contains(t, got.Hint, "cannot read the test file")
 }
 
 func TestProbeRemovesNothingOutsideTheBackupDirectory(t *testing.T) {
