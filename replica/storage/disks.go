@@ -102,7 +102,7 @@ func (s *Set) DiskByTag(tag string) (*Disk, error) {
 		}
 		tags = append(tags, d.tag)
 	}
-	return nil, fmt.Errorf("%w %q, only %v", ErrNoDisk, tag, tags)
+	return nil, fmt.Errorf("%w %q; its disks are %v", ErrNoDisk, tag, tags)
 }
 
 // ErrNoDisk means that a tag is that of no disk of the node.
@@ -170,7 +170,7 @@ func (s *Set) MeasureDisks() {
 	s.LogDisk.Measure()
 	for _, d := range s.Disks() {
 		if since := d.probing.Load(); since != nil && time.Since(*since) > probePatience {
-			d.setFailure(fmt.Errorf("%s has not answered for %v", d.dir, probePatience))
+			d.setFailure(fmt.Errorf("%s has not responded for %v", d.dir, probePatience))
 		}
 		if d != s.LogDisk {
 			d.SetLowWater(s.LogDisk.LowWater())
@@ -400,7 +400,8 @@ func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 	failure := s.check(d)
 	switch {
 	case failure != nil && left > 0 && !giveUp:
-		return left, fmt.Errorf("%w; its %d replicas cannot be moved. Bring it back, or give them up with --give-up", failure, left)
+		return left, fmt.Errorf(
+			"%w; its %d replicas cannot be moved. Restore the disk, or abandon the replicas with --give-up", failure, left)
 	case failure != nil && s.Active(d):
 		s.Changed()
 		return left, nil // they close first
@@ -411,7 +412,7 @@ func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 		return left, err
 	}
 	s.followLayout()
-	s.Log.WithField("disk", tag).WithField("replicas", left).WithField("given_up", failure != nil).Warn("disk is removed")
+	s.Log.WithField("disk", tag).WithField("replicas", left).WithField("given_up", failure != nil).Warn("disk removed")
 	s.Changed()
 	return countByDisk(s.Layout.Places())[tag], nil
 }
@@ -446,7 +447,7 @@ func (s *Set) editPlace(name string, edit func(*disks.Place)) error {
 	return s.Layout.EditPlaces(func(places map[string]disks.Place) error {
 		p, found := places[name]
 		if !found {
-			return fmt.Errorf("replica %s has been given up", name)
+			return fmt.Errorf("replica %s has been removed", name)
 		}
 		edit(&p)
 		places[name] = p

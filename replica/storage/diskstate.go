@@ -39,13 +39,13 @@ func (d *Disk) Failure() error {
 func (d *Disk) setFailure(cause error) (back bool) {
 	if cause == nil {
 		if back = d.failure.Swap(nil) != nil; back {
-			d.log.Warn("disk works again")
+			d.log.Warn("disk has recovered")
 			d.Measure()
 		}
 		return back
 	}
 	if d.failure.Swap(new(fmt.Errorf("disk %s has failed: %w", d.tag, cause))) == nil && !d.removed.Load() {
-		d.log.WithError(cause).Error("disk has failed: its replicas stay closed until it returns or they are replaced")
+		d.log.WithError(cause).Error("disk has failed; its replicas stay closed until it recovers or they are replaced")
 	}
 	d.Measure()
 	return false

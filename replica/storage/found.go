@@ -57,13 +57,14 @@ func (s *Set) findOn(d *Disk) error {
 				continue // not a replica, or one that a crash kept from becoming one
 			}
 			if err != nil {
-				s.Log.WithError(err).WithField("dir", dir).Error("replica is not recognised and stays as it is")
+				s.Log.WithError(err).WithField("dir",
+					dir).Error("cannot identify the replica in this directory; leaving it untouched")
 				continue
 			}
 			a := &arion.ReplicaAssignment{TableID: i.TableID, Shard: i.Shard, Group: i.Group, ReplicaID: int64(i.ReplicaID)}
 			switch {
 			case nameOf(a) != e.Name():
-				s.Log.WithField("dir", dir).Warn("directory of a replica is ignored, because its name does not match its content")
+				s.Log.WithField("dir", dir).Warn("ignoring a replica directory whose name does not match its contents")
 			case recorded && !s.hasLeft(a):
 				s.Log.WithField("dir", dir).WithField("used", s.DirOf(a)).Warn("replica exists on two disks; this copy is ignored")
 			default:
@@ -85,7 +86,7 @@ func (s *Set) Scan() error {
 	for _, d := range s.WorkingDisks() {
 		err := s.findOn(d)
 		if err != nil && d.tag == disks.HomeTag {
-			return fmt.Errorf("replicas on the disk: %w", err)
+			return fmt.Errorf("scan the disk for replicas: %w", err)
 		}
 		if err != nil {
 			d.setFailure(err)

@@ -52,7 +52,7 @@ func (s *Set) TidyDisks() {
 			_, err = s.emptyTrashOf(d.dir, func() bool { return true })
 		}
 		if err != nil {
-			d.log.WithError(err).Warn("obsolete copies of replicas are not deleted")
+			d.log.WithError(err).Warn("cannot delete obsolete copies of replicas")
 		}
 		d.Measure()
 	}
@@ -79,7 +79,7 @@ func (s *Set) MoveReplica(ctx context.Context, a *arion.ReplicaAssignment, from,
 		return err
 	}
 	if _, err := fsys.Stat(target); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is in the way", target)
+		return fmt.Errorf("%s already exists", target)
 	}
 	c := newCopier(ctx, filepath.Join(from.dir, shardsDir, name), filepath.Join(to.dir, movingDir, name), to)
 	if err := c.copyTables(&rate); err != nil {

@@ -8,7 +8,7 @@ import (
 // overlayfs and tmpfs. It tries the file that identifies the node or the disk.
 func (d *Disk) warnOfSlowReads() {
 	if labels := durable.Glob(d.dir, "*.json"); len(labels) > 0 && rejectsNoWait(labels[0]) {
-		d.log.WithField("dir", d.dir).Warn("the file system does not support RWF_NOWAIT, so reads that miss the block cache " +
-			"are slower; put the directory on ext4 or XFS, or in a container on a volume")
+		d.log.WithField("dir", d.dir).Warn("the file system does not support RWF_NOWAIT, so reads that miss the block " +
+			"cache are slower; put the directory on ext4 or XFS or, in a container, on a volume")
 	}
 }

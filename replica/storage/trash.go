@@ -88,7 +88,7 @@ func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err er
 			continue
 		}
 		deleted++
-		s.Log.WithField("dir", dir).Warn("replica is deleted from the trash before its time, to free disk space")
+		s.Log.WithField("dir", dir).Warn("deleted a replica from the trash early, to free disk space")
 	}
 	return deleted, err
 }
@@ -114,11 +114,11 @@ func (s *Set) DeleteFromTrash(name string) error {
 	defer s.trashMu.Unlock()
 	for other, i := range s.undisputedTrash {
 		if other == name {
-			s.Log.WithField("dir", i.Dir).Warn("replica is deleted from the trash before its time, on request")
+			s.Log.WithField("dir", i.Dir).Warn("deleting a replica from the trash early, on request")
 			return deleteReplica(i.Dir, s.RemoveLog)
 		}
 	}
-	return fmt.Errorf("the trash has no replica %q that may be deleted", name)
+	return fmt.Errorf("the trash contains no deletable replica %q", name)
 }
 
 // undisputedTrash yields the replicas of Trash, under names that do not change as they age.
