@@ -20,31 +20,32 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// A node may have several disks. Set.Layout records them, and which replica lies on which. The
-// replicas of a disk that has failed, or is not mounted, stay closed and are reported as failed. They
-// open again if it returns, and are replaced by the metas after the repair delay if it does not.
+// A node can have several disks. Set.Layout records the disks, and which disk each replica is on. The
+// replicas on a failed or unmounted disk stay closed, and are reported as failed. They are reopened if the
+// disk comes back; otherwise the meta servers replace them after the repair delay.
 
 const (
-	// probeInterval is the pause between two checks of a disk.
+	// probeInterval is the interval between health checks of a disk.
 	probeInterval = 5 * time.Second
-	// probePatience is how long a check may take before the disk counts as failed.
+	// probePatience is how long a health check may take before the disk is considered failed.
 	probePatience = 30 * time.Second
 )
 
-// Set is the disks of a node. Its fields must be set before OpenDisks. It is safe for concurrent use.
+// A Set manages the disks of a node. Its exported fields must be set before OpenDisks is called. It is safe
+// for concurrent use.
 type Set struct {
-	Dir    string // of the node
+	Dir    string // the node's data directory
 	Layout *disks.Layout
-	// LogDisk is the disk of the raft log. While it is full, all writes are refused.
+	// LogDisk is the disk that holds the raft log. While it is full, all writes are rejected.
 	LogDisk *Disk
-	// RemoveLog frees the raft log of a replica that is gone for good.
+	// RemoveLog deletes the raft log of a replica that has been permanently removed.
 	RemoveLog func(group, replicaID int64) error
-	// Changed is called when a disk has come or gone.
+	// Changed is called when a disk has been added, removed or has recovered.
 	Changed func()
-	// Active reports whether a replica on a disk is open, or being opened, closed or moved.
+	// Active reports whether any replica on a disk is open, or is being opened, closed or moved.
 	Active func(*Disk) bool
 	Log    *logrus.Entry
-	// TrashTask, unless it is nil, is told whether the trash could be aged and emptied.
+	// TrashTask, if not nil, receives the result of each attempt to age or empty the trash.
 	TrashTask *tasks.Task
 
 	ctx     context.Context
@@ -54,19 +55,19 @@ type Set struct {
 	diskLow chan struct{}
 }
 
-// OpenDisks takes the disks of the layout into use. The set's background work ends with ctx.
+// OpenDisks starts using the disks in the layout. The Set's background work stops when ctx is done.
 func (s *Set) OpenDisks(ctx context.Context) {
 	s.ctx, s.diskLow = ctx, make(chan struct{}, 1)
 	s.followLayout()
 }
 
-// Watch probes the disks and keeps the trash, until the context of OpenDisks ends.
+// Watch runs the disks' health checks and maintains the trash, until the context passed to OpenDisks is done.
 func (s *Set) Watch() {
 	s.watchDisks(s.Disks())
 	s.keepTrash()
 }
 
-// Disks returns the disks for replicas, including removed ones. The slice must not be changed.
+// Disks returns the disks that store replicas, including removed ones. The slice must not be modified.
 func (s *Set) Disks() []*Disk {
 	if all := s.disks.Load(); all != nil {
 		return *all
@@ -74,7 +75,8 @@ func (s *Set) Disks() []*Disk {
 	return nil
 }
 
-// DisksInUse returns the disks that operators are shown: all but the removed ones that are empty.
+// DisksInUse returns the disks that are shown to operators: all disks except those that have been removed and
+// are empty.
 func (s *Set) DisksInUse() []*Disk {
 	counts := countByDisk(s.Layout.Places())
 	return slices.DeleteFunc(slices.Clone(s.Disks()), func(d *Disk) bool { return d.removed.Load() && counts[d.tag] == 0 })
@@ -93,7 +95,7 @@ func (s *Set) WorkingDisks() []*Disk {
 	return slices.DeleteFunc(slices.Clone(s.Disks()), func(d *Disk) bool { return d.Failure() != nil })
 }
 
-// DiskByTag finds a disk that is in use.
+// DiskByTag returns the disk in use that has the given tag.
 func (s *Set) DiskByTag(tag string) (*Disk, error) {
 	var tags []string
 	for _, d := range s.DisksInUse() {
@@ -105,11 +107,11 @@ func (s *Set) DiskByTag(tag string) (*Disk, error) {
 	return nil, fmt.Errorf("%w %q; its disks are %v", ErrNoDisk, tag, tags)
 }
 
-// ErrNoDisk means that a tag is that of no disk of the node.
+// ErrNoDisk is returned if the node has no disk with the given tag.
 var ErrNoDisk = errors.New("the node has no disk")
 
-// followLayout brings the list of disks into line with the layout, and returns those that are new.
-// s.diskMu must be held.
+// followLayout updates the list of disks to match the layout, and returns the newly added disks. The caller
+// must hold s.diskMu.
 func (s *Set) followLayout() (added []*Disk) {
 	var all []*Disk
 	for _, recorded := range s.Layout.Disks() {
@@ -140,12 +142,12 @@ func (s *Set) newDisk(recorded disks.Disk) *Disk {
 	return d
 }
 
-// watchDisk probes a disk until the host closes or the layout has forgotten the disk. A disk that
-// hangs would keep Close from returning, so nobody waits for this.
+// watchDisk checks a disk's health periodically, until the host closes or the disk is dropped from the
+// layout. Nothing waits for this goroutine, because a hung disk would otherwise block Close.
 func (s *Set) watchDisk(d *Disk) {
 	for slices.Contains(s.Disks(), d) && wait.Sleep(s.ctx, probeInterval) {
 		if !slices.Contains(s.DisksInUse(), d) {
-			continue // it may be unmounted now
+			continue // a removed, empty disk may already be unmounted
 		}
 		d.probing.Store(new(time.Now()))
 		err := s.Layout.Probe(d.recorded())
@@ -158,14 +160,15 @@ func (s *Set) watchDisk(d *Disk) {
 
 func (s *Set) watchDisks(all []*Disk) {
 	for _, d := range all {
-		go d.warnOfSlowReads() // a disk that hangs must not hold up the others
+		go d.warnOfSlowReads() // a hung disk must not delay the others
 		if d.tag != disks.HomeTag {
 			go s.watchDisk(d)
 		}
 	}
 }
 
-// MeasureDisks must be called about once a second. It has the trash emptied while a disk is low.
+// MeasureDisks measures the free space on all disks, and triggers emptying of the trash while any disk is
+// low. It must be called about once a second.
 func (s *Set) MeasureDisks() {
 	s.LogDisk.Measure()
 	for _, d := range s.Disks() {
@@ -180,13 +183,13 @@ func (s *Set) MeasureDisks() {
 	if slices.ContainsFunc(s.WorkingDisks(), func(d *Disk) bool { return !d.Fits(0) }) {
 		select {
 		case s.diskLow <- struct{}{}:
-		default: // the trash is being emptied
+		default: // the trash is already being emptied
 		}
 	}
 }
 
-// Space returns the size of the disks that can take replicas, and what is free of it, in bytes. A
-// file system with several of them counts once.
+// Space returns the total size and the available space, in bytes, of the disks that can accept replicas. A
+// file system that contains several of these disks is counted once.
 func (s *Set) Space() (capacity, available int64) {
 	var counted []*Disk
 	for _, d := range s.Disks() {
@@ -198,8 +201,9 @@ func (s *Set) Space() (capacity, available int64) {
 	return capacity, available
 }
 
-// Room is Space as the metas are told it. They give nothing to a node with little room, which
-// includes one without a working disk and one whose raft log has no room.
+// Room returns the space to report to the meta servers, which assign no replicas to a node that has little
+// available. It is like Space, but also reports little or no space if the node has no working disk or its
+// raft log's disk is full.
 func (s *Set) Room() (capacity, available int64) {
 	capacity, available = s.Space()
 	logCapacity, logAvailable := s.LogDisk.Space()
@@ -212,8 +216,8 @@ func (s *Set) Room() (capacity, available int64) {
 	return capacity, available
 }
 
-// DiskFull reports whether some or all writes are refused for lack of space. A full disk without
-// replicas does not count while another one has room.
+// DiskFull reports whether some or all writes are being rejected for lack of space. A full disk without
+// replicas is ignored as long as another disk has space.
 func (s *Set) DiskFull() bool {
 	if s.LogDisk.Full() || !slices.ContainsFunc(s.Disks(), (*Disk).Full) {
 		return s.LogDisk.Full()
@@ -222,7 +226,8 @@ func (s *Set) DiskFull() bool {
 	return slices.ContainsFunc(s.DisksInUse(), func(d *Disk) bool { return d.Full() && (!room || s.Layout.Holds(d.tag)) })
 }
 
-// DiskNotes describes the disks, other than that of the raft log, that have failed or are full.
+// DiskNotes returns a message for each disk that has failed, and for each full disk other than the raft
+// log's.
 func (s *Set) DiskNotes() (notes []string) {
 	if len(s.Disks()) == 0 {
 		return nil
@@ -237,12 +242,12 @@ func (s *Set) DiskNotes() (notes []string) {
 	return notes
 }
 
-// nameOf is the name of a replica's directory.
+// nameOf returns the name of a replica's directory.
 func nameOf(a *arion.ReplicaAssignment) string {
 	return shard.DirOf("", a.TableID, a.Shard, a.ReplicaID, a.Group)
 }
 
-// DiskOf returns the disk of a replica, or nil if it has none yet.
+// DiskOf returns the disk that a replica is on, or nil if it has not been assigned one yet.
 func (s *Set) DiskOf(a *arion.ReplicaAssignment) *Disk {
 	name := nameOf(a)
 	for _, d := range s.Disks() {
@@ -253,13 +258,14 @@ func (s *Set) DiskOf(a *arion.ReplicaAssignment) *Disk {
 	return nil
 }
 
-// DiskTag returns the tag of the disk with the replica of a report, or "" if it has none yet.
+// DiskTag returns the tag of the disk that holds the replica described by r, or "" if the replica has no disk
+// yet.
 func (s *Set) DiskTag(r *arion.ReplicaReport) string {
 	p, _ := s.Layout.Place(shard.DirOf("", r.TableID, r.Shard, r.ReplicaID, r.Group))
 	return p.Disk
 }
 
-// rootOf is the directory of a replica's disk.
+// rootOf returns the root directory of a replica's disk.
 func (s *Set) rootOf(a *arion.ReplicaAssignment) string {
 	if d := s.DiskOf(a); d != nil {
 		return d.dir
@@ -272,7 +278,7 @@ func (s *Set) DirOf(a *arion.ReplicaAssignment) string {
 	return filepath.Join(s.rootOf(a), shardsDir, nameOf(a))
 }
 
-// DiskFailure returns the failure of a replica's disk, or nil.
+// DiskFailure returns the error of a replica's disk if that disk has failed, and otherwise nil.
 func (s *Set) DiskFailure(a *arion.ReplicaAssignment) error {
 	for _, d := range s.Disks() {
 		if err := d.Failure(); err != nil && s.DiskOf(a) == d {
@@ -282,7 +288,8 @@ func (s *Set) DiskFailure(a *arion.ReplicaAssignment) error {
 	return nil
 }
 
-// SourceOfData names the replica on this node from whose directory a takes its first data, or is nil.
+// SourceOfData returns the local replica from whose directory the replica a gets its initial data, or nil if
+// there is none.
 func SourceOfData(a *arion.ReplicaAssignment) *arion.ReplicaAssignment {
 	switch {
 	case a.Join:
@@ -294,15 +301,17 @@ func SourceOfData(a *arion.ReplicaAssignment) *arion.ReplicaAssignment {
 	return nil
 }
 
-// Place gives a replica that is about to open a disk, unless it has one, and checks that the disk
-// is there. The record comes before the directory, so no replica lies on a disk unrecorded.
+// Place assigns a disk to a replica that is about to open, unless it already has one, and checks that the
+// disk is present. The assignment is recorded before the directory is created, so the layout lists every
+// replica that is on a disk.
 //
-// A replica that begins with the files of another one goes on the same disk, as it renames them.
+// A replica that starts from another replica's files is placed on the same disk, because it takes the files
+// over by renaming them.
 func (s *Set) Place(a *arion.ReplicaAssignment) (*Disk, error) {
 	d := s.DiskOf(a)
 	if d == nil {
 		err := s.Layout.EditPlaces(func(places map[string]disks.Place) error {
-			for _, begun := range s.WorkingDisks() { // such as a restore that was interrupted
+			for _, begun := range s.WorkingDisks() { // reuse an existing directory, for example from an interrupted restore
 				if _, err := fsys.Stat(filepath.Join(begun.dir, shardsDir, nameOf(a))); err == nil {
 					d = begun
 				}
@@ -326,7 +335,8 @@ func (s *Set) Place(a *arion.ReplicaAssignment) (*Disk, error) {
 	return d, s.check(d)
 }
 
-// check returns the failure of a disk, without waiting for the next probe to find it unmounted.
+// check returns the disk's error if it has failed. It detects an unmounted disk immediately, without waiting
+// for the next health check.
 func (s *Set) check(d *Disk) error {
 	if err := d.Failure(); err != nil {
 		return err
@@ -337,9 +347,9 @@ func (s *Set) check(d *Disk) error {
 	return d.Failure()
 }
 
-// Emptiest chooses the disk for a replica of so many bytes, or nil. It takes the one with the most
-// free space for each of its replicas, since new ones take no space yet. A disk that is short of
-// space is the last resort, and only for an empty replica.
+// Emptiest chooses a disk for a replica of the given size, or returns nil if none is suitable. It picks the
+// disk with the most free space per replica, because new replicas take no space yet. A disk that is low on
+// space is chosen only as a last resort, and only for an empty replica.
 func (s *Set) Emptiest(places map[string]disks.Place, bytes int64) (best *Disk) {
 	counts, most := countByDisk(places), int64(-1)
 	for _, d := range s.Disks() {
@@ -355,7 +365,7 @@ func (s *Set) Emptiest(places map[string]disks.Place, bytes int64) (best *Disk) 
 	return best
 }
 
-// forgetPlace follows the removal of a replica from its disk.
+// forgetPlace removes a replica from the layout after it has been removed from its disk.
 func (s *Set) forgetPlace(a *arion.ReplicaAssignment) error {
 	if s.DiskOf(a) == nil {
 		return nil
@@ -366,7 +376,7 @@ func (s *Set) forgetPlace(a *arion.ReplicaAssignment) error {
 	})
 }
 
-// AddDisk takes a directory, written "DIR" or "TAG:DIR", into use for good, and returns its tag.
+// AddDisk permanently adds a directory, given as "DIR" or "TAG:DIR", as a disk. It returns the disk's tag.
 func (s *Set) AddDisk(text string) (string, error) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
@@ -383,9 +393,10 @@ func (s *Set) AddDisk(text string) (string, error) {
 	return added.Tag, nil
 }
 
-// RemoveDisk has the replicas of a disk moved to the others, and returns how many are still on it.
-// It may be called again to follow that. If the disk has failed, its replicas are given up, and the
-// metas replace them at once; that is refused unless giveUp is set.
+// RemoveDisk starts moving a disk's replicas to the other disks, and returns the number still on it. Call it
+// again to check progress. If the disk has failed, its replicas cannot be moved, and RemoveDisk returns an
+// error unless giveUp is set. With giveUp, the replicas are abandoned, and the meta servers replace them
+// immediately.
 func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
@@ -404,7 +415,7 @@ func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 			"%w; its %d replicas cannot be moved. Restore the disk, or abandon the replicas with --give-up", failure, left)
 	case failure != nil && s.Active(d):
 		s.Changed()
-		return left, nil // they close first
+		return left, nil // the replicas must close first
 	case failure == nil && d.removed.Load():
 		return left, TakeError(&d.stuck)
 	}
@@ -417,13 +428,13 @@ func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 	return countByDisk(s.Layout.Places())[tag], nil
 }
 
-// dropLeftovers deletes the copies on d that moves have left behind. None may be under way.
+// dropLeftovers deletes the obsolete replica copies that moves have left on d. No move may be in progress.
 func (s *Set) dropLeftovers(d *Disk) error {
 	if err := fsys.RemoveAll(filepath.Join(d.dir, movingDir)); err != nil {
 		return err
 	}
 	for name, p := range s.Layout.Places() {
-		if p.Leftover != d.tag || !s.holds(p.Disk, name) { // the last copy is never a leftover
+		if p.Leftover != d.tag || !s.holds(p.Disk, name) { // never delete the only remaining copy
 			continue
 		}
 		if err := removeDurably(filepath.Join(d.dir, shardsDir, name)); err != nil {
@@ -436,7 +447,7 @@ func (s *Set) dropLeftovers(d *Disk) error {
 	return nil
 }
 
-// holds reports whether the disk of a tag works and has the data of a replica.
+// holds reports whether the disk with the given tag is working and contains the replica's data.
 func (s *Set) holds(tag, replica string) bool {
 	return slices.ContainsFunc(s.WorkingDisks(), func(d *Disk) bool {
 		return d.tag == tag && shard.HasData(filepath.Join(d.dir, shardsDir, replica))

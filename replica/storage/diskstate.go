@@ -9,12 +9,12 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Tag is the name of the disk within its node.
+// Tag returns the disk's name, which is unique within its node.
 func (d *Disk) Tag() string { return d.tag }
 
 func (d *Disk) recorded() disks.Disk { return disks.Disk{Tag: d.tag, ID: d.id, Dir: d.dir} }
 
-// State is one of the states of ops.Disk.
+// State returns the disk's state, as one of the values used in ops.Disk.
 func (d *Disk) State() string {
 	switch {
 	case d.Failure() != nil:
@@ -27,7 +27,7 @@ func (d *Disk) State() string {
 	return ops.DiskOK
 }
 
-// Failure returns why the disk cannot be used, or nil.
+// Failure returns the reason why the disk cannot be used, or nil.
 func (d *Disk) Failure() error {
 	if err := d.failure.Load(); err != nil {
 		return *err
@@ -35,7 +35,7 @@ func (d *Disk) Failure() error {
 	return nil
 }
 
-// setFailure takes the result of a check, and reports whether the disk has thus come back.
+// setFailure records the result of a health check, and reports whether the disk has just recovered.
 func (d *Disk) setFailure(cause error) (back bool) {
 	if cause == nil {
 		if back = d.failure.Swap(nil) != nil; back {
@@ -54,7 +54,7 @@ func (d *Disk) setFailure(cause error) (back bool) {
 // Removed reports whether an operator has removed the disk.
 func (d *Disk) Removed() bool { return d.removed.Load() }
 
-// SetStuck records why a removed disk does not get empty, for the next call of RemoveDisk.
+// SetStuck records why a removed disk cannot be emptied. The next call of RemoveDisk returns this error.
 func (d *Disk) SetStuck(err error) { d.stuck.Store(&err) }
 
 // DirOf returns the directory that a replica has, or would have, on the disk.
@@ -62,19 +62,21 @@ func (d *Disk) DirOf(a *arion.ReplicaAssignment) string {
 	return filepath.Join(d.dir, shardsDir, nameOf(a))
 }
 
-// TakesReplicas reports whether the disk works and has not been removed.
+// TakesReplicas reports whether the disk can accept replicas, which requires that it is working and has not
+// been removed.
 func (d *Disk) TakesReplicas() bool { return d.Failure() == nil && !d.removed.Load() }
 
-// Fits reports whether the disk would not be Low with so many more bytes on it.
+// Fits reports whether the given number of bytes can be added to the disk without making it Low.
 func (d *Disk) Fits(bytes int64) bool { return (d.available.Load()-bytes)/2 >= d.LowWater() }
 
-// freeShare is the part of the disk that would be free with so many bytes less on it.
+// freeShare returns the fraction of the disk that would be free if the given number of bytes were removed
+// from it.
 func (d *Disk) freeShare(bytes int64) float64 {
 	capacity, available := d.Space()
 	return float64(available+bytes) / float64(max(capacity, 1))
 }
 
-// sharesSpace reports whether two disks are directories of one file system.
+// sharesSpace reports whether two disks are on the same file system.
 func (d *Disk) sharesSpace(other *Disk) bool {
 	a, b := d.device.Load(), other.device.Load()
 	return d == other || a != nil && b != nil && *a != nil && *a == *b

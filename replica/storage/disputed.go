@@ -7,12 +7,12 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-// disputedFile marks a replica whose committed entries contradict its leader's. The others have then forgotten what
-// they had acknowledged, and it may be the only copy of those writes. It is replaced like any failed replica, but does
-// not age in the trash until an operator has removed the file.
+// disputedFile marks a replica whose committed log entries conflict with its leader's. This means that the
+// other replicas have lost writes that they had acknowledged, and this replica may hold the only copy. It is
+// replaced like any failed replica, but does not age in the trash until an operator deletes this file.
 const disputedFile = "DISPUTED"
 
-// MarkDisputed records that the replica in dir contradicts its leader.
+// MarkDisputed records that the log of the replica in dir conflicts with its leader's.
 func MarkDisputed(dir string, reason error) error {
 	return durable.ReplaceFile(filepath.Join(dir, disputedFile), []byte(reason.Error()+"\n"))
 }
@@ -22,7 +22,7 @@ func isDisputed(dir string) bool {
 	return err == nil
 }
 
-// Disputed returns the directories that MarkDisputed has marked, also those in the trash.
+// Disputed returns the directories marked by MarkDisputed, including those in the trash.
 func (s *Set) Disputed() (dirs []string) {
 	for _, d := range s.WorkingDisks() {
 		for _, dir := range append(durable.Glob(d.dir, shardsDir+"/*"), trashed(d.dir)...) {

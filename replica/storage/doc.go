@@ -1,3 +1,3 @@
-// Package storage manages the disks of a replica server: their free space and health, which replica
-// lies on which, the moves between them, and the trash. It never opens a replica.
+// Package storage manages the disks of a replica server: their free space and health, the placement of
+// replicas on disks, moves between disks, and the trash. It never opens a replica.
 package storage

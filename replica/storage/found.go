@@ -14,12 +14,12 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// shardsDir holds the directories of the replicas.
+// shardsDir is the subdirectory that contains the replicas' directories.
 const shardsDir = identity.ShardsDir
 
-// ForgetUnrecognised drops the records of replicas that are not on their disk, or cannot be read,
-// though the disk works. No slot is made for them, so nothing of theirs is discarded. It must run
-// before any replica opens.
+// ForgetUnrecognised removes from the layout any replica that is missing from its disk or unreadable,
+// although the disk is working. The host then does not track these replicas, so none of their files are
+// discarded. It must run before any replica is opened.
 func (s *Set) ForgetUnrecognised() error {
 	return s.Layout.EditPlaces(func(places map[string]disks.Place) error {
 		for _, d := range s.WorkingDisks() {
@@ -35,11 +35,11 @@ func (s *Set) ForgetUnrecognised() error {
 	})
 }
 
-// findOn records the replicas on d that the layout does not know to be there, such as those that an
-// operator has moved by hand.
+// findOn adds to the layout the replicas on d that are not recorded there, such as replicas that an operator
+// has moved by hand.
 //
-// A directory that is unreadable, or has another name than its replica.json implies, is passed
-// over. An operator's copy of a replica is therefore never discarded together with the original.
+// It skips a directory that is unreadable, or whose name does not match its replica.json. An operator's copy
+// of a replica is therefore never discarded along with the original.
 func (s *Set) findOn(d *Disk) error {
 	return s.Layout.EditPlaces(func(places map[string]disks.Place) error {
 		entries, err := fsys.ReadDir(filepath.Join(d.dir, shardsDir))
@@ -54,7 +54,7 @@ func (s *Set) findOn(d *Disk) error {
 			}
 			i, err := shard.Inspect(dir)
 			if errors.Is(err, fs.ErrNotExist) {
-				continue // not a replica, or one that a crash kept from becoming one
+				continue // not a replica, or its creation was interrupted by a crash
 			}
 			if err != nil {
 				s.Log.WithError(err).WithField("dir",
@@ -75,13 +75,13 @@ func (s *Set) findOn(d *Disk) error {
 	})
 }
 
-// hasLeft reports whether a replica is known not to lie on the disk that is recorded for it.
+// hasLeft reports whether a replica is known to be missing from the disk that the layout records for it.
 func (s *Set) hasLeft(a *arion.ReplicaAssignment) bool {
 	d := s.DiskOf(a)
 	return d == nil || d.Failure() == nil && !shard.HasData(s.DirOf(a))
 }
 
-// Scan records the replicas that lie on the working disks.
+// Scan finds the replicas on the working disks, and records them in the layout.
 func (s *Set) Scan() error {
 	for _, d := range s.WorkingDisks() {
 		err := s.findOn(d)

@@ -18,21 +18,22 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// A move of a replica to another disk
-//  1. copies the replica's table files into moving/ on the new disk, while the replica serves;
-//  2. closes the replica and copies the rest;
-//  3. records the new copy as a leftover, and renames it into shards/;
-//  4. records the new disk, with the old copy as the leftover, which is then deleted.
+// Moving a replica to another disk has four steps:
+//  1. Copy the replica's table files into moving/ on the new disk, while the replica keeps serving.
+//  2. Close the replica and copy the remaining files.
+//  3. Record the new copy as a leftover, and rename it into shards/.
+//  4. Record the new disk, with the old copy as the leftover, which is then deleted.
 //
-// At each moment the layout names one complete copy, and any other one is deleted after a crash.
+// At all times the layout points to one complete copy. After a crash, any other copy is deleted.
 
 const (
 	movingDir = "moving"
-	// unevenShare is the difference between the free shares of two disks at which replicas move.
+	// unevenShare is the difference between the free fractions of two disks above which replicas are moved to
+	// even them out.
 	unevenShare = 0.2
 )
 
-// TakeError returns an error that was kept for whoever asks next, and forgets it.
+// TakeError returns the error stored in kept, if any, and clears it.
 func TakeError(kept *atomic.Pointer[error]) error {
 	if err := kept.Swap(nil); err != nil {
 		return *err
@@ -40,8 +41,8 @@ func TakeError(kept *atomic.Pointer[error]) error {
 	return nil
 }
 
-// TidyDisks deletes what moves have left, and the trash of removed disks, whose raft logs would
-// otherwise stay for ever.
+// TidyDisks deletes the leftovers of moves. It also empties the trash of removed disks, because the raft logs
+// of those replicas would otherwise never be deleted.
 func (s *Set) TidyDisks() {
 	for _, d := range s.WorkingDisks() {
 		if s.Layout.Present(d.recorded()) != nil {
@@ -58,8 +59,8 @@ func (s *Set) TidyDisks() {
 	}
 }
 
-// helps reports whether so many bytes should move from one disk to another. They must not be wanted
-// back afterwards.
+// helps reports whether moving the given number of bytes between two disks would improve the balance of free
+// space, without then making a move in the opposite direction worthwhile.
 func helps(from, to *Disk, bytes int64) bool {
 	switch {
 	case !to.TakesReplicas() || to.sharesSpace(from) || !to.Fits(bytes):
@@ -70,8 +71,8 @@ func helps(from, to *Disk, bytes int64) bool {
 	return to.freeShare(0)-from.freeShare(0) > unevenShare && to.freeShare(-bytes) >= from.freeShare(bytes)
 }
 
-// MoveReplica moves a replica between two disks. It calls stop when only the rest is left to copy; that
-// must close the replica, and keep it closed until MoveReplica has returned.
+// MoveReplica moves a replica between two disks. It calls stop after the table files have been copied. stop
+// must close the replica, and keep it closed until MoveReplica returns.
 func (s *Set) MoveReplica(ctx context.Context, a *arion.ReplicaAssignment, from, to *Disk, rate jobs.Pacer, stop func() error) error {
 	name := nameOf(a)
 	target := filepath.Join(to.dir, shardsDir, name)
@@ -88,7 +89,8 @@ func (s *Set) MoveReplica(ctx context.Context, a *arion.ReplicaAssignment, from,
 	for _, step := range []func() error{
 		stop,
 		c.finish,
-		func() error { return errors.Join(s.check(from), s.check(to)) }, // all was read from one disk, and written to the other
+		// verify that both disks stayed mounted during the copy
+		func() error { return errors.Join(s.check(from), s.check(to)) },
 		func() error { return s.editPlace(name, func(p *disks.Place) { p.Leftover = to.tag }) },
 		func() error { return durable.MkdirAll(filepath.Dir(target), 0o755) },
 		func() error { return fsys.Rename(c.to, target) },
@@ -104,15 +106,16 @@ func (s *Set) MoveReplica(ctx context.Context, a *arion.ReplicaAssignment, from,
 	return nil
 }
 
-// EvenOut returns the disk to which the replica in dir should move to even out the free space, and
-// its size. It returns nil if the replica should stay on from.
+// EvenOut returns the disk to which the replica in dir should be moved to balance free space, and the
+// replica's size. It returns nil if the replica should stay on from.
 func (s *Set) EvenOut(from *Disk, dir string) (to *Disk, bytes int64) {
 	targets := slices.DeleteFunc(slices.Clone(s.Disks()), func(to *Disk) bool { return !helps(from, to, 0) })
 	if len(targets) == 0 || !shard.HasData(dir) {
 		return nil, 0
 	}
 	to = slices.MaxFunc(targets, func(a, b *Disk) int { return cmp.Compare(a.freeShare(0), b.freeShare(0)) })
-	// Moving what frees next to nothing only disturbs its clients, unless their writes are refused.
+	// Moving a tiny replica frees almost nothing and disturbs its clients, so do it only if their writes are
+	// being rejected.
 	capacity, _ := from.Space()
 	if bytes = DirBytes(dir); (bytes > capacity/1000 || from.Full()) && helps(from, to, bytes) {
 		return to, bytes

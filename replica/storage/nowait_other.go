@@ -2,5 +2,6 @@
 
 package storage
 
-// rejectsNoWait is false where no file system has RWF_NOWAIT, since the operator could choose no better one.
+// rejectsNoWait always returns false on systems without RWF_NOWAIT, because the operator could not choose a
+// better file system.
 func rejectsNoWait(string) bool { return false }

@@ -17,11 +17,11 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// trashDir, on each disk, holds the replicas that were given up.
+// trashDir is the subdirectory of each disk that holds removed replicas.
 const trashDir = "trash"
 
-// ToTrash moves the data of a closed replica aside. Its log stays until the trash is
-// emptied: if the process was killed, it is where the last records are.
+// ToTrash moves a closed replica's directory to the trash. Its raft log is kept until the trash is emptied,
+// because if the process was killed, the log holds the most recent writes.
 func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 	if d := s.DiskOf(a); d != nil {
 		if err := s.check(d); err != nil {
@@ -34,7 +34,7 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 	}
 	err = fsys.Rename(s.DirOf(a), to)
 	if errors.Is(err, os.ErrNotExist) {
-		err = s.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
+		err = s.RemoveLog(a.Group, a.ReplicaID) // without a directory, nothing would trigger the log's removal later
 	}
 	if err != nil {
 		return err
@@ -42,7 +42,8 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 	return s.forgetPlace(a)
 }
 
-// DatabaseToTrash moves a database aside that a replica no longer uses. Its deletion leaves the replica's log alone.
+// DatabaseToTrash moves a database that a replica no longer uses to the trash. Deleting it from the trash
+// does not affect the replica's raft log.
 func (s *Set) DatabaseToTrash(a *arion.ReplicaAssignment, dir string) error {
 	to, err := s.placeInTrash(a)
 	if err != nil {
@@ -51,13 +52,13 @@ func (s *Set) DatabaseToTrash(a *arion.ReplicaAssignment, dir string) error {
 	return fsys.Rename(dir, to)
 }
 
-// placeInTrash creates the trash on a replica's disk, and returns a path in it.
+// placeInTrash creates the trash directory on a replica's disk if necessary, and returns a new path in it.
 func (s *Set) placeInTrash(a *arion.ReplicaAssignment) (string, error) {
 	trash := filepath.Join(s.rootOf(a), trashDir)
 	return filepath.Join(trash, nameOf(a)+"."+strconv.FormatInt(time.Now().Unix(), 10)), fsys.MkdirAll(trash, 0o755)
 }
 
-// EmptyTrash deletes all replicas in the trash now, and returns how many there were.
+// EmptyTrash immediately deletes all replicas in the trash, and returns the number deleted.
 func (s *Set) EmptyTrash() (deleted int, err error) {
 	for _, d := range s.WorkingDisks() {
 		n, failed := s.emptyTrashOf(d.dir, func() bool { return true })
@@ -66,8 +67,8 @@ func (s *Set) EmptyTrash() (deleted int, err error) {
 	return deleted, err
 }
 
-// emptyTrashOf deletes replicas from the trash of the disk at root, the oldest first, as long as needed says so.
-// Disputed replicas go last, since they may have the only copy of some writes.
+// emptyTrashOf deletes replicas from the trash of the disk at root, oldest first, for as long as needed
+// returns true. Disputed replicas are deleted last, because they may hold the only copy of some writes.
 func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
 	s.trashMu.Lock()
 	defer s.trashMu.Unlock()
@@ -93,8 +94,8 @@ func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err er
 	return deleted, err
 }
 
-// Trash describes the replicas whose deletion would make room for new ones, the oldest of each disk first. It omits
-// those that are disputed or cannot be identified.
+// Trash lists the trashed replicas that can be deleted to make room for new ones, oldest first within each
+// disk. It omits replicas that are disputed or cannot be identified.
 func (s *Set) Trash() []ops.TrashedReplica {
 	s.trashMu.Lock()
 	defer s.trashMu.Unlock()
@@ -121,7 +122,8 @@ func (s *Set) DeleteFromTrash(name string) error {
 	return fmt.Errorf("the trash contains no deletable replica %q", name)
 }
 
-// undisputedTrash yields the replicas of Trash, under names that do not change as they age.
+// undisputedTrash iterates over the replicas that Trash lists. Their names omit the age suffix, so they do
+// not change over time.
 func (s *Set) undisputedTrash(yield func(string, shard.Inspection) bool) {
 	for _, d := range s.Disks() {
 		if !d.TakesReplicas() {
@@ -136,7 +138,7 @@ func (s *Set) undisputedTrash(yield func(string, shard.Inspection) bool) {
 	}
 }
 
-// trashed lists the replicas in the trash of a node's directory, in the order in which they came there.
+// trashed lists the replicas in the trash under dir, oldest first.
 func trashed(dir string) []string {
 	all := slices.DeleteFunc(durable.Glob(dir, trashDir+"/*"), func(path string) bool { return !trashName.MatchString(filepath.Base(path)) })
 	since := func(path string) string { return filepath.Ext(trashName.FindStringSubmatch(filepath.Base(path))[1]) }
@@ -144,7 +146,7 @@ func trashed(dir string) []string {
 	return all
 }
 
-// TrashBytes is the size of the files in the trash.
+// TrashBytes returns the total size of the files in the trash.
 func (s *Set) TrashBytes() (bytes int64) {
 	for _, d := range s.WorkingDisks() {
 		bytes += DirBytes(filepath.Join(d.dir, trashDir))
@@ -152,8 +154,9 @@ func (s *Set) TrashBytes() (bytes int64) {
 	return bytes
 }
 
-// deleteReplica permanently deletes a replica. Its database goes first, since removing the raft log
-// is a write, and the disk may be full. The rest goes last, because it says which log is the replica's.
+// deleteReplica permanently deletes a replica. It deletes the database first, because removing the raft log
+// requires a write and the disk may be full. It deletes the rest of the directory last, because that
+// identifies the replica's log.
 func deleteReplica(dir string, removeLog func(group, replicaID int64) error) error {
 	if i, err := shard.Inspect(dir); err == nil && i.Group != 0 {
 		if err := fsys.RemoveAll(i.Engine); err != nil {
