@@ -167,7 +167,7 @@ type pass struct {
 }
 
 // errOvertaken means that a step had no effect because another leader had advanced the pass.
-var errOvertaken = errors.New("another leader sweeps the shard")
+var errOvertaken = errors.New("another leader is sweeping the shard")
 
 // run continues the stored pass, or begins a new one if that has finished a day ago or went by
 // other rules. It returns when the next is due.
