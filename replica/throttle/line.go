@@ -2,14 +2,14 @@ package throttle
 
 import "time"
 
-// Line keeps writes to one table in their order: once one of them has been held, each later one is held behind it.
-// The zero Line is ready for use. Its writes must join and be held one after the other.
+// A Line keeps a series of writes to one table in order: once the throttle has delayed one write, every later
+// write is delayed behind it. The zero value is ready to use. Writes must call Join and Hold one at a time.
 type Line struct {
-	due     time.Time // of the latest write that was held
-	limiter *limiter  // of the first one, so that a changed rule releases all or none
+	due     time.Time // when the most recently delayed write is due
+	limiter *limiter  // the first write's limiter, so that a rule change releases either all writes or none
 }
 
-// Join puts a write to t at the end of l, which may be nil. It must precede Free and Hold.
+// Join adds p, a write to table t, to the end of l. l may be nil. Join must be called before Free and Hold.
 func (p *Pass) Join(l *Line, t *Table) {
 	if l == nil || p.refused {
 		return
@@ -19,13 +19,13 @@ func (p *Pass) Join(l *Line, t *Table) {
 		l.limiter = p.limiter
 		return
 	}
-	// An earlier write may be due and still be in the queue, so this one must pass through it too.
+	// An earlier write may be due but still queued, so this write must go through the queue too.
 	p.wait = max(p.wait, time.Until(l.due), time.Nanosecond)
 	p.limiter = l.limiter
 	p.table, p.outcome = t, &t.Counts.Write
 }
 
-// due returns when the wait of p ends, and notes that in its Line.
+// due returns the time at which p's delay ends, and records it in p's Line.
 func (p *Pass) due() time.Time {
 	due := time.Now().Add(p.wait)
 	if p.line != nil {
