@@ -169,7 +169,7 @@ func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
 	err := r.Tune(w.tuning(r, t))
 	w.task(tasks.Tuning, r).Report(err)
 	if err != nil {
-		w.log.WithError(err).WithField("shard", r.name()).Warn("storage settings of the table are not in force")
+		w.log.WithError(err).WithField("shard", r.name()).Warn("cannot apply the table's storage settings")
 	}
 	if l := t.Settings.BulkLoad; l.ID != 0 {
 		all.loads = append(all.loads, bulkload.Target{
@@ -256,7 +256,7 @@ func (w *Work) sweepTarget(r *Replica, rules *setting.Rules, model setting.Model
 func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
 	log := w.log.WithField("shard", r.name())
 	if err := r.DropBases(end); err != nil {
-		log.WithError(err).Warn("base of a finished split stays")
+		log.WithError(err).Warn("cannot delete the base checkpoint of a finished split")
 	}
 	err := w.o.Jobs.Run(ctx, jobs.Reclaim, r.name(), func(ctx context.Context) error {
 		if !r.PurgePending(end) {
@@ -269,6 +269,6 @@ func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
 	})
 	r.reclaimed.Store(&err)
 	if err != nil && ctx.Err() == nil {
-		log.WithError(err).Warn("space of records that moved in a split comes back later")
+		log.WithError(err).Warn("cannot reclaim the space of records moved by a split; it will be freed later")
 	}
 }
