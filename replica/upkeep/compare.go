@@ -6,14 +6,15 @@ import (
 	"github.com/arionkv/arion/internal/tasks"
 )
 
-// compareWithin is how long a comparison may be due. A node reads about a terabyte a day for them.
+// compareWithin is how long a replica comparison may be pending before it is reported as overdue. A node
+// reads only about a terabyte per day for comparisons.
 const compareWithin = 7 * 24 * time.Hour
 
-// compare starts the comparison of at most one shard led here. It starts none while any replica of
-// the node is computing a digest, as all digests share one limit on the rate of reading.
+// compare starts a replica comparison for at most one shard that this node leads. It starts none while any
+// replica on the node is computing a digest, because all digests share one read rate limit.
 //
-// CompareDue is called for every replica all the same, because that is how a leader notices that a
-// voter has been away.
+// It still calls CompareDue for every replica, because that call is how a leader notices that a voter has
+// been absent.
 func (w *Work) compare(serving []*Replica, now time.Time) {
 	var next *Replica
 	busy := false
@@ -32,6 +33,6 @@ func (w *Work) compare(serving []*Replica, now time.Time) {
 		}
 	}
 	if next != nil && !busy {
-		next.ResumeComparison(func(error) {}) // if it fails it stays due
+		next.ResumeComparison(func(error) {}) // on failure, the comparison remains due
 	}
 }

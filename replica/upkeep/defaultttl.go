@@ -5,9 +5,9 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// compactionOf returns when a replica is to be compacted. A compaction that gives old records the default TTL
-// is held back until the leader's sweep has done so and this replica has applied it. Whoever waits for the
-// compaction has then waited for the TTLs too.
+// compactionOf returns a replica's compaction schedule. A compaction that is meant to give old records the
+// default TTL is postponed until the leader's sweep has set the TTLs and this replica has applied the sweep.
+// Waiting for the compaction therefore also waits for the TTLs.
 func compactionOf(r *Replica, v *setting.Values) setting.Compaction {
 	schedule := v.Compaction
 	if at := schedule.Once.AtUnixSec; v.OrdersTTL(at) && !r.sweptBy(v.RulesAt(at)) {
@@ -16,7 +16,7 @@ func compactionOf(r *Replica, v *setting.Values) setting.Compaction {
 	return schedule
 }
 
-// sweptBy reports whether the last sweep of the shard went by these rules and has finished.
+// sweptBy reports whether the shard's last sweep used the given rules and has finished.
 func (r *Replica) sweptBy(rules *setting.Rules) bool {
 	eng, err := r.Acquire()
 	if err != nil {

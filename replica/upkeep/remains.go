@@ -12,19 +12,23 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// An operator who drops an index or shortens a feed expects the space back at once. The engine would wait for its next
-// flush, and until a fifth of the replica is garbage. So the node compacts just those keys. The steady trimming of a
-// feed is left to the engine.
+// An operator who drops an index or shortens a change feed expects the disk space back immediately. The
+// engine would wait for its next flush, and until a fifth of the replica is garbage. The node therefore
+// compacts just the affected key ranges, called the remains. The routine trimming of a feed is left to the
+// engine.
 
 const (
-	// leastRemains is the number of bytes that are worth a compaction.
+	// leastRemains is the minimum number of bytes of dropped indexes or discarded changes that justifies a
+	// compaction.
 	leastRemains = 256 << 10
-	// feedShrinks is how long after a change of its settings a feed's forgotten changes are compacted. Opening the
-	// replica counts as a change, since the settings may have changed while it was closed.
+	// feedShrinks is the period after a change to a feed's settings during which its discarded changes are
+	// compacted. Opening the replica counts as a change, because the settings may have changed while it was
+	// closed.
 	feedShrinks = 2 * time.Minute
 )
 
-// feedLimits are the settings that decide how much of a feed is kept. They are zero without a feed.
+// feedLimits holds the settings that determine how much of a change feed is retained. It is zero if the table
+// has no feed.
 type feedLimits struct {
 	keep       time.Duration
 	maxBytes   uint64
@@ -38,16 +42,18 @@ func feedLimitsOf(v *setting.Values) feedLimits {
 	return feedLimits{v.Changes.Keep, v.Changes.MaxBytes, len(v.Duplicates)}
 }
 
-// remains is what is known of a replica's deleted indexes and changes. relief.mu guards it.
+// remains tracks the space taken by a replica's dropped indexes and discarded changes. It is guarded by
+// relief.mu.
 type remains struct {
 	limits    feedLimits
-	changedAt time.Time // of limits
-	// The estimates count whole blocks, so a compaction leaves these bytes.
+	changedAt time.Time // when limits last changed
+	// The size estimates that were left after the last compaction. They are not zero, because the estimates
+	// count whole blocks.
 	dropped, forgotten uint64
 	notBefore          time.Time
 }
 
-// due reports whether to compact them now.
+// due reports whether the replica's dropped indexes and discarded changes should be compacted now.
 func (m *remains) due(c shard.Contents, limits feedLimits, now time.Time) bool {
 	if limits != m.limits {
 		m.changedAt = now
@@ -59,7 +65,8 @@ func (m *remains) due(c shard.Contents, limits feedLimits, now time.Time) bool {
 		(c.Dropped.Bytes >= m.dropped+leastRemains || shrinks && c.Forgotten.Bytes >= m.forgotten+leastRemains)
 }
 
-// nextWithRemains returns the replica with the most remains among those that are due, or nil.
+// nextWithRemains returns the replica that is due for compactRemains and has the most space to reclaim, or
+// nil.
 func nextWithRemains(serving []*Replica, now time.Time) (next *Replica) {
 	var most uint64
 	for _, r := range serving {
@@ -78,7 +85,7 @@ func nextWithRemains(serving []*Replica, now time.Time) (next *Replica) {
 	return next
 }
 
-// compactRemains gives back the space of a replica's dropped indexes and forgotten changes.
+// compactRemains reclaims the space of a replica's dropped indexes and discarded changes.
 func (w *Work) compactRemains(ctx context.Context, r *Replica) (err error) {
 	r.RenewFigures()
 	c, began := r.Contents(), time.Now()

@@ -17,40 +17,43 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// What a node does about a disk that fills up:
-//   - Below twice the low water it empties the trash.
-//   - Below the low water the gate takes only deletes. These free nothing until they are compacted,
-//     and RocksDB's own compactions need much room. So it pauses those, and compacts one
-//     replica after another itself, in small steps.
-//   - No compaction takes Disk.Reserve, and no pass of a leader does (shard/space.go).
+// This file handles a disk that is filling up:
+//   - Below twice the low-water mark, the node empties the trash.
+//   - Below the low-water mark, the gate accepts only deletes. Deletes free nothing until they are compacted,
+//     and regular compactions need a lot of space. The node therefore pauses regular compactions, and
+//     compacts one replica at a time in small steps.
+//   - Neither compactions nor a leader's background passes may use Disk.Reserve (shard/space.go).
 
 const (
-	// reliefPause is the least time between two compactions of a replica for a full disk.
+	// reliefPause is the minimum interval between two compactions of a replica to free a full disk.
 	reliefPause = 3 * time.Second
-	// reliefRetry is the pause after one that failed, unless the replica is written to.
+	// reliefRetry is the delay after such a compaction has failed, unless the replica is written to in the
+	// meantime.
 	reliefRetry = 10 * time.Second
 )
 
 type compactFunc = func(context.Context, engine.CompactOptions) error
 
-// relief is what is known of a replica's compactions on a full disk.
+// relief tracks the compactions of one replica that are run to free a full disk.
 type relief struct {
 	mu      sync.Mutex
-	seen    bool      // since the disk became full
-	applied uint64    // when it was first seen, or when its last compaction began
-	done    bool      // that compaction succeeded, and no other is due
-	ended   time.Time // of that compaction
+	seen    bool      // the replica has been seen since the disk became full
+	applied uint64    // applied index when it was first seen, or when its last compaction started
+	done    bool      // the last compaction succeeded, and no other is due
+	ended   time.Time // when the last compaction ended
 	took    time.Duration
-	waits   error // of that compaction, if it lacked space
+	waits   error // the last compaction's error, if it ran out of space
 	remains remains
 }
 
-// dueLocked reports whether the disk has been full since the replica was last compacted. It may have room
-// again only because a compaction of the engine has failed, which would take it anew.
+// dueLocked reports whether the disk has been full at some point since the replica was last compacted. The
+// disk may have free space again only because a regular compaction failed, and its next attempt would fill
+// the disk again.
 func (f *relief) dueLocked() bool { return f.seen && !f.done }
 
-// CompactionWaits returns why a compaction of the replica was stopped for lack of space, or nil. requested
-// tells one that the table's settings ask for from one that the node has begun because the disk is full.
+// CompactionWaits returns the error with which a compaction of the replica stopped for lack of space, or nil.
+// requested is true for a compaction that the table's settings asked for, and false for one that the node
+// started because the disk is full.
 func (w *Work) CompactionWaits(r *Replica) (requested bool, why error) {
 	if why := w.Compactions.Status(r.ID).Waits; why != nil {
 		return true, why
@@ -60,8 +63,9 @@ func (w *Work) CompactionWaits(r *Replica) (requested bool, why error) {
 	return false, r.relief.waits
 }
 
-// tuning returns the engine settings of a table. From a full disk until its replicas are compacted they
-// are those of a bulk load, under which the engine starts no compaction by itself.
+// tuning returns the engine settings for a replica of t. From the time a disk fills up until its replicas
+// have been compacted, it selects the bulk load scenario, in which the engine starts no compactions on its
+// own.
 func (w *Work) tuning(r *Replica, t *table.Table) setting.Tuning {
 	tuning := t.Settings.Tuning
 	if r.Disk.Full() || w.reliefDue[tableOnDisk{t.ID, r.Disk}] {
@@ -75,7 +79,7 @@ type tableOnDisk struct {
 	disk  *storage.Disk
 }
 
-// compactor returns r.Compact, adapted to the free space.
+// compactor returns a version of r.Compact that adapts to the available disk space.
 func (w *Work) compactor(r *Replica) compactFunc {
 	return func(ctx context.Context, o engine.CompactOptions) error {
 		err := w.compactRemains(ctx, r)
@@ -83,14 +87,15 @@ func (w *Work) compactor(r *Replica) compactFunc {
 	}
 }
 
-// compactWithin runs a compaction of r. What that will need cannot be told before, since deleted records
-// need nothing. If a copy of the whole replica would not fit, it goes in small steps and beside no other
-// such compaction.
+// compactWithin runs a compaction of r within the available disk space. The space it needs cannot be
+// predicted, because deleted records need none. If a full copy of the replica would not fit, the compaction
+// proceeds in small steps, and only one such compaction runs at a time.
 func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
 	if o.To == nil {
-		o.To = engine.LogPrefix // index entries and bookkeeping go with their records; a feed has no garbage within
+		// include index entries and internal rows, but not the change feed, which has no garbage in the middle
+		o.To = engine.LogPrefix
 	}
-	o.AwaitSnapshots = true // nothing would repeat a compaction that has kept deleted records for a slow read
+	o.AwaitSnapshots = true // if a slow read made the compaction keep deleted records, nothing would repeat it
 	_, available := r.Disk.Space()
 	var err error
 	if o.Gradual = r.storedBytes() > available-w.o.LogDisk.LowWater(); o.Gradual {
@@ -107,7 +112,7 @@ func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o
 	return err
 }
 
-// storedBytes is the size of the replica's tables and memtables.
+// storedBytes returns the size of the replica's table files and memtables.
 func (r *Replica) storedBytes() int64 {
 	e, err := r.Acquire()
 	if err != nil {
@@ -118,18 +123,20 @@ func (r *Replica) storedBytes() int64 {
 	return int64(stats.SizeBytes + stats.MemtableBytes)
 }
 
-// relieve frees space if the disk is short of it, or if an index or a feed has been removed. It runs in every round.
+// relieve starts a compaction to free space if a disk is running out, or if an index or a change feed has
+// been removed. It is called in every round.
 func (w *Work) relieve(serving []*Replica, now time.Time) {
 	if engines, ok := w.o.Engines.(engine.Reserver); ok {
 		engines.KeepFree(w.o.LogDisk.Reserve())
 	}
-	// Remains go first: they take seconds, while a whole replica may take many minutes and free nothing.
+	// Compact dropped indexes and discarded changes first. That takes seconds, whereas a whole replica may take
+	// many minutes and free nothing.
 	next := nextWithRemains(serving, now)
 	task := w.o.Tasks.Task(tasks.Reclaim, "")
 	if len(w.relieving.All()) > 0 {
 		w.relievedAt = now
 	} else if now.Sub(w.relievedAt) > 2*reliefRetry {
-		task.Idle() // what has failed is not needed any more
+		task.Idle() // a compaction that failed earlier is no longer needed
 	}
 	w.relieving.Keep(func(_ *Replica, whole, finished bool) bool { return !finished && (!whole || next == nil) })
 	if len(w.relieving.All()) > 0 {
@@ -144,7 +151,8 @@ func (w *Work) relieve(serving []*Replica, now time.Time) {
 	}
 }
 
-// postponeRelief returns a function that reports a failed compaction of r, and gives the other replicas their turn.
+// postponeRelief returns a function that reports a failed compaction of r and delays its retry, so that other
+// replicas get their turn.
 func (w *Work) postponeRelief(r *Replica) func(error) {
 	return func(err error) {
 		w.o.Tasks.Task(tasks.Reclaim, "").Report(err)
@@ -156,8 +164,9 @@ func (w *Work) postponeRelief(r *Replica) func(error) {
 	}
 }
 
-// nextToRelieve chooses the replica to compact, or nil. Each is compacted once after the disk has become
-// full, and again whenever it has been written to. Those come first, since their writes are deletes.
+// nextToRelieve returns the next replica to compact on a full disk, or nil. Each replica is compacted once
+// after the disk has filled up, and again whenever it has been written to. Replicas that were written to take
+// priority, because those writes are deletes.
 func (w *Work) nextToRelieve(serving []*Replica, now time.Time) *Replica {
 	var written, others []*Replica
 	due := map[tableOnDisk]bool{}
@@ -191,14 +200,14 @@ func (w *Work) nextToRelieve(serving []*Replica, now time.Time) *Replica {
 	if len(written) == 0 {
 		return nil
 	}
-	// Only the compaction writes ended, and none runs now.
+	// No lock is needed: only a compaction writes relief.ended, and none is running.
 	return slices.MinFunc(written, func(a, b *Replica) int {
 		return cmp.Or(a.relief.ended.Compare(b.relief.ended), cmp.Compare(a.Dir, b.Dir))
 	})
 }
 
-// compactEngine compacts r's engine directly. Shard.Compact would add an entry to the log, which
-// makes every replica of the shard look written to again.
+// compactEngine compacts r's engine directly. Shard.Compact would append a log entry, which would make every
+// replica of the shard appear to have been written to again.
 func (w *Work) compactEngine(ctx context.Context, r *Replica, o engine.CompactOptions) error {
 	e, err := r.Acquire()
 	if err != nil {
@@ -214,7 +223,7 @@ func (w *Work) compactEngine(ctx context.Context, r *Replica, o engine.CompactOp
 	return err
 }
 
-// compactForRelief compacts all of a replica that may hold garbage.
+// compactForRelief compacts every part of a replica that may contain garbage, to free a full disk.
 func (w *Work) compactForRelief(ctx context.Context, r *Replica) {
 	applied, began := r.AppliedIndex(), time.Now()
 	err := w.compactRemains(ctx, r)

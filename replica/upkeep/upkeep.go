@@ -1,5 +1,5 @@
-// Package upkeep derives the background work of a node from its replicas and the settings of their
-// tables, and hands it to the runner of each kind. Package jobs decides when and how fast it is done.
+// Package upkeep determines a node's background work from its replicas and their tables' settings, and passes
+// the work to the runner for each kind. Package jobs decides when and how fast it runs.
 package upkeep
 
 import (
@@ -30,45 +30,45 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// Options of a Work.
+// Options configures a Work.
 type Options struct {
 	Jobs *jobs.Scheduler
 	Env  env.Env
-	Dir  string // of the node
+	Dir  string // the node's data directory
 	Now  func() time.Time
-	// LogDisk is the disk of the raft log.
+	// LogDisk is the disk that holds the raft log.
 	LogDisk *storage.Disk
 	Engines engine.Opener
-	// Stores opens the places of archives and bulk loads, and ReadTable reads the files of the latter.
+	// Stores opens the storage locations for archives and bulk loads. ReadTable reads a bulk load's files.
 	Stores    store.Options
 	ReadTable bulkload.ReadTable
 	Log       *logrus.Entry
 	Tasks     *tasks.Board // may be nil
 }
 
-// Replica is an open replica. The same one must be passed for as long as it stays open.
+// A Replica is an open replica. Callers must pass the same *Replica for as long as the replica stays open.
 type Replica struct {
 	*shard.Shard
 	ID   compact.ID
 	Dir  string
 	Disk *storage.Disk
-	// Table returns the newest view of the table, or nil.
+	// Table returns the latest description of the replica's table, or nil.
 	Table func() *table.Table
 
 	relief relief
-	// reclaimed is the result of the last Reclaim, or nil if there was none.
+	// reclaimed is the result of the last Reclaim, or nil if Reclaim has not run.
 	reclaimed atomic.Pointer[error]
 }
 
 func (r *Replica) name() string { return fmt.Sprintf("%d.%d", r.ID.Table, r.ID.Shard) }
 
-// Leading reports whether the replica leads its shard, as far as it knows.
+// Leading reports whether the replica believes that it leads its shard.
 func (r *Replica) Leading() bool {
 	_, _, leads := r.Leader()
 	return leads
 }
 
-// Work has the runners of a node. Calls of Tick and Close must not overlap.
+// Work holds a node's runners for background work. Tick and Close must not be called concurrently.
 type Work struct {
 	Archives    *archive.Runner
 	BulkLoads   *bulkload.Runner
@@ -79,20 +79,21 @@ type Work struct {
 	log     *logrus.Entry
 	indexes *index.Runner
 	sweeps  *sweep.Runner
-	tasks   *tasks.Set // of the replicas
+	tasks   *tasks.Set // status of the work on each replica
 
-	relieving  *jobs.Group[*Replica, bool] // compactions for space; true for a whole replica
-	reliefDue  map[tableOnDisk]bool        // tables with a replica that awaits one
-	relievedAt time.Time                   // when one was last seen
+	// compactions that free space; the state is true if the whole replica is compacted
+	relieving  *jobs.Group[*Replica, bool]
+	reliefDue  map[tableOnDisk]bool // tables with a replica that is waiting for such a compaction
+	relievedAt time.Time            // when such a compaction was last seen running
 }
 
-// New makes the runners.
+// New returns a Work with all its runners.
 func New(o Options) *Work {
 	log := func(component string) *logrus.Entry { return o.Log.WithField("component", component) }
 	w := &Work{
 		Archives: archive.New(o.Jobs, o.Stores.Open, log("archive")),
 		BulkLoads: bulkload.New(bulkload.Options{
-			Open: store.Options{Dir: o.Stores.Dir}.Open, // Pegasus does not encrypt
+			Open: store.Options{Dir: o.Stores.Dir}.Open, // Pegasus does not encrypt its files
 			Jobs: o.Jobs, ReadTable: o.ReadTable, DiskLow: o.LogDisk.Low, Log: log("bulk_load"),
 		}),
 		Compactions: compact.NewRunner(o.Jobs, log("compact"), o.Now),
@@ -107,14 +108,14 @@ func New(o Options) *Work {
 	return w
 }
 
-// Close closes the scheduler, which ends all jobs, and the connections to other clusters.
+// Close closes the scheduler, which stops all jobs, and closes the connections to other clusters.
 func (w *Work) Close() {
 	w.o.Jobs.Close()
 	w.Duplicates.Close()
 }
 
-// targets are what the runners of background work are to be busy with. Each is given its
-// whole list in every round, and stops what is not on it any more.
+// targets lists the work that each background runner should be doing. In every round, each runner receives
+// its complete list, and stops any work that is no longer on it.
 type targets struct {
 	compactions []compact.Target
 	sweeps      []sweep.Target
@@ -124,11 +125,11 @@ type targets struct {
 	indexes     []index.Target
 }
 
-// Tick must be called about once a second with all open replicas. It applies their engine settings,
-// starts the work that is due, and cancels what is no longer wanted.
+// Tick must be called about once a second with all open replicas. It applies their engine settings, starts
+// the work that is due, and cancels work that is no longer wanted.
 //
-// Whether a replica leads is only sampled, so a runner may go on
-// until the next round after leadership has moved, at the same time as that of the new leader.
+// Leadership is checked only once per round. After leadership moves, a runner may therefore continue until
+// the next round, concurrently with the new leader's runner.
 func (w *Work) Tick(serving []*Replica, now time.Time) {
 	w.relieve(serving, now)
 	all := targets{compactions: make([]compact.Target, 0, len(serving))}
@@ -136,9 +137,9 @@ func (w *Work) Tick(serving []*Replica, now time.Time) {
 		r.WatchDisks(disks{r.Disk, w.o.LogDisk})
 		t := r.Table()
 		if t == nil {
-			continue // heard of with the next answer
+			continue // the table arrives with the meta servers' next response
 		}
-		if !t.Dropped { // the records of a dropped table stay as they are
+		if !t.Dropped { // leave the records of a dropped table unchanged
 			w.maintainReplica(r, t, &all)
 		}
 		if r.Leading() {
@@ -156,12 +157,13 @@ func (w *Work) Tick(serving []*Replica, now time.Time) {
 	w.o.Tasks.Task(tasks.Upkeep, "").Report(nil)
 }
 
-// task returns the record of some work on a replica. It lasts for as long as every Tick asks for it.
+// task returns the status record for one kind of work on a replica. The record is kept for as long as every
+// Tick requests it.
 func (w *Work) task(kind *tasks.Kind, r *Replica) *tasks.Task {
 	return w.tasks.Task(kind, "shard "+r.name())
 }
 
-// maintainReplica is the work that each replica does on its own files.
+// maintainReplica schedules the work that every replica does on its own files.
 func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
 	if result := r.reclaimed.Load(); result != nil {
 		w.task(tasks.SplitCleanup, r).Report(*result)
@@ -183,11 +185,11 @@ func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
 	})
 }
 
-// maintainLeader is the work that is done once for a shard: it goes through the log, or
-// out of the cluster.
+// maintainLeader schedules the work that is done once per shard, by its leader. Such work either goes through
+// the raft log or sends data out of the cluster.
 func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	changes := t.Settings.Changes
-	if changes.Keep > 0 && changes.Archive != "" { // also the last ones of a dropped table
+	if changes.Keep > 0 && changes.Archive != "" { // includes the final changes of a dropped table
 		all.archives = append(all.archives, archive.Target{
 			Table: t.Number, Shard: r.ID.Shard, URL: changes.Archive, Source: r.Shard, Dropped: t.Dropped,
 			Task: w.task(tasks.Archive, r),
@@ -202,8 +204,8 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	} else {
 		r.DropTimers()
 	}
-	// A duplication that is behind extends the time for which changes are kept, and an archive does
-	// not. The size limit holds in any case.
+	// A lagging duplication extends the retention time of changes, but a lagging archive does not. The size
+	// limit always applies.
 	if n := len(t.Settings.Duplicates); n > 0 {
 		all.duplicates = append(all.duplicates, w.duplicateTargets(r, t)...)
 		r.ForgetChanges(max(changes.Keep, w.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
@@ -226,8 +228,8 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	}
 }
 
-// duplicateTargets returns one target per destination. A running bulk load adds records even though
-// writes are denied, so the duplication must not report itself drained until that is over.
+// duplicateTargets returns one target per destination. A running bulk load adds records even while writes are
+// denied, so the duplication must not report that it is drained until the load has finished.
 func (w *Work) duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
 		all = append(all, duplicate.Target{
@@ -248,11 +250,11 @@ func (w *Work) sweepTarget(r *Replica, rules *setting.Rules, model setting.Model
 	}
 }
 
-// Reclaim compacts a replica to free the space of the records that it lost in a split. This is not
-// urgent, so a node does it for one replica at a time.
+// Reclaim compacts a replica to free the space of the records that a split has moved to another shard. This
+// is not urgent, so a node reclaims one replica at a time.
 //
-// Success is recorded in the replica's directory. After a failure it is tried again at the next
-// start of the server; until then ordinary compactions drop the records that they come across.
+// Success is recorded in the replica's directory. After a failure, Reclaim is retried the next time the
+// server starts; until then, regular compactions drop whichever of those records they encounter.
 func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
 	log := w.log.WithField("shard", r.name())
 	if err := r.DropBases(end); err != nil {
