@@ -42,8 +42,8 @@ func (r *request) holdsUp(err error) error {
 	case errKeyReused.Code, errTableReplaced.Code:
 		return err
 	}
-	return errUnavailable.because("an earlier write of this record has failed, " +
-		"so this request has not carried out the operation; repeat the batch")
+	return errUnavailable.because(
+		"this operation was not executed because an earlier write to the same record failed; retry the batch")
 }
 
 // takeIdempotencyKey reads the Idempotency-Key header, unless the request is a GET or HEAD. The key may be

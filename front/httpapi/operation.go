@@ -77,7 +77,7 @@ func (o *operation) check() error {
 	case len(o.conditions) > 0 && (o.kind == kv.KindAdd || o.kind == kv.KindGet):
 		return errInvalid.because("only a put, an update, a delete or a TTL change can have a condition")
 	case len(o.hashKey) == 0 && (len(o.conditions) > 0 || o.kind == kv.KindExpire || o.kind == kv.KindPatch):
-		return errInvalid.because("an update, a condition or a TTL change requires a non-empty hash key")
+		return errInvalid.because("an update, a condition or a TTL change requires a hash key that is not empty")
 	}
 	return checkHashKey(o.hashKey)
 }

@@ -23,7 +23,7 @@ type selection struct{ gateway.Selection }
 func (r *request) selection() (*selection, error) {
 	p := r.params
 	if p.isEmpty("sort_key_below") {
-		const problem = "sort_key_below is empty; leave it out to read to the end"
+		const problem = "sort_key_below is empty; omit it to read to the end"
 		if r.http.Method != http.MethodGet && r.http.Method != http.MethodHead {
 			return nil, errInvalid.because(problem)
 		}
@@ -50,7 +50,7 @@ func (s *selection) parseKeys(p params) (err error) {
 	switch {
 	case !p.has("hash_key"):
 	case s.HashKeys.Match != kv.MatchAll:
-		return errInvalid.because("give a hash_key or a filter on hash keys, not both")
+		return errInvalid.because("specify a hash_key or a filter on hash keys, not both")
 	case p.isEmpty("hash_key"):
 		s.EmptyHashKey = true
 	default:
@@ -70,7 +70,7 @@ func (s *selection) parseFlags(p params) error {
 
 func (s *selection) parseNumbers(p params) error {
 	if p.has("part") != p.has("parts") {
-		return errInvalid.because("give part and parts together")
+		return errInvalid.because("part and parts must be specified together")
 	}
 	limit, limitErr := p.integer("limit", 0, 1, math.MaxInt32)
 	maxBytes, maxBytesErr := p.integer("max_bytes", 0, 1, gateway.MaxPageBytes)
@@ -99,7 +99,7 @@ func (p params) filter(on string) (f kv.Filter, err error) {
 			continue
 		}
 		if f.Match != kv.MatchAll {
-			return f, errInvalid.because("give only one of %s_prefix, %[1]s_suffix and %[1]s_contains", on)
+			return f, errInvalid.because("specify only one of %s_prefix, %[1]s_suffix and %[1]s_contains", on)
 		}
 		f = kv.Filter{Match: kv.Match(match), Pattern: []byte(p[on+suffix])}
 	}

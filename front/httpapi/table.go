@@ -41,10 +41,10 @@ func (r *request) administer(ctx context.Context, needs acl.Rights) error {
 		return err
 	}
 	if r.admin == nil {
-		return errNotSupported.because("this server does not administer tables")
+		return errNotSupported.because("this server does not support table administration")
 	}
 	if hasPrecondition(r.http) {
-		return errInvalid.because("only records have versions, so this request cannot have a condition")
+		return errInvalid.because("this request cannot be conditional, because only records have versions")
 	}
 	if r.http.Method != http.MethodPut {
 		if err := r.refuseBody(); err != nil {

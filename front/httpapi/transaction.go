@@ -32,7 +32,7 @@ type doneJSON struct {
 // transaction runs conditions and operations on several hash keys at one instant.
 func (r *request) transaction(ctx context.Context) error {
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
-		return errInvalid.because("a transaction takes its conditions in the body, not as headers")
+		return errInvalid.because("a transaction's conditions must be in the body, not in headers")
 	}
 	body, err := r.body()
 	if err != nil {
@@ -43,7 +43,7 @@ func (r *request) transaction(ctx context.Context) error {
 		return err
 	}
 	if t.ID = cmp.Or(t.ID, r.key); r.key != "" && t.ID != r.key {
-		return errInvalid.because("the id in the body differs from the %s; give one of them", idempotencyHeader)
+		return errInvalid.because("the id in the body differs from the %s; specify only one of them", idempotencyHeader)
 	}
 	if t.ID == "" && t.Writes() { // so that an unknown outcome can be settled
 		t.ID = kv.NewTransactionID(t.Parts)
@@ -77,7 +77,7 @@ func (r *request) replyCommitted(t *transaction, v *kv.Verdict) error {
 	if records, whole := t.Records(v); whole && r.afford(size) {
 		reply.Results = t.results(records, r.nowSec(), r.form)
 	} else if !t.Writes() {
-		return errUnavailable.because("the server's memory for replies is in use; try again")
+		return errUnavailable.because("the server has no memory available for the response; try again")
 	}
 	writeList(r.w, http.StatusOK, &reply, &reply.Results)
 	return nil
@@ -108,12 +108,13 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	case v.Status == kv.Late:
 		return errCancelled
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
-		return errTooLarge.because("the transaction reads or changes too many bytes, counting index entries; " +
-			"nothing was written")
+		return errTooLarge.because(
+			"the transaction reads or changes too many bytes, including index entries; nothing was written")
 	}
 	f := errNotANumber
 	if i := t.FailedCondition(v); i >= 0 {
-		f.At, f.Message = t.conditionAt[i], "the value is not a decimal integer of 64 bits, so it cannot be compared; nothing was written"
+		f.At, f.Message = t.conditionAt[i],
+			"the value is not a 64-bit decimal integer, so it cannot be compared; nothing was written"
 	} else if i := t.FailedMutation(v); i >= 0 {
 		if t.operations[t.operationOf[i]].kind == kv.KindPatch {
 			f = failureOfUpdate(v.Fault)
@@ -124,7 +125,7 @@ func (t *transaction) failure(v *kv.Verdict) error {
 		f.Status, f.Code, f.Message = errPrecondition.Status, errPrecondition.Code, "a condition does not hold, so nothing was written"
 	}
 	if v.Repeated {
-		f.Message += "; this is the outcome of an earlier request, so use another id to try again"
+		f.Message += "; this is the stored outcome of an earlier request, so use a different id to try again"
 	}
 	return f
 }
@@ -164,7 +165,8 @@ func fromCoordinator(err error, t *kv.Transaction) error {
 	case errors.Is(err, kv.ErrTimeout) && t.Writes():
 		f := errOutcomeUnknown
 		f.ID = t.ID
-		return f.because("the transaction may or may not have been done; send it again with this id, or ask for its outcome: %v", err)
+		return f.because(
+			"the transaction may or may not have been committed; send it again with this id, or request its outcome: %v", err)
 	case errors.Is(err, kv.ErrTimeout):
 		return errUnavailable.because("%v", err)
 	}

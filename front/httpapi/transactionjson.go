@@ -56,7 +56,7 @@ func (r *request) parseTransaction(body []byte) (*transaction, error) {
 	case len(j.Operations) == 0:
 		return nil, errInvalid.because(`the transaction has no "operations"`)
 	case j.Conditions != nil && len(j.Conditions) == 0:
-		return nil, errInvalid.because(`"conditions" is empty; give at least one, or leave the member out`)
+		return nil, errInvalid.because(`"conditions" is empty; specify at least one condition or omit the member`)
 	}
 	t := new(transaction)
 	if j.ID != nil {
@@ -88,7 +88,7 @@ func (r *request) parseTransaction(body []byte) (*transaction, error) {
 
 func checkTransactionID(id string) error {
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
-		return errInvalid.because("the id has %d bytes, and must have 1 to %d", len(id), kv.MaxTransactionIDLen)
+		return errInvalid.because("the id is %d bytes long, but must be 1 to %d bytes", len(id), kv.MaxTransactionIDLen)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (t *transaction) addCondition(j *conditionJSON, at string) error {
 	case err != nil:
 		return err
 	case !hasHashKey || !hasSortKey:
-		return errInvalid.because(`hash_key and sort_key must both be given; the empty sort key is ""`)
+		return errInvalid.because(`hash_key and sort_key are both required; use "" for an empty sort key`)
 	case len(conditions) == 0:
 		return errInvalid.because("a condition needs exists, version, value, where, at_least or at_most")
 	}

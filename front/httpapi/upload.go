@@ -57,7 +57,7 @@ func (r *request) receive() ([]byte, error) {
 		case tooLarge:
 			return nil, errBodyTooLarge
 		case err != nil:
-			return nil, errInvalid.because("the body did not arrive whole, so nothing was done: %v", err)
+			return nil, errInvalid.because("the request body was not received completely, so nothing was done: %v", err)
 		case len(u.buf) == cap(u.buf):
 			if err := u.grow(min(2*int64(len(u.buf))+1, most)); err != nil {
 				return nil, err

@@ -36,11 +36,11 @@ func (r *request) takeWriteID() (err error) {
 	case !r.params.has("write_id") && !r.params.has("retry"):
 		return nil
 	case r.key != "":
-		return errInvalid.because("give write_id or an %s, not both", idempotencyHeader)
+		return errInvalid.because("specify write_id or an %s, not both", idempotencyHeader)
 	case r.tableID == 0:
-		return errInvalid.because("write_id needs table_id, since only one table knows whether the write was applied")
+		return errInvalid.because("write_id requires table_id, because applied writes are tracked per table")
 	case !release.WriteIDs.In(r.gate.ReleaseLevel()):
-		return errNotSupported.because("write_id needs release level %d: upgrade all servers, then run cluster finalize",
+		return errNotSupported.because("write_id requires release level %d: upgrade all servers, then run cluster finalize",
 			release.WriteIDs.Level())
 	}
 	if r.writeIDs, err = parseWriteID(r.params["write_id"]); err != nil {
@@ -51,7 +51,7 @@ func (r *request) takeWriteID() (err error) {
 }
 
 // errIDReused follows a stored outcome that does not fit its request.
-var errIDReused = errKeyReused.because("this write_id has been used for a different request")
+var errIDReused = errKeyReused.because("this write_id was already used for a different request")
 
 var errWriteID = errInvalid.because("write_id must be four whole numbers, SENDER.SEQUENCE.TIME_MS.SECONDS, "+
 	"with at most %d seconds", kv.KeepReceiptSec)
