@@ -84,7 +84,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{want: errInvalid, line: "DELETE records/a/", says: "empty segment"}, // what a client makes of the sort key "."
 		{want: errInvalid, line: "DELETE records//b", says: "empty segment"},
 		{want: errInvalid, line: "DELETE records/a", says: "all=true"},
-		{want: errInvalid, line: "DELETE records", says: "within one hash_key"},
+		{want: errInvalid, line: "DELETE records", says: "requires a hash_key"},
 		{want: errMethod, line: "DELETE count", says: "takes GET"},
 		{want: errInvalid, line: "DELETE record?hash_key=a", says: "sort_key is missing"},
 		{want: errInvalid, line: "DELETE records/a/b?sort_key=c", says: "both"},
@@ -101,7 +101,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{want: errInvalid, line: "POST records/a/c/increment", body: "by=5", says: "no body"},
 		{want: errInvalid, line: "POST records/a/c/increment", headers: []string{"If-Match", "*"}, says: "condition"},
 		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-Match", ""}, says: "If-Match"},
-		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-Match", `"1", "2"`}, says: "one ETag"},
+		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-Match", `"1", "2"`}, says: "a single ETag"},
 		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-None-Match", `"1"`}, says: "If-None-Match"},
 		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-Unmodified-Since", "yesterday"}, says: "If-Match"},
 		{want: errInvalid, line: "PUT " + inQuery("", "b"), headers: []string{"If-Match", "*"}, says: "not empty"},
