@@ -12,14 +12,15 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// warningHeader tells of a parameter that is accepted only because an earlier release accepted it.
+// warningHeader is a response header that warns about a parameter which is accepted only for backward
+// compatibility.
 const warningHeader = "Arion-Warning"
 
-// selection is the records that a request is about.
+// selection describes the set of records that a request reads or changes.
 type selection struct{ gateway.Selection }
 
-// selection parses the parameters of any request about several records.
-// Its endpoint has refused those that do not apply.
+// selection parses the parameters of a request that covers multiple records. Parameters that the endpoint
+// does not support have already been rejected.
 func (r *request) selection() (*selection, error) {
 	p := r.params
 	if p.isEmpty("sort_key_below") {
@@ -43,7 +44,7 @@ func (s *selection) parseKeys(p params) (err error) {
 	if s.SortKeys, err = p.filter("sort_key"); err != nil {
 		return err
 	}
-	if s.SortKeys.Match == kv.MatchPrefix { // as a bound, it lets an index with that prefix fit
+	if s.SortKeys.Match == kv.MatchPrefix { // as a range bound, the prefix can match an index that has the same prefix
 		s.SortKeyPrefix, s.SortKeys = s.SortKeys.Pattern, kv.Filter{}
 	}
 	s.SortKeyFrom, s.SortKeyBelow = []byte(p["sort_key_from"]), []byte(p["sort_key_below"])
@@ -64,7 +65,7 @@ func (s *selection) parseFlags(p params) error {
 	s.Scan, scanErr = p.flag("scan")
 	s.Reverse, reverseErr = p.flag("reverse")
 	s.NoValue, keysOnlyErr = p.flag("keys_only")
-	s.Scan = s.Scan || p.isEmpty("hash_key") // such records lie all over the table
+	s.Scan = s.Scan || p.isEmpty("hash_key") // records with an empty hash key are spread over the whole table
 	return cmp.Or(scanErr, reverseErr, keysOnlyErr)
 }
 
@@ -92,7 +93,7 @@ func (s *selection) parseLists(p params) error {
 
 var matchSuffixes = [...]string{kv.MatchPrefix: "_prefix", kv.MatchSuffix: "_suffix", kv.MatchAnywhere: "_contains"}
 
-// filter returns the filter on "hash_key" or on "sort_key".
+// filter parses the prefix, suffix or substring filter for a key. on is "hash_key" or "sort_key".
 func (p params) filter(on string) (f kv.Filter, err error) {
 	for match, suffix := range matchSuffixes {
 		if suffix == "" || !p.has(on+suffix) {
@@ -106,10 +107,12 @@ func (p params) filter(on string) (f kv.Filter, err error) {
 	return f, nil
 }
 
-// maxListBytes bounds a list of paths before it is split, which takes many times its size in memory.
+// maxListBytes is the maximum length of a list parameter. It is checked before the list is split, because the
+// split list can use many times as much memory.
 const maxListBytes = 64 << 10
 
-// list returns the items of a parameter. A comma within quotes or brackets belongs to its item.
+// list splits a comma-separated parameter into its items. Commas inside quotes or brackets are not
+// separators.
 func (p params) list(name string) ([]string, error) {
 	if !p.has(name) {
 		return nil, nil

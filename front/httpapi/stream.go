@@ -9,25 +9,26 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A request's memory covers the bytes of its records. As JSON, a text can be six times as long, so large answers are
-// sent in pieces.
+// A request reserves memory only for the raw bytes of its records. JSON escaping can make a string up to six
+// times as long, so large responses are streamed in chunks.
 
 const (
-	// pieceBytes of a long text are escaped at a time.
+	// pieceBytes is the number of bytes of a long string that are escaped at a time.
 	pieceBytes = 4 << 10
-	// streamedBytes of keys and values make an answer large.
+	// streamedBytes is the total size of keys and values at which a response is streamed.
 	streamedBytes = 256 << 10
 )
 
-// stream sends an answer of JSON whose end is still being built.
+// stream sends a JSON response incrementally, while the rest of it is still being encoded.
 type stream struct {
 	w      http.ResponseWriter
 	status int
 	begun  bool
-	broken bool // the client is gone
+	broken bool // a write failed because the client disconnected
 }
 
-// send writes b, and returns it empty.
+// send writes b to the client, preceded by the response headers on the first call. It returns b[:0] for
+// reuse.
 func (s *stream) send(b []byte) []byte {
 	if !s.begun {
 		s.begun = true
@@ -39,7 +40,7 @@ func (s *stream) send(b []byte) []byte {
 	return b[:0]
 }
 
-// spill sends b once it is long enough, and returns what is left of it.
+// spill flushes b to the client if it has grown large enough. It returns the buffer to continue appending to.
 func (s *stream) spill(b []byte) []byte {
 	if len(b) > answerReserve/2 {
 		return s.send(b)
@@ -47,7 +48,8 @@ func (s *stream) spill(b []byte) []byte {
 	return b
 }
 
-// appendLongText appends valid UTF-8 as a string of JSON, and spills on the way.
+// appendLongText appends text, which must be valid UTF-8, to b as a JSON string. It flushes b to s whenever b
+// grows large.
 func appendLongText[T string | []byte](s *stream, b []byte, text T) []byte {
 	var quoted []byte
 	b = append(b, '"')
@@ -56,18 +58,18 @@ func appendLongText[T string | []byte](s *stream, b []byte, text T) []byte {
 		for n < len(text) && !utf8.RuneStart(text[n]) {
 			n++
 		}
-		quoted, _ = jsontext.AppendQuote(quoted[:0], text[:n]) // it fails only for invalid UTF-8
+		quoted, _ = jsontext.AppendQuote(quoted[:0], text[:n]) // cannot fail: the text is valid UTF-8
 		b = append(s.spill(b), quoted[1:len(quoted)-1]...)
 		text = text[n:]
 	}
 	return append(b, '"')
 }
 
-// listItem is an object with keys or values in the list of an answer.
+// listItem is an element of a response's list that contains keys or values, and so may be large.
 type listItem interface {
-	// size returns the bytes of its keys and values.
+	// size returns the total size of the item's keys and values, in bytes.
 	size() int
-	// split returns the item without its values that are texts, and those.
+	// split returns the item's text values separately from the rest of the item, so that they can be streamed.
 	split() (rest any, value, oldValue *string)
 }
 
@@ -99,8 +101,9 @@ func sizeOf(text *string, binary *[]byte) int {
 	return 0
 }
 
-// writeList is writeJSON for an answer that may be large. answer points to a structure, and list to its field with the
-// items, before which it has only numbers. The field may be empty afterwards.
+// writeList is like writeJSON, but streams the response if it is large. answer must point to a struct, and
+// list to the field of that struct that holds the items. Only numeric fields may precede that field.
+// writeList may leave the field empty.
 func writeList[T listItem](w http.ResponseWriter, status int, answer any, list *[]T) {
 	items, size := *list, 0
 	for _, item := range items {
@@ -136,13 +139,13 @@ func (s *stream) appendItem(b []byte, item listItem) []byte {
 	return append(b, '}')
 }
 
-// appendOpenObject appends a structure without its closing brace.
+// appendOpenObject appends the JSON encoding of the struct v to b, without the closing brace.
 func appendOpenObject(b []byte, v any) []byte {
 	out := bytes.NewBuffer(b)
 	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false) // which would let documents grow too
+	encoder.SetEscapeHTML(false) // HTML escaping would inflate documents too
 	if err := encoder.Encode(v); err != nil {
-		panic(err) // Documents have been checked. The status may have been sent, so the connection has to break.
+		panic(err) // Unreachable: documents were validated. The status may already be sent, so abort the connection.
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("}\n"))
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// onOneTable keeps the calls of work with one table; see gateway.Request.OnOneTable.
+// onOneTable calls work and ensures that all of its calls go to the same table, even if tables are swapped
+// meanwhile; see gateway.Request.OnOneTable.
 func (r *request) onOneTable(ctx context.Context, work func(*route.Description) error) error {
 	shared := r.shared()
 	return fromGateway(shared.OnOneTable(ctx, r.params["cursor"] != "", func(t *route.Description) error {
@@ -18,12 +19,14 @@ func (r *request) onOneTable(ctx context.Context, work func(*route.Description) 
 	}))
 }
 
-// administers returns the endpoint of a request about tables or indexes as such.
+// administers returns an endpoint for creating, listing or dropping tables or indexes. The caller must have
+// the rights in needs.
 func administers(needs acl.Rights, params ...string) endpoint {
 	return takes(func(r *request, ctx context.Context) error { return r.administer(ctx, needs) }, params)
 }
 
-// checkRights comes before the check of the meta servers, which see this server's address in place of the caller's.
+// checkRights verifies that the caller has the rights in needs. The meta servers also check rights, but they
+// see this server's address instead of the caller's, so the check must be made here first.
 func (r *request) checkRights(needs acl.Rights) error {
 	guard := r.gate.Guard()
 	if r.table == "" && guard.MayAnywhere(r.who, needs) {

@@ -14,22 +14,23 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// committedJSON is the reply to a transaction that was done.
+// committedJSON is the response to a committed transaction.
 type committedJSON struct {
-	// Results is absent only if Repeated is set and they were too large to be remembered, or if the server has no
-	// memory for them.
+	// Results has one entry per operation. It is omitted only if the server has no memory for the results, or
+	// if Repeated is set and the original results were too large to store.
 	Results  []resultJSON `json:"results,omitzero"`
 	Repeated bool         `json:"repeated,omitempty"`
-	// Transaction is the number of its changes in the feed, in hexadecimal.
+	// Transaction is the hexadecimal number that identifies this transaction's changes in the change feed.
 	Transaction string `json:"transaction,omitempty"`
 }
 
-// doneJSON is the reply to a question about an id.
+// doneJSON is the response to a request for a transaction's outcome.
 type doneJSON struct {
 	Done bool `json:"done"`
 }
 
-// transaction runs conditions and operations on several hash keys at one instant.
+// transaction handles a transaction, which atomically evaluates conditions and runs operations across
+// multiple hash keys.
 func (r *request) transaction(ctx context.Context) error {
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
 		return errInvalid.because("a transaction's conditions must be in the body, not in headers")
@@ -45,7 +46,7 @@ func (r *request) transaction(ctx context.Context) error {
 	if t.ID = cmp.Or(t.ID, r.key); r.key != "" && t.ID != r.key {
 		return errInvalid.because("the id in the body differs from the %s; specify only one of them", idempotencyHeader)
 	}
-	if t.ID == "" && t.Writes() { // so that an unknown outcome can be settled
+	if t.ID == "" && t.Writes() { // the client needs an ID to resolve an unknown outcome
 		t.ID = kv.NewTransactionID(t.Parts)
 	}
 	ctx, cancel := context.WithTimeout(ctx, gateway.CallTimeout)
@@ -83,7 +84,8 @@ func (r *request) replyCommitted(t *transaction, v *kv.Verdict) error {
 	return nil
 }
 
-// results has an element for each operation. records are those that the operations return.
+// results returns one result for each operation. records holds the records that the operations returned, in
+// order.
 func (t *transaction) results(records []kv.Got, now uint32, f form) (results []resultJSON) {
 	for _, o := range t.operations {
 		out := outcome{now: now}
@@ -95,14 +97,15 @@ func (t *transaction) results(records []kv.Got, now uint32, f form) (results []r
 			out.Record, records = records[0].Record, records[1:]
 		}
 		if o.kind == kv.KindAdd {
-			out.sum, _ = strconv.ParseInt(string(out.Value), 10, 64) // the increment has written it
+			out.sum, _ = strconv.ParseInt(string(out.Value), 10, 64) // cannot fail: the increment wrote this value
 		}
 		results = append(results, resultOf(o, &out, err, f))
 	}
 	return results
 }
 
-// failure explains a verdict other than OK, and points to its cause in the body.
+// failure converts a verdict other than OK to an error. Where possible, the error points to the condition or
+// operation in the request body that caused it.
 func (t *transaction) failure(v *kv.Verdict) error {
 	switch {
 	case v.Status == kv.Late:
@@ -130,7 +133,8 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	return f
 }
 
-// transactionOutcome tells whether the transaction with an id was done. It is no GET, since it cancels one that was not.
+// transactionOutcome reports whether the transaction with the given ID was committed. The endpoint uses POST
+// instead of GET, because it also cancels the transaction if it was not committed.
 func (r *request) transactionOutcome(ctx context.Context) error {
 	if err := r.refuseBody(); err != nil {
 		return err
@@ -153,7 +157,7 @@ func (r *request) client() route.Client {
 	return route.Client{Who: r.who, Peer: r.http.RemoteAddr, Table: route.Named(r.table), OnlyTable: r.tableID}
 }
 
-// fromCoordinator translates what kept t from reaching a verdict.
+// fromCoordinator converts an error that prevented transaction t from reaching a verdict to an HTTP failure.
 func fromCoordinator(err error, t *kv.Transaction) error {
 	switch {
 	case errors.Is(err, kv.ErrTransactionLevel):

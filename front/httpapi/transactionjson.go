@@ -12,14 +12,15 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// transactionJSON is the body of a transaction.
+// transactionJSON is the request body of a transaction.
 type transactionJSON struct {
 	ID         *string                    `json:"id"`
 	Conditions boundedList[conditionJSON] `json:"conditions"`
 	Operations boundedList[operationJSON] `json:"operations"`
 }
 
-// conditionJSON has one or more tests of a record. See recordJSON for the pairs of members.
+// conditionJSON specifies one or more tests on a single record. See recordJSON for the pairs of text and
+// base64 members.
 type conditionJSON struct {
 	HashKey       *string `json:"hash_key"`
 	HashKeyBase64 *[]byte `json:"hash_key_base64"`
@@ -36,11 +37,11 @@ type conditionJSON struct {
 	Args  *jsontext.Value `json:"args"`
 }
 
-// transaction is a parsed body.
+// transaction is a parsed transaction request.
 type transaction struct {
 	kv.TransactionBuilder
 	conditionAt []string // the JSON pointer of each condition
-	operationOf []int    // the index in operations of each mutation
+	operationOf []int    // for each mutation, the index of its operation in operations
 	operations  []*operation
 }
 
@@ -109,7 +110,8 @@ func (t *transaction) addOperation(o *operation) {
 	t.operations = append(t.operations, o)
 }
 
-// addCondition adds each test of j, which has the JSON pointer at.
+// addCondition adds all tests in j to the transaction. at is the JSON pointer to j in the request body, for
+// error reports.
 func (t *transaction) addCondition(j *conditionJSON, at string) error {
 	hashKey, hasHashKey, hashKeyErr := fromMembers("hash_key", j.HashKey, j.HashKeyBase64)
 	sortKey, hasSortKey, sortKeyErr := fromMembers("sort_key", j.SortKey, j.SortKeyBase64)
@@ -130,7 +132,7 @@ func (t *transaction) addCondition(j *conditionJSON, at string) error {
 	return nil
 }
 
-// tests returns the conditions of j without their sort key.
+// tests converts j to a list of conditions. The caller must set their sort key.
 func (j *conditionJSON) tests() (all []kv.Condition, err error) {
 	add := func(test kv.Test, operand []byte) { all = append(all, kv.Condition{Test: test, Operand: operand}) }
 	if j.Exists != nil && *j.Exists {

@@ -9,39 +9,41 @@ import (
 	"time"
 )
 
-// firstBuffer takes the beginning of a body. Like the connection's own buffers, it is not charged while it fills.
+// firstBuffer is the initial size of the buffer for a request body. Like the connection's own buffers, it is
+// not charged to the memory budget while it is being filled.
 const firstBuffer = 4 << 10
 
-// smallBody is the size up to which a body does not wait for larger ones to finish.
+// smallBody is the size up to which a request body never has to wait for larger uploads to finish.
 const smallBody = 256 << 10
 
-// uploads are the bodies that are arriving. Each doubles its buffer whenever that is full, so a length that is unknown
-// or only announced costs nothing.
+// uploads tracks the memory of the request bodies that are being received. Each upload doubles its buffer
+// when it is full, so memory use depends on the bytes actually received and not on the declared length.
 //
-// Unfinished bodies could fill the memory and then wait for each other. So they share only a part of it. One body at a
-// time may go beyond that part, and the rest of the memory is enough for it to finish.
+// Partially received bodies could fill the memory budget and then deadlock. They are therefore limited to a
+// shared part of the budget. One upload at a time may exceed that part, and the remaining memory is enough
+// for that upload to finish.
 type uploads struct {
 	mu        sync.Mutex
 	shared    int64   // the sum of upload.shared
-	finishing *upload // the one that goes beyond, or nil
+	finishing *upload // the upload that is allowed to exceed the shared part, or nil
 }
 
-// upload is the body of one request while it arrives.
+// upload is the state of one request body that is being received.
 type upload struct {
 	*request
 	buf      []byte
-	charged  int64 // for buf
-	shared   int64 // the part of charged that counts in uploads.shared
+	charged  int64 // bytes reserved for buf
+	shared   int64 // the part of charged that is counted in uploads.shared
 	deadline time.Time
 }
 
-// receive reads the body, and reserves the memory for it and for a small answer.
+// receive reads the request body. It reserves memory for the body and for a small response.
 func (r *request) receive() ([]byte, error) {
 	most := int64(maxBody)
 	if r.http.ContentLength > 0 {
 		most = r.http.ContentLength
 	}
-	most++ // the last read finds the end
+	most++ // one spare byte, so that the last read can detect EOF
 	u := &upload{request: r, buf: make([]byte, 0, min(most, firstBuffer))}
 	defer u.leave()
 	u.setDeadline(time.Now().Add(bodyTimeout))
@@ -66,15 +68,17 @@ func (r *request) receive() ([]byte, error) {
 	}
 }
 
-// await outlasts the connection, since a client may send a write and leave.
+// await waits until take succeeds in reserving memory. It keeps waiting if the connection closes, because a
+// client may send a write and then disconnect.
 func (u *upload) await(take func() bool) error { return u.awaitMemory(context.Background(), take) }
 
 func (u *upload) setDeadline(t time.Time) {
 	u.deadline = t
-	_ = http.NewResponseController(u.w).SetReadDeadline(t) // fails for none of our connections
+	_ = http.NewResponseController(u.w).SetReadDeadline(t) // all of our connection types support deadlines
 }
 
-// grow enlarges the buffer. The time that it waits for memory does not count against the client.
+// grow enlarges the buffer to size bytes. Time spent waiting for memory does not count towards the client's
+// upload timeout.
 func (u *upload) grow(size int64) error {
 	began := time.Now()
 	if err := u.await(func() bool { return u.charge(size - u.charged) }); err != nil {
@@ -85,7 +89,7 @@ func (u *upload) grow(size int64) error {
 	return nil
 }
 
-// charge takes more memory for the buffer, and reports whether it could.
+// charge tries to reserve more bytes for the buffer, and reports whether it succeeded.
 func (u *upload) charge(more int64) bool {
 	all := &u.uploads
 	all.mu.Lock()
@@ -98,7 +102,7 @@ func (u *upload) charge(more int64) bool {
 		return false
 	}
 	u.memory.Release(u.headroom())
-	u.held += more // the request has no calls under way yet
+	u.held += more // no lock needed: the request has not started any calls yet
 	u.charged += more
 	if shares {
 		all.shared += more
@@ -109,7 +113,8 @@ func (u *upload) charge(more int64) bool {
 	return true
 }
 
-// leave makes room for other bodies. The request keeps the memory.
+// leave removes the upload from the shared accounting, so that other uploads can proceed. The request keeps
+// the memory that it has reserved.
 func (u *upload) leave() {
 	if u.charged == 0 {
 		return

@@ -10,17 +10,17 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// An Idempotency-Key costs a lookup and a row for each write, which doubles the cost of a batch. Client libraries can
-// instead number their writes as the Go client does. The id is a parameter and no header, so that a server which does
-// not know it refuses the request.
+// An Idempotency-Key requires a lookup and an extra row for each write, which doubles the cost of a batch.
+// Client libraries can instead number their writes, as the Go client does. The write ID is a query parameter
+// and not a header, so that an older server rejects the request instead of ignoring the ID.
 
-// identityJSON is what a client needs in order to make ids.
+// identityJSON holds the information that a client needs to generate write IDs.
 type identityJSON struct {
 	TableID int32  `json:"table_id"`
 	TimeMS  uint64 `json:"time_ms"`
 }
 
-// identity answers with the id of the table and the cluster's time.
+// identity responds with the table's ID and the cluster time.
 func (r *request) identity(ctx context.Context) error {
 	t, err := r.shared().CurrentTable(ctx)
 	if err != nil {
@@ -30,7 +30,8 @@ func (r *request) identity(ctx context.Context) error {
 	return nil
 }
 
-// takeWriteID reads the parameter write_id. The parameter retry has no effect, since any attempt may be a repetition.
+// takeWriteID parses the write_id parameter. The retry parameter is validated but has no effect, because the
+// server treats every attempt as a possible retry.
 func (r *request) takeWriteID() (err error) {
 	switch {
 	case !r.params.has("write_id") && !r.params.has("retry"):
@@ -50,7 +51,7 @@ func (r *request) takeWriteID() (err error) {
 	return err
 }
 
-// errIDReused follows a stored outcome that does not fit its request.
+// errIDReused is returned if the outcome stored for a write ID does not match the request.
 var errIDReused = errKeyReused.because("this write_id was already used for a different request")
 
 var errWriteID = errInvalid.because("write_id must be four whole numbers, SENDER.SEQUENCE.TIME_MS.SECONDS, "+
