@@ -77,8 +77,10 @@ func (s *service) identify(ctx context.Context) (context.Context, error) {
 }
 
 var (
-	errStarting = failure(codes.Unavailable, notInitialized, "the server has not heard from a meta server yet", nil)
-	errStranger = status.Error(codes.Unauthenticated, "show a certificate, or a token in the header `authorization`")
+	errStarting = failure(codes.Unavailable, notInitialized, "the server has not yet been in contact with a meta server",
+		nil)
+	errStranger = status.Error(codes.Unauthenticated,
+		"provide a client certificate, or a token in the header `authorization`")
 	// errLapsed makes a client open its stream again, with the token that it has by then.
 	errLapsed = failure(codes.Unavailable, unavailable, "the token of this stream is no longer valid", nil)
 )

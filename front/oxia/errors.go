@@ -63,7 +63,9 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 		}
 		return failure(codes.Aborted, notLeader, "this server does not lead the shard", about)
 	case kv.ErrTooLarge:
-		return status.Errorf(codes.InvalidArgument, "the request is larger than the table's setting %s allows, which is %d bytes at most", setting.MaxValueSize, setting.LargestValue)
+		return status.Errorf(codes.InvalidArgument,
+			"the request is larger than the table's %s setting allows (which can be at most %d bytes)", setting.MaxValueSize,
+			setting.LargestValue)
 	case kv.ErrBusy:
 		return failure(codes.Unavailable, unavailable, err.Error(), nil)
 	}
@@ -80,7 +82,7 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 
 // unreadable tells of a read that storage could not answer.
 func unreadable(s kv.Status) error {
-	return status.Errorf(codes.Internal, "the storage of this shard cannot be read: %v", s)
+	return status.Errorf(codes.Internal, "failed to read the shard's storage: %v", s)
 }
 
-var errNoShard = status.Error(codes.InvalidArgument, "the request names no shard")
+var errNoShard = status.Error(codes.InvalidArgument, "the request does not specify a shard")

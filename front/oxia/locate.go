@@ -132,8 +132,9 @@ func (p parts) resolve(k string, all []instance) (at location, ok bool) {
 }
 
 func errSeveralRecords(k string, n int) error {
-	return status.Errorf(codes.FailedPrecondition, "the key %q has %d records, under different partition keys, and the Python client does not say "+
-		"which it means; range_scan shows them, and delete_range without a partition key deletes them all", k, n)
+	return status.Errorf(codes.FailedPrecondition, "the key %q has %d records under different partition keys, and "+
+		"the Python client does not specify which one to use; range_scan lists them, and delete_range without a "+
+		"partition key deletes them all", k, n)
 }
 
 // get answers a get on a whole namespace. The partitions are not read from a common snapshot.

@@ -36,10 +36,13 @@ const (
 )
 
 var (
-	errMalformed  = status.Error(codes.InvalidArgument, "the request does not decode; keys must be UTF-8")
-	errCompressed = status.Error(codes.Unimplemented, "compressed requests are not taken: turn compression off in the client")
-	errManyItems  = status.Errorf(codes.InvalidArgument, "the request has more than %d operations and index entries: send fewer at once", maxItems)
-	errNoMemory   = status.Error(codes.Unavailable, "the server has no memory for more calls: end some, or raise its node.memory or rpc.max_in_flight_bytes")
+	errMalformed  = status.Error(codes.InvalidArgument, "failed to decode the request; keys must be UTF-8")
+	errCompressed = status.Error(codes.Unimplemented,
+		"compressed requests are not supported: turn compression off in the client")
+	errManyItems = status.Errorf(codes.InvalidArgument,
+		"the request has more than %d operations and index entries: send fewer per request", maxItems)
+	errNoMemory = status.Error(codes.Unavailable, "the server has no memory for more calls: reduce the number of "+
+		"open calls, or raise the server's node.memory or rpc.max_in_flight_bytes")
 )
 
 // arrivals follows the HTTP/2 framing of a connection's input to find the payload of DATA frames.

@@ -198,7 +198,7 @@ func (r *reader) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	var err error
 	switch {
 	case g.ComparisonType < wire.KeyComparisonType_EQUAL || g.ComparisonType > wire.KeyComparisonType_HIGHER:
-		return nil, status.Errorf(codes.InvalidArgument, "there is no comparison type %d", g.ComparisonType)
+		return nil, status.Errorf(codes.InvalidArgument, "unknown comparison type %d", g.ComparisonType)
 	case g.SecondaryIndexName != nil:
 		out, err = r.getByIndex(g)
 	case g.ComparisonType == wire.KeyComparisonType_EQUAL:

@@ -116,8 +116,8 @@ func (p parts) highest(q *wire.GetSequenceUpdatesRequest) (string, error) {
 }
 
 func errSeveralSequences(name string) error {
-	return status.Errorf(codes.FailedPrecondition, "the sequence %q exists under several partition keys or in several namespaces, "+
-		"and this client does not say which it means; give each sequence a name of its own", name)
+	return status.Errorf(codes.FailedPrecondition, "the sequence %q exists under several partition keys or in "+
+		"several namespaces, and this client does not specify which one to use; give each sequence a unique name", name)
 }
 
 // sequenceEnd is the last key of a sequence in one partition.

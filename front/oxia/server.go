@@ -176,7 +176,8 @@ type conn struct {
 // Close acquires too, so Close must run on another goroutine.
 func (c *conn) cutOff(held int64) {
 	log := c.front.log.WithFields(logrus.Fields{"remote": c.RemoteAddr().String(), "bytes_held": held})
-	c.front.memory.throttle.Log(log, logrus.WarnLevel, "cut", "closing connection: memory is short, and its peer sends too much at once or does not read its replies")
+	c.front.memory.throttle.Log(log, logrus.WarnLevel, "cut",
+		"closing connection: memory is low, and the peer is sending too much at once or not reading its replies")
 	go c.Close() // TLS may wait for the peer
 }
 

@@ -262,7 +262,8 @@ func (s *service) newUpdate(ctx context.Context, shard shardID) *shardRequest {
 func (s *service) CreateSession(ctx context.Context, q *wire.CreateSessionRequest) (*wire.CreateSessionResponse, error) {
 	shard, timeout := shardID(q.Shard), time.Duration(q.SessionTimeoutMs)*time.Millisecond
 	if timeout < shortestSession || timeout > longestSession {
-		return nil, failure(codes.InvalidArgument, badSessionTimeout, "a session lasts from 2 seconds to 5 minutes without a sign of life, not "+timeout.String(), nil)
+		return nil, failure(codes.InvalidArgument, badSessionTimeout,
+			"the session timeout must be between 2 seconds and 5 minutes, not "+timeout.String(), nil)
 	}
 	switch {
 	case !shard.valid():

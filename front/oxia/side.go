@@ -48,7 +48,7 @@ func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.Wr
 	case err != nil:
 		return nil, err
 	case len(q.Puts)+len(q.Deletes) > 0:
-		return nil, status.Error(codes.InvalidArgument, "this shard has no hashes, so no key belongs to it")
+		return nil, status.Error(codes.InvalidArgument, "this shard has no hash range, so it does not store any keys")
 	}
 	conn := connectionOf(ctx)
 	begun := shard.partition() > 0 && len(q.DeleteRanges) == 1 && conn.swept.take(shard-1, q.DeleteRanges[0])
@@ -80,8 +80,9 @@ func (p parts) deleteKeyedRange(d *wire.DeleteRangeRequest) error {
 	})
 }
 
-var errKeyedRange = status.Error(codes.FailedPrecondition, "nothing was deleted: the Python client does not send the partition key of a range, "+
-	"whose records may belong to others; leave the partition key out to delete them all, delete them one by one, or use a table that was created with "+
+var errKeyedRange = status.Error(codes.FailedPrecondition, "nothing was deleted: the Python client does not send "+
+	"the partition key, and the range may contain records of other partition keys; omit the partition key to delete "+
+	"them all, delete them one by one, or use a table created with "+
 	setting.PythonShardsName+"=real")
 
 // notifyKeyed serves the notifications of the keyed shard: a first message, for which the client waits.

@@ -84,15 +84,15 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 func shardOfHeader(ctx context.Context) (shardID, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get("namespace")) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a stream of writes needs the header namespace")
+		return 0, status.Error(codes.InvalidArgument, "a write stream requires the header namespace")
 	}
 	text := md.Get("shard-id")
 	if len(text) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a stream of writes needs the header shard-id")
+		return 0, status.Error(codes.InvalidArgument, "a write stream requires the header shard-id")
 	}
 	n, err := strconv.ParseInt(text[0], 10, 64)
 	if err != nil {
-		return 0, status.Errorf(codes.InvalidArgument, "shard-id %q is no number", text[0])
+		return 0, status.Errorf(codes.InvalidArgument, "shard-id %q is not a number", text[0])
 	}
 	return shardID(n), nil
 }

@@ -77,7 +77,8 @@ func (w *work) step(write bool, send func(gate.Stage) error) error {
 // partlyDone turns a status which promises that nothing was changed into the status of an unknown outcome.
 func partlyDone(err error) error {
 	if s := status.Convert(err); s.Code() == codes.Unavailable || s.Code() == codes.Aborted {
-		return status.Error(codes.DeadlineExceeded, "a part of the write may have been done (last attempt: "+s.Message()+")")
+		return status.Error(codes.DeadlineExceeded, "the write may have been partially applied (last attempt: "+s.Message()+
+			")")
 	}
 	return err
 }

@@ -130,7 +130,7 @@ func checkWrite(q *wire.WriteRequest) error {
 		case sequence && p.PartitionKey == nil:
 			return status.Error(codes.InvalidArgument, "a put with sequence deltas needs a partition key")
 		case sequence && p.SequenceKeyDelta[0] == 0:
-			return status.Error(codes.InvalidArgument, "the first sequence delta must be more than 0")
+			return status.Error(codes.InvalidArgument, "the first sequence delta must be greater than 0")
 		case p.GetOverrideVersionId() < 0 || p.GetOverrideModificationsCount() < 0:
 			return status.Error(codes.InvalidArgument, "override_version_id and override_modifications_count must not be negative")
 		}
@@ -203,7 +203,7 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 		code, ok := statuses[s.Status]
 		switch {
 		case !ok && i >= len(q.Puts):
-			return nil, status.Errorf(codes.Internal, "a delete ended with the status %v", s.Status)
+			return nil, status.Errorf(codes.Internal, "a delete failed with status %v", s.Status)
 		case !ok:
 			return nil, errSequenceEnds(q.Puts[i].Key)
 		case i < len(q.Puts):
@@ -218,8 +218,8 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 }
 
 func errSequenceEnds(name string) error {
-	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: a number would get too large, "+
-		"or its last key has more numbers than there are deltas (after cluster finalize, a put may omit up to %d)",
+	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot continue: a number would overflow, or its "+
+		"last key has more numbers than the put has deltas (after cluster finalize, a put may omit up to %d)",
 		name, key.MaxOmittedDeltas)
 }
 
