@@ -10,17 +10,20 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// audience describes the limitations of a client that affect what it is told. They are inferred from
-// its user agent and from the name by which it calls the service.
+// audience describes the limitations of a client library that affect what the server sends to it. They are
+// inferred from the client's user agent and from the gRPC service name that it calls.
 type audience struct {
-	// python listens to two assignments only, and hashes keys in a way of its own.
+	// python is set for Python clients. They read only the first two shard assignments, and hash keys
+	// differently from the other clients.
 	python bool
-	// sdk is Oxia's own client for Python, as opposed to a program with stubs of its own.
+	// sdk is set for Oxia's official Python client, as opposed to a Python program that uses its own gRPC
+	// stubs.
 	sdk bool
-	// noRetry clients never try a call again, those for Python and Node. Their gRPC libraries take a
-	// list of addresses in the place of one.
+	// noRetry is set for the Python and Node clients, which never retry a call. Their gRPC libraries accept a
+	// list of addresses instead of a single address.
 	noRetry bool
-	// java waits for a first message on every stream of notifications, and reconnects after 30 s without one.
+	// java is set for the Java client. It waits for an initial message on every notification stream, and
+	// reconnects if none arrives within 30 s.
 	java bool
 }
 
@@ -34,12 +37,13 @@ func audienceOf(ctx context.Context) audience {
 	}
 }
 
-// servers are those to which a client is sent for a shard. It uses the first that accepts a
-// connection, and stays there until the connection ends.
+// servers lists the addresses that a client is given for one shard. The client uses the first server that
+// accepts a connection, and keeps using it until the connection closes.
 type servers []string
 
-// serversOf returns the leader of a partition and, for a client that can be told of them, the other
-// replicas. No follower is vital to a client then, and it gets over the end of a server by itself.
+// serversOf returns the address of a partition's leader. If the client accepts a list of addresses, the other
+// replicas follow. The client then does not depend on any single follower, and fails over by itself when a
+// server stops.
 func (a audience) serversOf(n namespace, partition int) servers {
 	all := append(servers{n.leaders[partition]}, n.others[partition]...)
 	if !a.noRetry || all.scheme() == "" {
@@ -48,8 +52,8 @@ func (a audience) serversOf(n namespace, partition int) servers {
 	return all
 }
 
-// scheme returns that of gRPC's targets for a list of these addresses, or "" if there is none: host
-// names cannot be listed.
+// scheme returns the gRPC target scheme for a list of these addresses. It returns "" if there is none,
+// because gRPC cannot list host names or mix IPv4 with IPv6.
 func (s servers) scheme() string {
 	var v4, v6 int
 	for _, address := range s {
@@ -71,7 +75,7 @@ func (s servers) scheme() string {
 	return ""
 }
 
-// target is what the client dials.
+// target returns the gRPC target that the client should dial.
 func (s servers) target() string {
 	if len(s) == 1 {
 		return s[0]
@@ -79,7 +83,8 @@ func (s servers) target() string {
 	return s.scheme() + strings.Join(s, ",")
 }
 
-// covers reports whether a client that was told s would gain nothing from next.
+// covers reports whether a client that already has the list s does not need the list next. This is the case
+// if both have the same first server and next adds no servers.
 func (s servers) covers(next servers) bool {
 	return s[0] == next[0] && !slices.ContainsFunc(next, func(a string) bool { return !slices.Contains(s, a) })
 }

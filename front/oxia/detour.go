@@ -6,42 +6,48 @@ import (
 	"time"
 )
 
-// A client hears of new leaders only from the address that it was given. If that is this server's own, and
-// the client can be told just one address for a shard, it would stay down for as long as this server does.
-// For the shards that are led here it is therefore sent to a follower, which forwards its calls and finds
-// the next leader. This server watches the follower, and moves the client on as soon as that fails.
+// A client receives leader changes only from the address that it was configured with. Suppose that address is
+// this server, and the client accepts only one address per shard. If this server failed, the client would be
+// unable to use the shards led here until the server came back.
+//
+// For those shards, the client is therefore directed to a follower, which forwards its calls and finds the
+// next leader. This server monitors the follower, and redirects the client as soon as the follower fails.
 
 const (
-	// pingPause is how often the follower is pinged. Calls fail from its death until the next ping.
+	// pingPause is the interval between pings of the follower. If the follower dies, the client's calls fail
+	// until the next ping detects it.
 	pingPause = 25 * time.Millisecond
-	// pingTimeout is after how long it counts as frozen. It is below shortestSession.
+	// pingTimeout is the time without a reply after which the follower is considered frozen. It is less than
+	// shortestSession.
 	pingTimeout = 1500 * time.Millisecond
-	// stuckTime is how long the Go client's heartbeat can wait for a frozen server: until the client's own
-	// ping has gone unanswered for three seconds.
+	// stuckTime is how long the Go client's heartbeat can be blocked on a frozen server. The client gives up
+	// when its own ping has been unanswered for three seconds.
 	stuckTime = clientPing + 3*time.Second
 )
 
-// namesOneServer reports whether the address that a client dialled leads to this server alone,
-// on whichever of its ports. Other names may be those of a load balancer.
+// namesOneServer reports whether authority, the address that a client dialled, refers to this server only, on
+// any port. Any other host name might belong to a load balancer.
 func namesOneServer(authority, self string) bool {
-	host, _, _ := net.SplitHostPort(authority) // empty if it is no address
+	host, _, _ := net.SplitHostPort(authority) // empty if authority is not host:port
 	own, _, _ := net.SplitHostPort(self)
 	return host != "" && host == own || host == "localhost"
 }
 
-// detour is the follower through which one client reaches the shards that this server leads.
+// detour tracks the follower through which one client reaches the shards that this server leads.
 type detour struct {
 	*service
-	// followers gives their addresses as they advertise them. The meta servers turn host names into IP addresses,
-	// among which this server would not know its own, and for which a certificate may not be valid.
+	// followers returns the addresses of a shard's followers, as the followers advertise them. The meta
+	// servers' addresses are unsuitable because they resolve host names to IP addresses. This server would not
+	// recognise its own address among those, and TLS certificates may not be valid for them.
 	followers func(table int32, slot uint16) []string
 
-	via   *lookout // nil if the client has no such follower
-	avoid string   // the follower that was lost last
+	via   *lookout // monitors the chosen follower; nil if there is none
+	avoid string   // address of the follower that failed most recently
 }
 
-// apply replaces this server in an assignment wherever the client has no other to turn to. It stays if no
-// follower is serving. One follower does for all partitions, since any server forwards.
+// apply replaces this server with a follower in every entry of the assignment where this server is the
+// client's only address. If no follower is available, the assignment is unchanged. One follower is enough for
+// all partitions, because any server can forward any call.
 func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	var here []int
 	for i, list := range a.servers {
@@ -62,8 +68,8 @@ func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	}
 }
 
-// begin chooses the first follower that is serving. A probe may be older than a loss, so a ping confirms it.
-// The follower that has just been lost is passed over once, since it may be frozen.
+// begin chooses the first follower that is serving. A cached probe result may predate a failure, so it is
+// confirmed with a ping. The follower that has just failed is skipped once, because it may be frozen.
 func (d *detour) begin(ctx context.Context, followers []string) {
 	for _, address := range followers {
 		if address != d.avoid && d.probes.of(ctx, address) == serving && d.ping(ctx, address) == serving {
@@ -81,13 +87,13 @@ func (d *detour) end() {
 	}
 }
 
-// abandon gives up a follower that is lost.
+// abandon stops using the current follower after it has failed.
 func (d *detour) abandon() {
 	d.avoid = d.via.address
 	d.end()
 }
 
-// lost returns a channel that is closed when the client must be moved.
+// lost returns a channel that is closed when the follower fails and the client must be redirected.
 func (d *detour) lost() <-chan struct{} {
 	if d.via == nil {
 		return nil
@@ -95,8 +101,9 @@ func (d *detour) lost() <-chan struct{} {
 	return d.via.lost
 }
 
-// awaitLoss returns when a server has died, is frozen, or is about to stop. Heartbeats get stuck in a frozen
-// one, so sessions are then given the time that their clients need to notice.
+// awaitLoss blocks until the server at address has died, is frozen or is about to stop. Heartbeats get stuck
+// in a frozen server, so in that case sessions are extended by the time that their clients need to detect the
+// problem.
 func (s *service) awaitLoss(ctx context.Context, address string) {
 	for s.pause(ctx, pingPause) {
 		switch s.ping(ctx, address) {
@@ -112,7 +119,7 @@ func (s *service) awaitLoss(ctx context.Context, address string) {
 	}
 }
 
-// ping is a probe that is not cached and gives up sooner.
+// ping checks the state of a server. Unlike a probe, it is not cached and has a shorter timeout.
 func (s *service) ping(ctx context.Context, address string) condition {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()

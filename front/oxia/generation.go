@@ -8,24 +8,25 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Requests carry a shard id and no namespace. When two tables are swapped, the ids that clients hold must stop
-// working, so an id also has the generation of its table.
+// Oxia requests contain a shard ID but no namespace. When two tables are swapped, the shard IDs that clients
+// have cached must stop working. A shard ID therefore also contains the generation of its table.
 
-// generationShift is the place of the generation in a shardID, above the partition and the table id.
+// generationShift is the bit offset of the generation in a shardID, above the partition and the table ID.
 const generationShift = 16 + 31
 
 func (s shardID) generation() int32 { return int32(s >> generationShift) }
 
-// in returns the id with a generation. s must have none.
+// in returns s with the given generation. The generation bits of s must be zero.
 func (s shardID) in(generation int32) shardID { return s | shardID(generation)<<generationShift }
 
-// sibling returns the id of another partition of the same table and generation.
+// sibling returns the shard ID of another partition in the same table and generation.
 func (s shardID) sibling(partition int32) shardID {
 	return shardOf(s.table(), partition).in(s.generation())
 }
 
-// nameOf returns the name of a shard's table as this server knows it, or an error of package kv if a client uses
-// an id from before a swap. The server's own work has no generation.
+// nameOf returns the name of a shard's table, according to this server. It returns an error from package kv
+// if a client uses a shard ID from before a table swap. The generation is not checked for the server's
+// internal calls, whose IDs have none.
 func (s *service) nameOf(ctx context.Context, shard shardID) (string, error) {
 	var n namespace
 	var err error

@@ -16,37 +16,39 @@ import (
 )
 
 const (
-	// leaveTime is how long a server that is about to stop serves on after its leaders have moved: several
-	// rounds of gossip and of assignmentsPause.
+	// leaveTime is how long a stopping server keeps serving after it has transferred its leaderships. It covers
+	// several rounds of gossip and several assignmentsPause intervals.
 	leaveTime = 1500 * time.Millisecond
-	// probeTimeout is after how long without an answer a server counts as silent.
+	// probeTimeout is the time without a reply after which a server is considered silent.
 	probeTimeout = 3 * time.Second
-	// probeTopic is that of the question whether a server is about to stop.
+	// probeTopic is the router topic for asking a server whether it is about to stop.
 	probeTopic = "oxia leaving"
 )
 
 // HasClients reports whether any client is connected.
 func (s *Server) HasClients() bool { return s.connections.Load() > 0 }
 
-// SendClientsAway returns once clients have had time to hear of the new leaders. The server must have
-// given up its own, and must go on serving meanwhile.
+// SendClientsAway marks the server as stopping, and waits until clients have had time to receive the new
+// leaders. The server must already have transferred its leaderships, and must keep serving during the call.
 func (s *Server) SendClientsAway(ctx context.Context) {
 	s.service.leaving.Store(true)
 	wait.Sleep(ctx, leaveTime)
 }
 
-// condition is what a probe has found out about a server.
+// condition is the state of a server, as determined by a probe.
 type condition int
 
 const (
 	serving condition = iota
-	// gone servers have closed their port, or are about to. Their clients notice.
+	// gone means that the server has closed its port or is about to. Its clients detect this by themselves.
 	gone
-	// silent servers are frozen or cut off. Clients that send no pings wait for them indefinitely.
+	// silent means that the server is frozen or unreachable. Clients that do not send pings would wait for it
+	// indefinitely.
 	silent
 )
 
-// probes finds the conditions of other servers without the meta servers, once for all who ask.
+// probes checks the state of other servers directly, without involving the meta servers. Results are cached
+// and shared by all callers.
 type probes struct {
 	router *route.Router
 	env    env.Env
@@ -55,7 +57,7 @@ type probes struct {
 	last map[string]*cached.Value[condition] // by address
 }
 
-// of returns the condition of a server; serving if ctx ends first.
+// of returns the state of the server at address. It returns serving if ctx is done before the probe finishes.
 func (p *probes) of(ctx context.Context, address string) condition {
 	p.mu.Lock()
 	last := p.last[address]
@@ -81,21 +83,22 @@ func (p *probes) probe(address string) condition {
 	}
 }
 
-// ask makes one attempt at a probe.
+// ask makes a single probe attempt.
 func (p *probes) ask(ctx context.Context, address string) condition {
 	switch leaving, err := p.router.Ask(ctx, address, probeTopic, nil); {
 	case len(leaving) > 0:
 		return gone
 	case !errors.Is(err, kv.ErrNotLeader) && !errors.Is(err, kv.ErrTimeout):
 		return serving
-	// The gate avoids a server after failures of either kind, so only a connection of our own tells them apart.
+	// The gate avoids a server after both refused connections and timeouts, so only a new connection can
+	// distinguish the two.
 	case p.refusesConnections(ctx, address):
 		return gone
 	}
 	return silent
 }
 
-// answerProbe says nothing unless this server is about to stop.
+// answerProbe replies to a probe. The reply is empty unless this server is about to stop.
 func (s *service) answerProbe([]byte) []byte {
 	if s.leaving.Load() {
 		return []byte{1}
@@ -111,15 +114,15 @@ func (p *probes) refusesConnections(ctx context.Context, address string) bool {
 	return provesGone(err)
 }
 
-// provesGone reports whether the error of a dial says that there is no such server. A lookup of its name that has
-// failed or run out of time says nothing about it.
+// provesGone reports whether a dial error proves that the server is not running. A DNS lookup that failed or
+// timed out proves nothing, unless it found that the name does not exist.
 func provesGone(err error) bool {
 	lookup, ok := errors.AsType[*net.DNSError](err)
 	return ok && lookup.IsNotFound || errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// tenure notices that the leadership of a stream's partition has left this server. Such a stream is
-// ended, so that its client turns to the new leader and does not depend on a follower.
+// tenure detects when this server loses the leadership of a stream's partition. The stream is then closed, so
+// that the client connects to the new leader instead of depending on a follower.
 type tenure struct {
 	*service
 	shard shardID
@@ -131,7 +134,8 @@ func (s *service) tenureOf(shard shardID) *tenure {
 	return &tenure{service: s, shard: shard, led: s.inventory.Leads(shard.table(), shard.partition())}
 }
 
-// over reports whether another server has led long enough for the client to have been told.
+// over reports whether another server has been the leader for long enough that the client must have received
+// the new assignment.
 func (t *tenure) over() bool {
 	switch {
 	case t.inventory.Leads(t.shard.table(), t.shard.partition()):

@@ -18,41 +18,44 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// In one shard a key is one record, whatever its partition key. Behind a whole shard that record can
-// lie in any partition: it is where the partition key of its first put led, or where copy_oxia found
-// it. A get or a delete of the Python client carries no partition key, so every operation on a key
-// begins by asking all partitions for it.
+// A whole shard presents all partitions of a table to the Python client as one Oxia shard. Within one Oxia
+// shard, a key identifies exactly one record, regardless of its partition key. That record can be in any
+// partition: the one selected by the partition key of its first put, or the one in which copy_oxia found it.
+// The Python client sends no partition key with a get or a delete, so every operation on a key starts by
+// looking the key up in all partitions.
 
 const (
-	// settleTime is how long a key may be in several partitions before that is an error. It is so
-	// for a moment when two servers create it at once; see parts.confirm.
+	// settleTime is how long a key may exist in several partitions before this is reported as an error. A key
+	// is briefly duplicated when two servers create it concurrently; see parts.confirm.
 	settleTime  = 500 * time.Millisecond
 	settlePause = 50 * time.Millisecond
 )
 
-// instance is the record of a key in one partition.
+// instance is the record that one partition holds for a key.
 type instance struct {
 	in      *reader
 	version *wire.Version
 }
 
-// location is where a key is. Both members are nil if it has no record.
+// location is the result of looking up a key in all partitions. Both fields are nil if the key has no record.
 type location struct {
 	current *instance
-	// superseded is a former record of the key, which is not shown and goes with the next write.
+	// superseded is an obsolete duplicate of the record in another partition. It is hidden from clients, and
+	// the next write to the key deletes it.
 	superseded *instance
 }
 
 // of returns the partition to which the Go, Java and Node clients route key k.
 func (p parts) of(k string) *reader { return p.at(uint32(xxh3.HashString(k))) }
 
-// ofPython returns the partition to which the Python client routes key k when it sees them all.
+// ofPython returns the partition to which the Python client routes key k when it is shown the real
+// partitions.
 func (p parts) ofPython(k string) *reader { return p.at(uint32(xxhash.Sum64String(k))) }
 
 func (p parts) at(hash uint32) *reader { return p[key.PartitionAt(uint16(hash>>16), int32(len(p)))] }
 
-// each calls do for all partitions concurrently, and returns the first error. do gets readers of its
-// own without a reservation of memory, so it must not keep values.
+// each calls do for all partitions concurrently, and returns the first error. Each call gets a separate
+// reader that has no memory reservation, so do must not retain record values.
 func (p parts) each(do func(i int, r *reader) error) error {
 	var group errgroup.Group
 	group.SetLimit(maxFanOut)
@@ -63,7 +66,7 @@ func (p parts) each(do func(i int, r *reader) error) error {
 	return group.Wait()
 }
 
-// instances returns the records of a key in all partitions.
+// instances returns the records for key k from every partition that has one.
 func (p parts) instances(k string) ([]instance, error) {
 	all := make([]instance, len(p))
 	err := p.each(func(i int, r *reader) (err error) {
@@ -74,7 +77,7 @@ func (p parts) instances(k string) ([]instance, error) {
 	return slices.DeleteFunc(all, func(x instance) bool { return x.version == nil }), err
 }
 
-// versionOf returns the version of a record, or nil if there is none.
+// versionOf returns the version of the record with key k, or nil if the record does not exist.
 func (r *reader) versionOf(k string) (*wire.Version, error) {
 	c := r.newCall(r.ctx, r.shard, load.Get)
 	defer r.free(c)
@@ -86,7 +89,8 @@ func (r *reader) versionOf(k string) (*wire.Version, error) {
 	return found.GetVersion(), cmp.Or(err, broken)
 }
 
-// locate finds the record of a key. It fails if several partitions have one.
+// locate finds the partition that holds the record for key k. It fails if several partitions still have a
+// record for k after settleTime.
 func (p parts) locate(k string) (location, error) {
 	for end := time.Now().Add(settleTime); ; {
 		all, err := p.instances(k)
@@ -104,16 +108,19 @@ func (p parts) locate(k string) (location, error) {
 	}
 }
 
-// mayBeTakenBack reports whether a record that supersedes another is so new that it may be the work of a
-// creator who has yet to see the other one.
+// mayBeTakenBack reports whether the current record at a location may still be rolled back. This is possible
+// if it supersedes another record and is so new that its writer may not have checked for duplicates yet; see
+// confirm.
 func (p parts) mayBeTakenBack(at location) bool {
 	return at.superseded != nil && at.current.version.CreatedTimestamp+uint64(settleTime.Milliseconds()) > p[0].clock.UnixMS(time.Now())
 }
 
-// resolve says which of the instances of a key is its record, and reports false if that is open.
+// resolve decides which of the instances of a key is its current record. It returns false if that is
+// ambiguous.
 //
-// One case of two instances is decided. Earlier releases answered a put of a record that copy_oxia
-// had left where Python's hash points with a second record where the others' hash points, and read that one.
+// Two instances are unambiguous in one case. copy_oxia stores a record in the partition selected by the
+// Python client's hash. When such a record was overwritten, earlier releases created a second record in the
+// partition selected by the other clients' hash, and read that second record from then on.
 func (p parts) resolve(k string, all []instance) (at location, ok bool) {
 	switch len(all) {
 	case 0:
@@ -137,7 +144,7 @@ func errSeveralRecords(k string, n int) error {
 		"partition key deletes them all", k, n)
 }
 
-// get answers a get on a whole namespace. The partitions are not read from a common snapshot.
+// get serves a get across all partitions of a namespace. The partitions are not read from a common snapshot.
 func (p parts) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	if !exact(g) {
 		return p.nearest(g)
@@ -147,14 +154,15 @@ func (p parts) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 		if err != nil || at.current == nil {
 			return notFound, err
 		}
-		if found, err := at.current.in.get(g); found != notFound { // or it was deleted, and may be elsewhere by now
+		// otherwise it was just deleted, and may now be in another partition
+		if found, err := at.current.in.get(g); found != notFound {
 			return found, err
 		}
 	}
 }
 
-// nearest answers a get with a comparison or by an index: it asks every partition for its nearest
-// record and keeps the best.
+// nearest serves a get that uses a comparison or a secondary index. It asks every partition for its nearest
+// record and returns the closest of those.
 func (p parts) nearest(g *wire.GetRequest) (*wire.GetResponse, error) {
 	best, tied := notFound, false
 	for _, r := range p {
@@ -183,8 +191,8 @@ func (p parts) nearest(g *wire.GetRequest) (*wire.GetResponse, error) {
 	return found, nil
 }
 
-// wantsLargest reports whether the larger of two answers is the better one. Among records that have
-// the very secondary key which was asked for, the first counts; see reader.getByIndex.
+// wantsLargest reports whether the larger of the results a and b is the better match for g. If both records
+// have exactly the requested secondary key, the first one wins; see reader.getByIndex.
 func wantsLargest(g *wire.GetRequest, a, b *wire.GetResponse) bool {
 	matches := g.SecondaryIndexName != nil && a.GetSecondaryIndexKey() == g.Key && b.GetSecondaryIndexKey() == g.Key
 	return g.ComparisonType == wire.KeyComparisonType_LOWER || g.ComparisonType == wire.KeyComparisonType_FLOOR && !matches

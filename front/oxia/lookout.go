@@ -7,23 +7,24 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// lookouts watch other servers, each with one goroutine for all who depend on it. The zero value is ready
-// for use.
+// lookouts monitors other servers for failure. Each server is monitored by one goroutine, which all
+// interested callers share. The zero value is ready to use.
 type lookouts struct {
 	mu  sync.Mutex
 	all map[string]*lookout // by address
 }
 
-// lookout is the watch on one server.
+// lookout monitors one server.
 type lookout struct {
 	address string
-	lost    chan struct{} // closed when the watch has ended
+	lost    chan struct{} // closed when the server fails or monitoring stops
 	stop    context.CancelFunc
 	users   int // guarded by lookouts.mu
 }
 
-// join returns the lookout of a server, which the caller must leave. If there is none, it starts one with
-// awaitLoss, which must return when the server is lost or its context ends.
+// join returns the lookout for a server. The caller must release it with leave. If the server is not
+// monitored yet, join starts a goroutine that runs awaitLoss, which must return when the server fails or its
+// context is done.
 func (ls *lookouts) join(address string, awaitLoss func(ctx context.Context, address string)) *lookout {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -44,7 +45,7 @@ func (ls *lookouts) join(address string, awaitLoss func(ctx context.Context, add
 	return l
 }
 
-// leave ends the watch if nobody else has joined it.
+// leave releases a lookout. Monitoring stops when its last user has left.
 func (ls *lookouts) leave(l *lookout) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

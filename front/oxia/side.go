@@ -16,20 +16,22 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// The Python client says that a call has a partition key only by sending it to one shard instead of
-// all. With a single shard, a range deletion under a partition key would look like one of the whole
-// namespace. So the client is shown further shards, which have no hashes and therefore get only the
-// calls that go to all, in this order:
+// The Python client does not send partition keys for range deletions. The only sign of a partition key is
+// that the call goes to one shard instead of to all shards. With a single shard, a range deletion limited to
+// a partition key would look like a deletion across the whole namespace. The client is therefore shown extra
+// side shards. They own no hash range, so they receive only the calls that go to all shards, in this order:
 //
 //	                  hashes   keys, lists, sessions   range deletions        notifications
 //	side shard 0..n   none     nothing                 of that partition      of that partition
 //	keyed shard       all      of all partitions       see deleteKeyedRange   none
 //
-// Notifications thus keep the offsets of their partitions, and resume exactly.
+// Notifications therefore keep the offsets of their own partitions, and streams resume at the exact position.
 const (
-	// keyedPartition is the partition number of the keyed shard, which is a whole one.
+	// keyedPartition is the partition number of the keyed shard. The keyed shard is a whole shard: it covers
+	// all partitions.
 	keyedPartition = wholePartition - 1
-	// firstSide is that of the side shard of partition 0. No table has as many partitions.
+	// firstSide is the partition number of the side shard for partition 0. It is higher than any real partition
+	// number.
 	firstSide = 1 << 15
 )
 
@@ -37,10 +39,10 @@ func (s shardID) keyed() bool { return s.valid() && s.partition() == keyedPartit
 
 func (s shardID) side() bool { return s.valid() && s.partition() >= firstSide && !s.whole() }
 
-// behind returns the partition for which a side shard stands.
+// behind returns the ID of the real partition that side shard s represents.
 func (s shardID) behind() shardID { return s - firstSide }
 
-// writeSide carries out the range deletions that are sent to a side shard.
+// writeSide handles a write request to a side shard. Only range deletions are allowed.
 func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
 	shard := shardID(*q.Shard).behind()
 	_, err := s.parts(ctx, shard)
@@ -66,9 +68,10 @@ func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.Wr
 	return out, nil
 }
 
-// deleteKeyedRange handles a range deletion at the keyed shard. One without a partition key has just
-// been to the side shards, and is done. Any other has a partition key that the server is not told. Any
-// record in the range may belong to another one, so the deletion is refused unless the range is empty.
+// deleteKeyedRange handles a range deletion that is sent to the keyed shard. A deletion without a partition
+// key has just been applied by the side shards, so there is nothing left to do. Any other deletion has a
+// partition key that the client does not send. The records in the range might belong to different partition
+// keys, so the deletion is rejected unless the range is empty.
 func (p parts) deleteKeyedRange(d *wire.DeleteRangeRequest) error {
 	if connectionOf(p[0].ctx).swept.take(p[len(p)-1].shard, d) || d.EndExclusive == "" {
 		return nil
@@ -85,7 +88,8 @@ var errKeyedRange = status.Error(codes.FailedPrecondition, "nothing was deleted:
 	"them all, delete them one by one, or use a table created with "+
 	setting.PythonShardsName+"=real")
 
-// notifyKeyed serves the notifications of the keyed shard: a first message, for which the client waits.
+// notifyKeyed serves the notification stream of the keyed shard. It sends only the initial empty batch that
+// the client waits for, and then keeps the stream open.
 func (s *service) notifyKeyed(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
 	ctx := stream.Context()
 	if _, err := s.parts(ctx, shardID(q.Shard)); err != nil {
@@ -102,14 +106,15 @@ func (s *service) notifyKeyed(q *wire.NotificationsRequest, stream grpc.ServerSt
 }
 
 const (
-	// sweptLife is how soon after the last side shard a range deletion must reach the keyed shard to be
-	// recognised. A later one counts as having a partition key, which deletes nothing.
+	// sweptLife is how long a range deletion is remembered after the last side shard has applied it. If the
+	// deletion reaches the keyed shard later than that, it is assumed to have a partition key, and deletes
+	// nothing more.
 	sweptLife = 5 * time.Second
 	maxSwept  = 256
 )
 
-// sweptRanges are the range deletions of a connection on their way through the side shards, each with the
-// partition that it has last been to.
+// sweptRanges tracks the range deletions that one connection is sending through the side shards. Each entry
+// includes the last partition that applied the deletion.
 type sweptRanges struct {
 	mu  sync.Mutex
 	all []sweptRange // oldest first
@@ -120,7 +125,7 @@ type sweptRange struct {
 	at time.Time
 }
 
-// rangeID stands for a range, whose keys may be long.
+// rangeID identifies a key range in a shard. It stores hashes of the bounds, because keys may be long.
 type rangeID struct {
 	shard      shardID
 	start, end xxh3.Uint128
@@ -139,7 +144,8 @@ func (s *sweptRanges) add(shard shardID, d *wire.DeleteRangeRequest) {
 	s.all = append(s.all, sweptRange{idOfRange(shard, d), time.Now()})
 }
 
-// take reports whether a range was added lately, and forgets it.
+// take reports whether the range was added for this shard within the last sweptLife, and removes the entry if
+// so.
 func (s *sweptRanges) take(shard shardID, d *wire.DeleteRangeRequest) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,14 +16,14 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// A write to a whole shard changes a record in the partition where it lies. Only a new record goes
-// where its partition key points, so that the other clients find it.
+// A write to a whole shard updates an existing record in whichever partition holds it. Only a new record is
+// placed according to its partition key, so that the other clients can find it.
 
-// maxRetryPause bounds the random pause before a write that has met another one is tried again.
+// maxRetryPause is the maximum random delay before retrying a write that conflicted with another write.
 const maxRetryPause = 20 * time.Millisecond
 
-// writeWhole carries out the operations of a request one by one. It is not atomic: after an error the
-// earlier operations remain applied, and the outcome is reported as unknown.
+// writeWhole executes the operations of a write request to a whole shard, one at a time. It is not atomic:
+// after an error, the earlier operations remain applied, and the outcome is reported as unknown.
 func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (_ *wire.WriteResponse, err error) {
 	shard := shardID(*q.Shard)
 	p, err := s.parts(ctx, shard)
@@ -64,15 +64,15 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (_ *wire
 	return out, nil
 }
 
-// tableKey is a key of a table.
+// tableKey identifies a key within a specific table.
 type tableKey struct {
 	table int32
 	key   string
 }
 
-// put repeats an attempt until one has a result. An attempt has none, and no effect, if another writer
-// came between its reads and its write. Puts of a key through this server take turns, which leaves that to
-// writers elsewhere.
+// put writes a record, retrying on conflicts. An attempt conflicts, and has no effect, if another writer
+// changes the key between the attempt's reads and its write. Puts to the same key on this server are
+// serialised, so conflicts come only from other servers.
 func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 	r := p[0]
 	turn, release := r.turns.Join(tableKey{r.shard.table(), put.Key})
@@ -82,7 +82,7 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 	case <-r.ctx.Done():
 		return nil, r.ended(r.ctx)
 	}
-	own := p.of(cmp.Or(put.GetPartitionKey(), put.Key)) // to Python an empty partition key is none
+	own := p.of(cmp.Or(put.GetPartitionKey(), put.Key)) // the Python client treats an empty partition key as absent
 	for end := time.Now().Add(route.Patience); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
 		if len(put.SequenceKeyDelta) > 0 {
 			out, err = p.tryAppend(put, own, release)
@@ -96,9 +96,10 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 	return nil, r.refusal(r.ctx, r.shard, kv.ErrBusy)
 }
 
-// tryPut overwrites a record where it lies, or creates it in the partition own. Elsewhere than in own
-// it must never create one, not even if the record has just been deleted: a client that finds none
-// would create a second in own.
+// tryPut makes one attempt at a put, and returns nil, nil on a conflict. It overwrites the record in
+// whichever partition holds it, or creates it in partition own. It must never create a record in any other
+// partition, even if the record was just deleted there: a client that did not find the record would create a
+// duplicate in own.
 func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, error) {
 	at, err := p.locateForWrite(put.Key, put.ExpectedVersionId)
 	if err != nil {
@@ -126,8 +127,9 @@ func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, err
 	return out, nil
 }
 
-// tryAppend writes the next key of a sequence into the partition own. One shard has one sequence of a
-// name, so the key follows the highest of all partitions. endTurn lets other puts of the name begin.
+// tryAppend makes one attempt to write the next key of a sequence to partition own. An Oxia shard has only
+// one sequence per name, so the new key must follow the highest key in any partition. Calling endTurn lets
+// other puts to the same sequence start.
 func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wire.PutResponse, error) {
 	ends, err := p.sequenceEnds(put.Key)
 	if err != nil {
@@ -136,7 +138,7 @@ func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wi
 	sent := put
 	switch {
 	case len(ends) == 1 && ends[0].in == own:
-		endTurn() // the partition keeps the appends apart, and can put many into one log entry
+		endTurn() // the partition orders the appends itself, and can batch many into one log entry
 	case len(ends) > 0 && ends[0].in != own && put.ExpectedVersionId == nil:
 		last, _ := key.SequenceParts(put.Key, ends[0].key)
 		deltas := put.SequenceKeyDelta
@@ -161,9 +163,10 @@ func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wi
 	return p.confirm(own, *out.Key, out)
 }
 
-// confirm returns the response to a put that has created a record, unless another partition has got
-// the same key meanwhile. Then it takes the record back and returns nil. Each creator looks after it has
-// written, so at least one of two sees the other.
+// confirm checks that no other partition has created key k concurrently with a put that created it in own. If
+// there is no duplicate, it returns out, the response to that put. Otherwise it deletes the new record and
+// returns nil. Each writer checks for a duplicate after its own write, so at least one of two concurrent
+// writers sees the other.
 func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutResponse, error) {
 	others := slices.DeleteFunc(slices.Clone(p), func(r *reader) bool { return r == own })
 	rivals, err := others.instances(k)
@@ -171,7 +174,7 @@ func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutR
 		var undone *wire.DeleteResponse
 		undone, err = own.deleteHere(&wire.DeleteRequest{Key: k, ExpectedVersionId: &out.Version.VersionId})
 		if err == nil && undone.Status == wire.Status_OK {
-			out = nil // else a later write has built on it
+			out = nil // otherwise a later write has changed the record, so the put stands
 		}
 	}
 	if err != nil {
@@ -180,21 +183,24 @@ func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutR
 	return out, nil
 }
 
-// delete deletes a record where it lies.
+// delete deletes a record from whichever partition holds it.
 func (p parts) delete(d *wire.DeleteRequest) (*wire.DeleteResponse, error) {
 	at, err := p.locateForWrite(d.Key, d.ExpectedVersionId)
 	switch {
 	case err != nil:
 		return nil, err
 	case at == nil:
-		return p.of(d.Key).deleteHere(d) // checks the right to write, and the expected version
+		return p.of(d.Key).deleteHere(d) // still checks write permission and the expected version
 	}
 	return at.in.deleteHere(d)
 }
 
-// locateForWrite returns the record of a key, or nil. It deletes a superseded one, which would
-// otherwise come back when the record goes. A write that is going to be refused deletes nothing: the older
-// record may be a lock, and the newer one the attempt of a rival, who would then find none in its way.
+// locateForWrite returns the current record for key k, or nil. It also deletes a superseded duplicate, which
+// would otherwise reappear when the current record is deleted.
+//
+// If the write is going to fail its version check, nothing is deleted. The older record may be a lock, and
+// the newer record a competing client's attempt to acquire it. Deleting the older record would let that
+// attempt succeed.
 func (p parts) locateForWrite(k string, expected *int64) (*instance, error) {
 	at, err := p.locate(k)
 	if old := at.superseded; old != nil && (expected == nil || *expected == at.current.version.VersionId) {
@@ -203,7 +209,7 @@ func (p parts) locateForWrite(k string, expected *int64) (*instance, error) {
 	return at.current, err
 }
 
-// expecting returns a copy of a put with another expected version.
+// expecting returns a copy of put with its expected version set to version.
 func expecting(put *wire.PutRequest, version int64) *wire.PutRequest {
 	out := proto.CloneOf(put)
 	out.ExpectedVersionId = &version

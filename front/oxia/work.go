@@ -11,20 +11,22 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// work is one call of a client, which may take many requests to many partitions. It gives each its gate.Stage,
-// so that the call counts once and no limit cuts it short.
+// work tracks one client call, which may fan out into many requests to many partitions. It assigns a
+// gate.Stage to each request, so that the call is counted once and is not rejected by a limit partway
+// through.
 type work struct {
-	freeReads bool        // they wait for changes, or serve a write
+	freeReads bool        // reads are not counted, because they poll for changes or are part of a write
 	read      atomic.Bool // a read has been sent
 
 	firstWrite sync.Once
-	refusal    error       // of the first write
+	refusal    error       // result of the first write
 	wrote      atomic.Bool // a write has been applied
 }
 
 type workKey struct{}
 
-// withWork makes all requests under a context one work, unless they are part of one already.
+// withWork returns a context whose requests all belong to one work. If ctx already has a work, it is returned
+// unchanged.
 func withWork(ctx context.Context, freeReads bool) context.Context {
 	if workOf(ctx) != nil {
 		return ctx
@@ -32,23 +34,24 @@ func withWork(ctx context.Context, freeReads bool) context.Context {
 	return context.WithValue(ctx, workKey{}, &work{freeReads: freeReads})
 }
 
-// reading returns the context of a call that counts as one read.
+// reading returns a context for a call that is counted as a single read.
 func reading(ctx context.Context) context.Context { return withWork(ctx, false) }
 
-// writing returns the context of a call that counts as one write, whatever it has to read.
+// writing returns a context for a call that is counted as a single write. Any reads that it makes are not
+// counted.
 func writing(ctx context.Context) context.Context { return withWork(ctx, true) }
 
-// watching returns the context of a call that waits for changes, and does not count.
+// watching returns a context for a call that waits for changes. Its reads are not counted.
 func watching(ctx context.Context) context.Context { return withWork(ctx, true) }
 
-// workOf returns nil if each request stands for itself.
+// workOf returns the work that ctx belongs to, or nil if each request is counted separately.
 func workOf(ctx context.Context) *work {
 	w, _ := ctx.Value(workKey{}).(*work)
 	return w
 }
 
-// step sends a request at its stage. Other writes wait for the first and share its failure, so that a call
-// which is rejected has no effect.
+// step sends one request of the call by calling send with the appropriate admission stage. Later writes wait
+// for the first write and fail if it failed, so that a rejected call has no effect.
 func (w *work) step(write bool, send func(gate.Stage) error) error {
 	switch {
 	case w == nil:
@@ -74,7 +77,8 @@ func (w *work) step(write bool, send func(gate.Stage) error) error {
 	return send(gate.Further)
 }
 
-// partlyDone turns a status which promises that nothing was changed into the status of an unknown outcome.
+// partlyDone adjusts the error of a write that may have been partially applied. It converts a gRPC status
+// that promises that nothing was changed into one that means an unknown outcome.
 func partlyDone(err error) error {
 	if s := status.Convert(err); s.Code() == codes.Unavailable || s.Code() == codes.Aborted {
 		return status.Error(codes.DeadlineExceeded, "the write may have been partially applied (last attempt: "+s.Message()+
