@@ -67,7 +67,7 @@ func duplicatedPage(entries []*rrdb.DuplicateEntry) ([]byte, error) {
 	for i, e := range entries {
 		call, raw := duplicated[e.Code.String()], e.RawMessage.Bytes()
 		if call == nil || len(raw) < nativeHeader {
-			return nil, fmt.Errorf("entry %d: %q with %d bytes is not taken over", i, e.Code.String(), len(raw))
+			return nil, fmt.Errorf("entry %d: %q with %d bytes is not a supported write", i, e.Code.String(), len(raw))
 		}
 		w := new(Write)
 		if err := w.Read(call, raw[nativeHeader:]); err != nil || !w.Op.Valid() {
