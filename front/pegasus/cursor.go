@@ -14,19 +14,21 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Servers ask each other for open scans, and hand theirs over when they stop. relay.go says why.
+// Servers look up open scans on each other, and hand over their own scans when they stop; relay.go explains
+// why. A scan's cursor is encoded as follows.
 //
 //	cursor: table id u32 │ id u64 │ encoder u8 │ query; see kv.AppendQuery
 //
-// The question for a cursor ends after the id.
+// A lookup request contains only the table ID and the scan ID.
 const (
 	findCursorTopic = "pegasus find cursor"
 	keepCursorTopic = "pegasus keep cursor"
 	cursorIDLen     = 4 + 8
 
-	// peerTimeout bounds the search for a cursor, and the handover of all.
+	// peerTimeout is the timeout for finding one cursor on the other servers, and also for handing over all
+	// cursors.
 	peerTimeout = time.Second
-	// cursorsAtOnce is how many are handed over concurrently.
+	// cursorsAtOnce is the number of cursors that are handed over concurrently.
 	cursorsAtOnce = 16
 )
 
@@ -34,7 +36,8 @@ func appendCursorID(tableID int32, id kv.Resume) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, uint32(tableID)), uint64(id))
 }
 
-// cursorID returns zeros, which no scan has, if b is too short.
+// cursorID decodes the table ID and scan ID at the start of b. If b is too short, it returns zeros, which
+// match no scan.
 func cursorID(b []byte) (tableID int32, id kv.Resume) {
 	if len(b) < cursorIDLen {
 		return 0, 0
@@ -45,11 +48,12 @@ func cursorID(b []byte) (tableID int32, id kv.Resume) {
 func encodeCursor(tableID int32, id kv.Resume, q kv.Range) []byte {
 	q.Open = false
 	head := append(appendCursorID(tableID, id), byte(slices.Index(reads.ScanEncoders, q.As)))
-	b, _ := kv.AppendQuery(head, &q) // scans have no Where
+	b, _ := kv.AppendQuery(head, &q) // cannot fail: scans have no Where function
 	return b
 }
 
-// decodeCursor returns nil for what no server sends. The result aliases b.
+// decodeCursor decodes the remaining range of a scan from an encoded cursor. It returns nil if b is
+// malformed. The result aliases b.
 func decodeCursor(b []byte) *kv.Range {
 	if len(b) <= cursorIDLen || int(b[cursorIDLen]) >= len(reads.ScanEncoders) {
 		return nil
@@ -63,7 +67,8 @@ func decodeCursor(b []byte) *kv.Range {
 	return q
 }
 
-// findCursor answers with an open scan, if it is here. It stays here, since the answer may be lost.
+// findCursor handles another server's lookup of an open scan. It returns the encoded cursor, or nil if this
+// server does not have it. The cursor is also kept here, because the reply may be lost.
 func (s *Records) findCursor(question []byte) []byte {
 	tableID, id := cursorID(question)
 	if q, ok := s.inventory.Scans().Peek(tableID, id); ok {
@@ -80,13 +85,14 @@ func (s *Records) keepCursor(cursor []byte) []byte {
 	return nil
 }
 
-// cursor returns the open scan with an id, from this server or else from the first other one that has
-// it; nil if none does. An id does not tell who holds it, because a server that stops passes its scans on.
+// cursor returns the open scan with the given ID. It checks this server first, and then uses the first other
+// server that has the scan. It returns nil if no server has it. The ID does not identify the server, because
+// a stopping server hands its scans over to others.
 func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
 	if q, ok := s.inventory.Scans().Peek(tableID, id); ok {
 		return &q
 	}
-	if id <= 0 { // Go's client asks for 0 after every error
+	if id <= 0 { // the Go client asks for scan 0 after every error
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
@@ -95,7 +101,7 @@ func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
 	answers := make(chan *kv.Range, len(peers))
 	for _, addr := range peers {
 		go func() {
-			found, _ := s.router.Ask(ctx, addr, findCursorTopic, appendCursorID(tableID, id)) // a silent server has none
+			found, _ := s.router.Ask(ctx, addr, findCursorTopic, appendCursorID(tableID, id)) // treat an error as not found
 			answers <- decodeCursor(found)
 		}()
 	}
@@ -107,8 +113,9 @@ func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
 	return nil
 }
 
-// HandOverScans gives the open scans to the servers that lead their keys, or to any other. A server
-// calls it when it stops. Scans that nobody takes within a second end, as they do in a crash.
+// HandOverScans transfers each open scan to the server that leads its current position, or to any other
+// server if that leader is unknown. It is called during shutdown. Scans that are not transferred within a
+// second are lost, as they would be in a crash.
 func (s *Records) HandOverScans(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
@@ -128,5 +135,5 @@ func (s *Records) HandOverScans(ctx context.Context) {
 			return err
 		})
 	}
-	_ = group.Wait() // the server stops regardless
+	_ = group.Wait() // best effort: the server stops regardless
 }

@@ -9,9 +9,10 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// supplyHash computes the partition hash of a request whose sender has left it at 0, as Pegasus's
-// published Python client does. The hash selects the shard of a partition that spans several, and the
-// lane of a forwarded write. A hash that really is 0 reveals nothing about the client.
+// supplyHash computes the partition hash for a request whose client left it at 0, as the published Pegasus
+// Python client does. The hash is needed to select the shard when a partition spans several shards, and to
+// select the lane of a forwarded write. If the computed hash is also 0, the request is left unchanged,
+// because there is no evidence that the client omitted it.
 func supplyHash(req *rpc.Request, k *kind) {
 	if req.PartitionHash != 0 || k.wide || !keepsRoutes(req) {
 		return
@@ -21,8 +22,8 @@ func supplyHash(req *rpc.Request, k *kind) {
 	}
 }
 
-// hashOfArgs returns the partition hash of a request for one hash key, or 0 if its arguments are
-// malformed. The key is the argument itself, or else its first field.
+// hashOfArgs computes the partition hash from the arguments of a request on one hash key. It returns 0 if the
+// arguments are malformed. Depending on op, the key is either the whole argument or its first field.
 func hashOfArgs(op load.Op, args []byte) uint64 {
 	var r binproto.Reader
 	r.Reset(args)
@@ -37,7 +38,7 @@ func hashOfArgs(op load.Op, args []byte) uint64 {
 		return 0
 	}
 	switch op {
-	case load.Get, load.TTL, load.Remove, load.Put, load.Incr: // these name a record
+	case load.Get, load.TTL, load.Remove, load.Put, load.Incr: // the key contains both the hash key and the sort key
 		hash, err := key.HashOf(blob)
 		if err != nil {
 			return 0

@@ -11,39 +11,44 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// Python's client does not notice that a connection has closed, and keeps its routes until five requests
-// have timed out. So a server that is about to stop first gives up its leaders and goes on forwarding,
-// until such clients have had the one refusal that makes them fetch routes, and have done so.
+// The Python client does not detect a closed connection, and keeps its cached routes until five requests have
+// timed out. A stopping server therefore first transfers its leaderships and keeps forwarding requests. It
+// exits only after such clients have received the error that makes them refresh their routes, and have had
+// time to do so.
 const (
-	// clientMemory is how recent the last request of such a client must be for a server to wait.
+	// clientMemory is how recently a client that caches routes must have sent a request for the server to delay
+	// its shutdown.
 	clientMemory = 30 * time.Second
-	// tellTime is for how long a server waits for a first request to refuse.
+	// tellTime is how long a stopping server waits for a request that it can reject to trigger a route refresh.
 	tellTime = 2 * time.Second
-	// refreshTime is how long Python's client takes to act on a refusal: it looks every two seconds.
+	// refreshTime is how long the Python client needs to refresh its routes after an error. It checks every two
+	// seconds.
 	refreshTime = 2500 * time.Millisecond
 )
 
-// departure is what a server knows of the clients that it must send away before it stops.
+// departure tracks the clients that a server must redirect before it stops.
 type departure struct {
-	seen    atomic.Int64 // last request of a client that keeps its routes, in Unix seconds
-	told    atomic.Int64 // last refusal that makes one fetch routes, in Unix nanoseconds
+	seen    atomic.Int64 // time of the last request from a client that caches routes, in Unix seconds
+	told    atomic.Int64 // time of the last error sent to trigger a route refresh, in Unix nanoseconds
 	leaving atomic.Bool
 }
 
-// keepsRoutes reports whether a request is of the clients for Go, Python or Node. Those for Java and C++,
-// and Arion's own, go to a new leader at once.
+// keepsRoutes reports whether req comes from the Pegasus client for Go, Python or Node, which keep using
+// stale routes. The Java and C++ clients and Arion's own client switch to a new leader immediately.
 func keepsRoutes(req *rpc.Request) bool { return !req.Reroutes && req.Proto == frame.ProtoTHFT0 }
 
-// note records a request. It writes once a second, since all connections share the word.
+// note records the time of a request from a client that caches routes. It writes at most once per second,
+// because all connections share the same atomic variable.
 func (d *departure) note(req *rpc.Request, now time.Time) {
 	if sec := now.Unix(); keepsRoutes(req) && d.seen.Load() != sec {
 		d.seen.Store(sec)
 	}
 }
 
-// tellOfMove answers a refused request with the error that makes its client fetch routes, if that is due
-// because leadership has moved away, and reports whether it did. A scan is broken off for it only if the
-// server is leaving. It then keeps its place, so that the client can ask again.
+// tellOfMove handles a request that was rejected because leadership has moved. If the client is due for a
+// route refresh, tellOfMove replies with the error that triggers one, and returns true. A scan is interrupted
+// in this way only if the server is stopping. The scan keeps its position, so the client can retry the
+// request.
 func (c *recordRequest) tellOfMove(refusal error) bool {
 	d := &c.records.departure
 	if !keepsRoutes(c.Request) || c.kind.wide && !d.leaving.Load() {
@@ -58,13 +63,14 @@ func (c *recordRequest) tellOfMove(refusal error) bool {
 	return true
 }
 
-// HasRoutedClients reports whether clients that keep their routes have been here lately.
+// HasRoutedClients reports whether any client that caches its routes has sent a request recently.
 func (s *Records) HasRoutedClients() bool {
 	return time.Since(time.Unix(s.departure.seen.Load(), 0)) < clientMemory
 }
 
-// SendClientsAway returns once busy clients have had time to turn to the new leaders, after six seconds at
-// most. The server must have given up its leaders, and must go on serving meanwhile.
+// SendClientsAway marks the server as stopping, and waits until active clients have had time to switch to the
+// new leaders. This takes at most six seconds. The server must already have transferred its leaderships, and
+// must keep serving during the call.
 func (s *Records) SendClientsAway(ctx context.Context) {
 	s.departure.leaving.Store(true)
 	wait.Sleep(ctx, settleTime+tellTime)

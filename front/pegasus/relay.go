@@ -15,14 +15,18 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Python's client cannot reopen a scan, and every client keeps the partition with which it began one.
-// So a server that is asked for a page which it cannot read itself relays it: it finds the cursor, here
-// or at another server, has the leader of the cursor's position read the page, and keeps the new cursor.
-// That covers a leader that has moved, whether or not the client knows, and a partition from before a
-// doubling that spans several shards by now. Arion's own client needs none of this.
+// The Python client cannot reopen a scan, and every Pegasus client keeps sending a scan's requests to the
+// partition on which it started. A server therefore relays any page request that it cannot serve itself. It
+// finds the cursor, locally or on another server, asks the leader of the cursor's position for the page, and
+// stores the new cursor.
+//
+// This handles a leader change, whether or not the client has noticed it. It also handles a partition that
+// spans several shards because the partition count has since been doubled. Arion's own client does not need
+// relaying.
 
-// relayScan takes over a get_scanner or scan that the gate has refused, or with a nil refusal a scan whose
-// context the shard does not have. If it returns false, the caller must answer. It does not block.
+// relayScan relays a get_scanner or scan request in the background, and returns true if it has taken over the
+// request. Otherwise the caller must reply. refusal is the gate's error, or nil if the shard does not have
+// the scan's context. relayScan does not block.
 func (c *recordRequest) relayScan(refusal error) bool {
 	if !c.kind.scan || c.kind.onward || c.Reroutes || refusal != nil && !gate.Elsewhere(refusal) {
 		return false
@@ -44,7 +48,8 @@ func (c *recordRequest) relayScan(refusal error) bool {
 	return true
 }
 
-// detach runs task in the background on a copy of the request, since c itself ends with its pass.
+// detach runs task in a new goroutine on a copy of the request, because c itself is released when its pass
+// through the gate ends.
 func (c *recordRequest) detach(task func(*recordRequest)) {
 	next := c.records.newCall(c.Request, c.kind)
 	go func() {
@@ -54,10 +59,12 @@ func (c *recordRequest) detach(task func(*recordRequest)) {
 	}()
 }
 
-// errNoCursor says that no server has the scan, or that a get_scanner opens none that could be relayed.
+// errNoCursor means that no server has the scan, or that a get_scanner request does not describe a scan that
+// can be relayed.
 var errNoCursor = errors.New("no such scan")
 
-// relay answers with the next page, or returns an error and leaves the scan as it was.
+// relay fetches the next page of a scan and sends it to the client. On error, it leaves the scan's cursor
+// unchanged.
 func (c *recordRequest) relay(t *route.Addressed) error {
 	id, q := c.cursorAsked(t)
 	if q == nil {
@@ -68,14 +75,16 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 		if err != nil {
 			return err
 		}
-		// Clients that lose their context after an empty page begin again, so a shard's end makes none.
+		// Do not return an empty page at the end of a shard. A client that loses its scan context after an empty
+		// page restarts the scan.
 		if rows = page; rows.Count > 0 || rows.CountOnly || len(rows.Next) != key.SlotLen {
 			break
 		}
 	}
 	scans := c.records.inventory.Scans()
 	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
-		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 { // it is too large
+		// the cursor is too large to store
+		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 {
 			rows = kv.Rows{Status: kv.Invalid}
 		}
 	}
@@ -83,7 +92,8 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 	return nil
 }
 
-// cursorAsked returns the rest of the scan that the request opens or continues, or nil. A new one has no id.
+// cursorAsked returns the ID and the remaining range of the scan that the request opens or continues. The
+// range is nil if there is no such scan. The ID is 0 for a new scan.
 func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	partition := t.Slots(c.PartitionIndex)
 	q, err := c.kind.query(c, partition)
@@ -101,8 +111,8 @@ func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	return 0, nil
 }
 
-// pages has each page of an open range read by the leader of its first key, and moves the range behind it.
-// stage applies to the first page.
+// pages iterates over the pages of q, advancing q past each page. Each page is read by the leader of the
+// shard that contains its first key. stage is the admission stage of the first page.
 func (c *recordRequest) pages(t *route.Addressed, q *kv.Range, stage gate.Stage) iter.Seq2[kv.Rows, error] {
 	return q.Pages(func() (kv.Rows, error) {
 		rows, err := c.readPage(t, q, stage)
@@ -122,7 +132,7 @@ func (c *recordRequest) readPage(t *route.Addressed, q *kv.Range, stage gate.Sta
 	return p.rows, err
 }
 
-// page is the gate.Caller of readPage.
+// page is the gate.Caller that readPage uses to read one page.
 type page struct {
 	*recordRequest
 	query *kv.Range
@@ -133,8 +143,8 @@ func (p *page) Query(key.Slots) (kv.Query, error) { return p.query, nil }
 
 func (p *page) Rows(rows kv.Rows) { p.rows = rows }
 
-// unrelayed answers a request that relay has given up with err. Without a cursor, the request gets what it
-// would have got without the attempt.
+// unrelayed replies to a request for which relay failed with err. If no cursor was found, the client gets the
+// same reply as if relaying had not been attempted.
 func (c *recordRequest) unrelayed(refusal, err error) {
 	switch {
 	case !errors.Is(err, errNoCursor):

@@ -7,18 +7,18 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// reroute takes over a refused request that another shard can answer, or whose client is to be sent there.
-// If it returns false, the caller must answer. It does not block.
+// reroute handles a rejected request that another shard can serve, or whose client should be redirected. It
+// returns true if it has taken over the request. Otherwise the caller must reply. reroute does not block.
 func (c *recordRequest) reroute(refusal error) bool {
-	if c.asksUnhashed() && errors.Is(refusal, kv.ErrForeign) { // some of the named keys lie in other shards
+	if c.asksUnhashed() && errors.Is(refusal, kv.ErrForeign) { // some of the requested keys are in other shards
 		c.gather()
 		return true
 	}
 	return c.placeUnhashed(refusal) || c.tellOfMove(refusal) || c.relayScan(refusal) || c.followLeader(refusal)
 }
 
-// readOn is reroute for a read that the shard has answered, though the answer is not to be had from it alone.
-// Such rows hold no records.
+// readOn is like reroute, but for a read that the shard executed and cannot answer on its own. In these cases
+// rows contains no records.
 func (c *recordRequest) readOn(rows *kv.Rows) bool {
 	switch {
 	case rows.Status == kv.NotFound && c.kind.op == load.Scan:
