@@ -524,7 +524,7 @@ func (c *Call) audit(err error) {
 func (c *Call) finish(err error) {
 	s := &c.state
 	if err != nil && c.wipes() && s.slot > 0 {
-		err = fmt.Errorf("%w: only the slots below %04x are known to be wiped; retry (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
+		err = fmt.Errorf("%w: only the slots below %04x are known to have been wiped; repeat the request (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
 	}
 	if err != nil && s.doubt {
 		err = InDoubt(err)
