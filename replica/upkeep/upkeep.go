@@ -258,7 +258,7 @@ func (w *Work) sweepTarget(r *Replica, rules *setting.Rules, model setting.Model
 func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
 	log := w.log.WithField("shard", r.name())
 	if err := r.DropBases(end); err != nil {
-		log.WithError(err).Warn("cannot delete the base checkpoint of a finished split")
+		log.WithError(err).Warn("cannot delete the unused base copy of a finished split")
 	}
 	err := w.o.Jobs.Run(ctx, jobs.Reclaim, r.name(), func(ctx context.Context) error {
 		if !r.PurgePending(end) {
