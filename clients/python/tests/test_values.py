@@ -74,7 +74,7 @@ def test_a_dataclass_comes_back_whole():
 
 @pytest.mark.parametrize("hint", [set[int], bytes, Line | Order, str | datetime, list[complex]])
 def test_a_field_that_cannot_be_read_back_is_refused(hint):
-    with pytest.raises(TypeError, match="cannot read"):
+    with pytest.raises(TypeError, match="model_codec cannot decode"):
         arion.model_codec(dataclasses.make_dataclass("Model", [("x", hint)]))
 
 
