@@ -91,7 +91,7 @@ def test_values_of_numpy_and_pandas():
     values = [numpy.uint64(2**64 - 1), numpy.float32(0.1), numpy.True_, {numpy.int8(1): numpy.arange(2)}, time]
     assert arion.JSON.encode(values) == b'[18446744073709551615,0.1,true,{"1":[0,1]},"2031-03-25T14:30:00.123456789Z"]'
     for wrong in numpy.float32("nan"), numpy.datetime64(1, "ns"), numpy.timedelta64(1, "ns"), pandas.NaT, pandas.NA:
-        with pytest.raises((TypeError, arion.InvalidArgument), match="JSON has no"):
+        with pytest.raises((TypeError, arion.InvalidArgument), match="cannot encode .* as JSON"):
             arion.JSON.encode(wrong)
 
 
