@@ -11,7 +11,8 @@ func TestRenewedCertificateOfANodeHasOnlyItsNewHosts(t *testing.T) {
 	isolate(t)
 	expect(t, "cert --dir pki init", 0, "pki/ca.key")
 	expect(t, "cert --dir pki node n1 old.example.org", 0, "pki/nodes/n1")
-	expect(t, "cert node n1 10.0.0.1 new.example.org --dir pki", 0, "pki/nodes/n1: node n1\nthis replaces the certificate")
+	expect(t, "cert node n1 10.0.0.1 new.example.org --dir pki", 0,
+		"pki/nodes/n1: node n1\nthis replaces the existing certificate")
 	pair, err := tls.LoadX509KeyPair("pki/nodes/n1/tls.crt", "pki/nodes/n1/tls.key")
 	require.NoError(t, err)
 	for host, valid := range map[string]bool{"10.0.0.1": true, "new.example.org": true, "old.example.org": false} {

@@ -93,7 +93,8 @@ func TestCheckWarnsOfAnotherServersCertificate(t *testing.T) {
 		expect(t, "cert node n2 "+hosts, 0, "certs/nodes/n2")
 		out, err := checkFile(t, "replica", t.TempDir(), "[tls]\ncerts = 'certs/nodes/n2'")
 		require.NoError(t, err)
-		require.Equal(t, warns, strings.Contains(out, `certificate of "n2", which was made for other addresses than 127.0.0.1`), hosts)
+		require.Equal(t, warns,
+			strings.Contains(out, `certificate of "n2", which was not issued for the address 127.0.0.1`), hosts)
 	}
 }
 

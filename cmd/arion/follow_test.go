@@ -44,7 +44,7 @@ func TestEachOrderGetsOneAnswer(t *testing.T) {
 	orders := [][2]string{
 		{`{"do":"upsert","document":{"id":"YQ==","large":"` + strings.Repeat("AAAA", 20000) + `"}}`, "{}"},
 		{`{"do":`, "JSON"},
-		{`{"do":"drop"}`, "unknown order"},
+		{`{"do":"drop"}`, "unknown operation"},
 		{`{"do":"delete"}`, "primary key"},
 		{`{"do":"delete_fields","document":{"id":"YQ=="},"names":["a"]}`, "{}"},
 		{`{"do":"drop_fields","names":["a","b"]}`, "{}"},

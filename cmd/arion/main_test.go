@@ -68,18 +68,18 @@ func TestMistakesAreNamedAndExitWithTwo(t *testing.T) {
 		"meta recover --config none.toml":  "none.toml",
 		"replica drain --config typo.toml": "lisen",
 		"replica --also-port 65536":        "also-port",
-		"offline verify .":                 "no data directory",
+		"offline verify .":                 "not a node's data directory",
 		"offline verfy .":                  "verfy",
 		"cert int":                         `"int"`,
 		"bench --table t -o xml":           "xml",
-		"follow --dir d":                   "--table is missing",
-		"--table t follow":                 "--dir is missing",
+		"follow --dir d":                   "--table is required",
+		"--table t follow":                 "--dir is required",
 		"shell -e a -f b":                  "execute",
 		"shell --var =1":                   "name=value",
 		"--timeout 0s ls":                  "--timeout",
 		"--hex --raw ls":                   "only one of",
 		"--ctx none ls":                    "arion ctx list",
-		"--ctx c ls --meta m:1":            "give one of them",
+		"--ctx c ls --meta m:1":            "use only one of them",
 		// These must not go to the default cluster instead.
 		"--timeout 1ms ls --ctx":                        "--ctx needs a value",
 		"--timeout 1ms ls --ctx=":                       "--ctx needs a value",
@@ -153,7 +153,7 @@ func TestOneboxRefusesBeforeItStartsAnything(t *testing.T) {
 	expect(t, "onebox --dir d --config none.toml", statusUsage, "none.toml")
 	requireUntouched(t, "d")
 	for layout, want := range map[string]string{
-		`{"format":1,"metas":3,"replicas":3,"meta_port":34601,"replica_port":34801}`: "was made with --metas 3, not 1",
+		`{"format":1,"metas":3,"replicas":3,"meta_port":34601,"replica_port":34801}`: "was created with --metas 3, not 1",
 		`{"format":2}`: "the release that wrote it",
 		`{"form`:       "onebox.json is damaged",
 	} {

@@ -33,7 +33,7 @@ func TestOneboxTakesFlagsThenVariablesThenDefaults(t *testing.T) {
 
 	t.Setenv("ARION_ONEBOX_REMOTE_ADMIN", "no")
 	require.EqualError(t, applyOneboxFallbacks(newOnebox().Flags(), true),
-		`ARION_ONEBOX_REMOTE_ADMIN is "no", not true or false`)
+		`ARION_ONEBOX_REMOTE_ADMIN must be true or false (got "no")`)
 }
 
 func TestOneboxHealthRefusesMistakes(t *testing.T) {

@@ -116,7 +116,7 @@ func TestNoFlagOfTheProgramSwallowsAnother(t *testing.T) {
 	} {
 		expect(t, line, statusUsage, "has no value before -")
 	}
-	expect(t, "--table --other stray ctx list", statusUsage, `"stray" stands before the command`)
+	expect(t, "--table --other stray ctx list", statusUsage, `argument "stray" before the command`)
 	for _, line := range []string{"--table=--ctx ctx list", "--table -old ctx list", "--table shell ctx list"} {
 		expect(t, line, 0, "")
 	}
@@ -131,7 +131,7 @@ func TestStrictModeComesFromTheFlagOrTheEnvironment(t *testing.T) {
 	expect(t, show, 0, "strict,true,environment ARION_STRICT")
 	expect(t, "--strict=false "+show, 0, "strict,false,flag --strict")
 	t.Setenv("ARION_STRICT", "always")
-	expect(t, show, statusUsage, "give 1 or 0")
+	expect(t, show, statusUsage, "must be 1 or 0")
 }
 
 func TestTheShellCanBePinnedToAClusterID(t *testing.T) {
