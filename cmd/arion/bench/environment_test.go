@@ -28,7 +28,7 @@ func TestDurabilityIsNeverOverstated(t *testing.T) {
 			body, want string
 		}{
 			{200, `{"value":"0s"}`, "synced by a majority of replicas"},
-			{200, `{"value":"100ms"}`, "in files of a majority of replicas, synced every 100ms"},
+			{200, `{"value":"100ms"}`, "written to files on a majority of replicas, synced every 100ms"},
 			{403, `{"value":"0s"}`, "unknown"},
 			{200, `<html>`, "unknown"},
 		} {
