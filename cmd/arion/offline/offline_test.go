@@ -119,7 +119,7 @@ func TestRunningNodesAreRefused(t *testing.T) {
 	_, err = Open(filepath.Dir(dir))
 	require.ErrorContains(t, err, "several nodes")
 	_, err = Open(t.TempDir())
-	require.ErrorContains(t, err, "no data directory")
+	require.ErrorContains(t, err, "not a node's data directory")
 }
 
 func TestDirectoryNameIsNoPattern(t *testing.T) {
