@@ -35,7 +35,7 @@ func TestHealthWaitsOnlyIfAsked(t *testing.T) {
 	}))
 	defer peer.Close()
 	address := peer.Listener.Addr().String()
-	require.ErrorContains(t, AwaitHealthy(t.Context(), address, 0), "no onebox")
+	require.ErrorContains(t, AwaitHealthy(t.Context(), address, 0), "not a onebox")
 	require.ErrorContains(t, AwaitHealthy(t.Context(), address, 0), "is not ready: starting")
 	require.NoError(t, AwaitHealthy(t.Context(), address, startLimit))
 }

@@ -45,7 +45,7 @@ func TestValidate(t *testing.T) {
 		"rpc of replica1 and meta1 would both":   func(o *Options) { o.ReplicaPort = 34601 },
 		"rpc of replica1 and meta1 would":        func(o *Options) { o.ReplicaPort = 24601 },
 		"--table t is given twice":               func(o *Options) { o.Tables = []Table{{Name: "t"}, {Name: "t"}} },
-		"--table t wants 4 replicas, and there ": func(o *Options) { o.Tables = []Table{{Name: "t", Replicas: 4}} },
+		"--table t needs 4 replicas, but there ": func(o *Options) { o.Tables = []Table{{Name: "t", Replicas: 4}} },
 	} {
 		o := usual("x")
 		spoil(o)
@@ -72,8 +72,8 @@ func TestRecall(t *testing.T) {
 	shrunk := usual(dir)
 	shrunk.Replicas, shrunk.MetaPort = 2, 5001
 	err := shrunk.Recall(Flags{Replicas: true, MetaPort: true})
-	require.ErrorContains(t, err, "was made with --replicas 3, not 2")
-	require.ErrorContains(t, err, "was made with --meta-port 34601, not 5001")
+	require.ErrorContains(t, err, "was created with --replicas 3, not 2")
+	require.ErrorContains(t, err, "was created with --meta-port 34601, not 5001")
 }
 
 func TestPortInUseIsNamed(t *testing.T) {
@@ -113,7 +113,7 @@ func TestOnlyTheNumberOfReplicaServersMayGrow(t *testing.T) {
 		t.Run(flag, func(t *testing.T) {
 			o, given := usual(dir), Flags{}
 			raise(o, &given)
-			require.ErrorContains(t, o.Recall(given), "was made with "+flag)
+			require.ErrorContains(t, o.Recall(given), "was created with "+flag)
 
 			require.NoError(t, o.Recall(Flags{}), "a default gives way")
 			require.Equal(t, usual(dir), o)

@@ -88,7 +88,7 @@ func TestPartitionThatNeverServesIsNamed(t *testing.T) {
 		defer cancel()
 
 		err = waitServing(ctx, c.Table("temp"), 4)
-		require.ErrorContains(t, err, "partition 2 of temp does not serve")
+		require.ErrorContains(t, err, "partition 2 of temp is not available")
 		require.ErrorIs(t, err, client.ErrDisabled)
 	})
 }
