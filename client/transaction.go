@@ -75,7 +75,7 @@ func (x *Transaction) If(hashKey []byte, checks ...Check) *Transaction {
 		c.SortKey, c.Operand = clone(c.SortKey), clone(c.Operand)
 		condition, err := c.condition(opTransaction.name, x.t.name)
 		if x.err = cmp.Or(x.err, err); c.ReturnValue {
-			x.reject("a check cannot have ReturnValue; read with GetMutation")
+			x.reject("a check in a transaction cannot set ReturnValue; use GetMutation to read the record")
 		}
 		x.builder.If(hashKey, condition)
 		x.conditions = append(x.conditions, ConditionError{Index: len(x.conditions), HashKey: hashKey, Check: c})
@@ -240,24 +240,26 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	e.Class, e.Kind = code.ClassPermanent, ErrInvalidArgument
 	switch condition, mutation := x.builder.FailedCondition(v), x.builder.FailedMutation(v); {
 	case v.Status == kv.Late:
-		e.Kind, e.Cause = ErrCanceled, errors.New("a question about the outcome of its id has arrived first")
+		e.Kind, e.Cause = ErrCanceled,
+			errors.New("the transaction was cancelled because its outcome was looked up before it committed")
 	case v.Status == kv.Unmet && condition >= 0:
 		failed := x.conditions[condition]
 		failed.Repeated = v.Repeated
 		e.Kind, e.Cause = ErrConditionFailed, &failed
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
 		e.Kind = ErrTooLarge
-		e.Cause = errors.New("the transaction reads or changes too many bytes, counting index entries")
+		e.Cause = errors.New("the transaction reads or changes too many bytes, including index entries")
 	case v.Status == kv.Invalid && condition >= 0:
-		e.Cause = fmt.Errorf("%s, but the value or the operand is no 64-bit integer", x.conditions[condition].Error())
+		e.Cause = fmt.Errorf("%s, but the value or the operand is not a 64-bit integer", x.conditions[condition].Error())
 	case v.Status == kv.Invalid && mutation >= 0 && v.Fault >= object.TooLarge:
 		e = c.faulted(v.Fault)
 		e.Cause = fmt.Errorf("update of %.64q %.64q: %w", x.mutated[mutation].HashKey, x.mutated[mutation].SortKey, e.Cause)
 	case v.Status == kv.Invalid && mutation >= 0:
 		k := x.mutated[mutation]
-		e.Cause = fmt.Errorf("the value of %.64q %.64q is no 64-bit integer, or the sum would overflow", k.HashKey, k.SortKey)
+		e.Cause = fmt.Errorf("the value of %.64q %.64q is not a 64-bit integer, or the sum would overflow", k.HashKey,
+			k.SortKey)
 	default:
-		return c.badDecode(fmt.Errorf("the verdict is %v at item %d of part %d", v.Status, v.Index, v.Part))
+		return c.badDecode(fmt.Errorf("unexpected transaction status %v at item %d of part %d", v.Status, v.Index, v.Part))
 	}
 	return e
 }
@@ -310,7 +312,8 @@ func (t *Table) TransactionOutcomeAsync(ctx context.Context, id string) *Deferre
 
 func (t *Table) outcome(id string) prepared[bool] {
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
-		return prepared[bool]{err: invalid(opOutcome.name, t.name, "the id has %d bytes, and must have 1 to %d", len(id), kv.MaxTransactionIDLen)}
+		return prepared[bool]{err: invalid(opOutcome.name, t.name, "the id is %d bytes long, but must be 1 to %d bytes",
+			len(id), kv.MaxTransactionIDLen)}
 	}
 	request := &arion.OutcomeRequest{Table: t.name, ID: []byte(id)}
 	return prepare(t, &opOutcome, key.HashIn(kv.SlotOfID(id)), frame.RPCArionOutcome, request, func(c *pendingCall, body []byte) (bool, error) {
@@ -319,7 +322,8 @@ func (t *Table) outcome(id string) prepared[bool] {
 	})
 }
 
-var errNoTransactions = errors.New("the server has no transactions across hash keys: it is one of Apache Pegasus, or of an older Arion")
+var errNoTransactions = errors.New(
+	"the server does not support transactions across hash keys: it runs Apache Pegasus or an older Arion release")
 
 // unsupportedCause explains why a server does not know the call, if there is more to say than its name.
 func (c *pendingCall) unsupportedCause() error {

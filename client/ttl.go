@@ -28,7 +28,7 @@ func checkTTL(op, table string, ttl time.Duration) (expiry, error) {
 	seconds := wholeSeconds(ttl)
 	at := max(time.Now().Unix()-key.EpochUnix, 0) + seconds
 	if ttl < 0 || at > math.MaxUint32 {
-		return expiry{}, invalid(op, table, "time to live %v", ttl)
+		return expiry{}, invalid(op, table, "invalid time to live %v", ttl)
 	}
 	return expiry{int32(uint32(at)), uint32(seconds)}, nil
 }

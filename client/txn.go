@@ -150,7 +150,7 @@ func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] {
 
 func (x *Txn) prepare() prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {
-		x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "it has nothing to do"))
+		x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "the transaction has no mutations"))
 	}
 	if x.err != nil {
 		return prepared[TxnResult]{err: x.err}

@@ -140,7 +140,7 @@ func ownedQuery(q Query) (Query, error) {
 
 func (u *Update) onlyActions() (*expr.Update, error) {
 	if u.If != "" || len(u.IfArgs) > 0 || u.Create || u.Return {
-		return nil, errors.New("an update by filter takes only Set and Args; its condition is the query's filter")
+		return nil, errors.New("an update by filter accepts only Set and Args; put the condition in the query's filter")
 	}
 	return expr.ParseUpdate(u.Set, u.Args...)
 }
@@ -198,7 +198,7 @@ func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ erro
 	case deletes:
 		return w.deleteByValue(ctx, txn)
 	case len(txn.HashKey) == 0: // the other records can be updated
-		err = invalid(w.spec.name, w.t.name, "an update of a record with an empty hash key needs release level %d",
+		err = invalid(w.spec.name, w.t.name, "updating a record with an empty hash key requires release level %d",
 			release.UnhashedUpdates.Level())
 	}
 	return r.Held, err

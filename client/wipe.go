@@ -66,7 +66,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	defer t.c.work.begin().end()
 	rule := w.rule()
 	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {
-		return invalid(opWipe.name, t.name, "it takes exactly one of All, SortKey and Prefix")
+		return invalid(opWipe.name, t.name, "exactly one of All, SortKey and Prefix must be set")
 	}
 	t = t.Pinned()
 	arg := &arion.WipeRequest{Rule: rule.AppendTo(nil)}
@@ -86,7 +86,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 // partlyWiped marks the failure at one shard after others were wiped, so that nobody takes it for
 // a refusal that has changed nothing.
 func partlyWiped(e Error) error {
-	const done = "the shards before this one are wiped"
+	const done = "the shards before this one have already been wiped"
 	if e.Unknown = true; e.Cause == nil {
 		e.Cause = errors.New(done)
 	} else {

@@ -11,7 +11,7 @@ func wrongModel(has, wants string) error {
 	if has == wants || handles[has] == "" {
 		return nil
 	}
-	return fmt.Errorf("the table has the model %s, and this call is for the model %s: use %s", has, wants, handles[has])
+	return fmt.Errorf("the table has the model %s, but this call requires the model %s: use %s", has, wants, handles[has])
 }
 
 // wrongModel is the cause of an invalid argument if the call does not suit its table, and otherwise nil.
