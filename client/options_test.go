@@ -20,8 +20,8 @@ func TestBothSidesOfEachLimitOfOptions(t *testing.T) {
 		named     string
 		good, bad Option
 	}{
-		{"time-outs", WithTimeouts(Timeouts{Read: 1}), WithTimeouts(Timeouts{Read: -1})},
-		{"time-outs", WithTimeouts(Timeouts{Dial: 1}), WithTimeouts(Timeouts{Dial: -1})},
+		{"timeouts", WithTimeouts(Timeouts{Read: 1}), WithTimeouts(Timeouts{Read: -1})},
+		{"timeouts", WithTimeouts(Timeouts{Dial: 1}), WithTimeouts(Timeouts{Dial: -1})},
 		{"backoff", WithRetry(RetryPolicy{Busy: Backoff{2, 2}}), WithRetry(RetryPolicy{Busy: Backoff{2, 1}})},
 		{"backoff", WithRetry(RetryPolicy{Connect: Backoff{1, 2}}), WithRetry(RetryPolicy{Connect: Backoff{0, 2}})},
 		{"MaxAttempts", WithRetry(RetryPolicy{}), WithRetry(RetryPolicy{MaxAttempts: -1})},
