@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	// MaxTransactionKeys is the most hash keys that a Transaction may name.
+	// MaxTransactionKeys is the maximum number of hash keys in one Transaction.
 	MaxTransactionKeys = kv.MaxTransactionKeys
-	// TransactionIDLifetime is how long the servers remember the outcome of a Transaction.
+	// TransactionIDLifetime is how long the servers retain the outcome of a Transaction.
 	TransactionIDLifetime = kv.KeepReceiptSec * time.Second
 )
 
-// Transaction reads and changes records of several hash keys at one instant, if all its conditions hold:
+// Transaction atomically reads and changes records under several hash keys, provided that all its conditions
+// are true:
 //
 //	r, err := t.Transaction().
 //		If(ada, client.IsAtLeast(balance, 10)).
@@ -32,43 +33,48 @@ const (
 //		Then(bob, client.IncrMutation(balance, 10)).
 //		Commit(ctx)
 //
-// It is one request, and is strictly serializable with all other reads and writes of records. Use [Table.Transact]
-// to compute the writes from what was read. For one hash key, a [Txn] is cheaper and also has an Else.
+// A Transaction is sent as one request, and is strictly serializable with all other reads and writes of
+// records. Use [Table.Transact] if the writes depend on values that must be read first. For a single hash
+// key, a [Txn] is cheaper and also supports Else.
 //
-// A Transaction belongs to one goroutine. Its methods copy their arguments, and Commit reports the first invalid one.
-// It must not be changed after Commit. A further Commit returns the same outcome, so build a new Transaction to try
-// a failed condition again.
+// A Transaction is not safe for concurrent use. Its methods copy their arguments, and Commit reports the
+// first invalid argument. It must not be modified after Commit. Calling Commit again returns the same
+// outcome, so build a new Transaction to retry after a failed condition.
 type Transaction struct {
 	t       *Table
 	builder kv.TransactionBuilder
-	// The conditions and the records of the mutations, in the caller's order, are kept for error messages.
+	// conditions and mutated hold the conditions and the keys of the mutations in the caller's order, for use
+	// in error messages.
 	conditions []ConditionError
 	mutated    []Key
 	err        error
-	named      bool // by WithID, so another program may have used the id
-	// inDoubt says that the last Commit had an unknown outcome, which only a verdict can settle.
+	named      bool // the ID was set by WithID, so another program may have used it
+	// inDoubt is set if the last Commit had an unknown outcome. Only a verdict from the servers can resolve it.
 	inDoubt atomic.Bool
 }
 
-// TransactionResult is the result of a Transaction that was done.
+// TransactionResult is the result of a committed Transaction.
 type TransactionResult struct {
-	// Records has the record of each GetMutation, and the record after each IncrMutation, in the order in which
-	// they were added. The Value of a record that does not exist is nil. A record that the transaction itself has
-	// written has no Version yet.
+	// Records contains the record read by each GetMutation and the record that results from each IncrMutation,
+	// in the order in which the mutations were added. A record that does not exist has a nil Value. A record
+	// that the transaction itself has written has no Version yet.
 	Records []Versioned
-	// Repeated says that an earlier request with the same id did the work, and this is its result.
+	// Repeated is set if an earlier request with the same ID already committed the transaction. The result is
+	// then that of the earlier request.
 	Repeated bool
-	// RecordsLost says that Records is nil although the transaction has reads. It happens only with Repeated,
-	// because the servers remember at most 16 KiB of results.
+	// RecordsLost is set if Records is nil even though the transaction contains reads. This happens only if
+	// Repeated is set, because the servers retain at most 16 KiB of results.
 	RecordsLost bool
-	// Number is the Change.Transaction of its changes in the feed, or 0 if it only reads.
+	// Number identifies the transaction's changes in the change feed, where it appears as Change.Transaction.
+	// It is 0 for a read-only transaction.
 	Number uint64
 }
 
-// Transaction begins a transaction across hash keys, none of which may be empty. It does no I/O.
+// Transaction starts building a transaction across hash keys, none of which may be empty. It does no I/O.
 func (t *Table) Transaction() *Transaction { return &Transaction{t: t} }
 
-// If adds conditions on records of a hash key. All conditions see the records as they were before the transaction.
+// If adds conditions on records under the given hash key. All conditions are evaluated against the records as
+// they were before the transaction.
 func (x *Transaction) If(hashKey []byte, checks ...Check) *Transaction {
 	hashKey = clone(hashKey)
 	for _, c := range checks {
@@ -83,7 +89,8 @@ func (x *Transaction) If(hashKey []byte, checks ...Check) *Transaction {
 	return x
 }
 
-// Then adds reads and writes of records of a hash key. Each sees what those before it have done.
+// Then adds reads and writes of records under the given hash key. Each mutation sees the effects of the
+// mutations before it.
 func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 	hashKey = clone(hashKey)
 	for _, m := range mutations {
@@ -97,10 +104,11 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 	return x
 }
 
-// WithID replaces the random id by the caller's own, such as the number of a payment. For TransactionIDLifetime,
-// all requests of one user to this table with this id share one outcome, even a failed condition. Another transaction
-// under the same id is ErrInvalidArgument. An error other than ErrConditionFailed says nothing about earlier Transactions with the
-// id. The id has 1 to 128 bytes, and is ignored if the transaction only reads.
+// WithID replaces the transaction's random ID with one that the caller chooses, such as a payment number. For
+// TransactionIDLifetime, all requests with this ID from the same user to the same table have the same
+// outcome, even if that outcome is a failed condition. Reusing the ID for a different transaction fails with
+// ErrInvalidArgument. An error other than ErrConditionFailed does not show whether an earlier Transaction
+// with the ID was committed. The ID must be 1 to 128 bytes long, and is ignored for a read-only transaction.
 func (x *Transaction) WithID(id string) *Transaction {
 	x.named = true
 	if x.builder.ID = id; id == "" {
@@ -109,8 +117,8 @@ func (x *Transaction) WithID(id string) *Transaction {
 	return x
 }
 
-// ID returns the id, for [Table.TransactionOutcome]. A program that must learn the outcome even after its own crash
-// stores it before Commit.
+// ID returns the transaction's ID, for use with [Table.TransactionOutcome]. A program that needs to find out
+// the outcome even after it crashes should store the ID before calling Commit.
 func (x *Transaction) ID() string {
 	if x.builder.ID == "" {
 		x.builder.ID = kv.NewTransactionID(x.builder.Parts)
@@ -123,18 +131,19 @@ func (x *Transaction) reject(format string, args ...any) {
 }
 
 var (
-	// The attempts at a transaction end long before the servers forget its id.
+	// Retries of a transaction stop long before the servers discard its ID.
 	opTransaction     = opSpec{name: "transaction", class: classWrite, write: true, ownID: true, longest: TransactionIDLifetime / 2}
 	opReadTransaction = opSpec{name: "read-transaction", class: classRead}
 	opOutcome         = opSpec{name: "transaction-outcome", class: classWrite}
 )
 
-// Commit runs the transaction. If a reply is lost, the client asks again under the same id, so that the writes are
-// applied once. After an error nothing has been written, unless IsUnknownOutcome: then call Commit again, or
-// [Table.TransactionOutcome], within TransactionIDLifetime.
+// Commit executes the transaction. If a reply is lost, the client retries with the same ID, so the writes are
+// applied only once. If Commit returns an error, nothing was written, unless IsUnknownOutcome is true for the
+// error. In that case, call Commit again or [Table.TransactionOutcome] within TransactionIDLifetime.
 //
-// If a condition does not hold, the error matches ErrConditionFailed and has a *ConditionError. A transaction beyond
-// the limits is ErrTooLarge. Apache Pegasus, older servers and a cluster that is not finalized give ErrNotSupported.
+// If a condition is false, the error matches ErrConditionFailed and wraps a *ConditionError. A transaction
+// that exceeds the limits fails with ErrTooLarge. Commit fails with ErrNotSupported on Apache Pegasus, on
+// older Arion servers, and on a cluster whose upgrade has not been finalized.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
 	defer x.t.c.work.begin().end()
 	r, err := x.prepare(x.builder.Parts).wait(ctx)
@@ -144,11 +153,11 @@ func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
 	return r, err
 }
 
-// hasFormerEncoding reports whether a program of release 0.11 may have sent the transaction with other bytes. The
-// servers would then refuse its id as belonging to another transaction.
+// hasFormerEncoding reports whether a client of release 0.11 may already have sent this transaction in a
+// different encoding. The servers would then reject the ID as belonging to another transaction.
 func (x *Transaction) hasFormerEncoding() bool { return x.named && x.builder.PartsAsWritten() != nil }
 
-// CommitAsync is Commit without waiting.
+// CommitAsync is the asynchronous version of Commit.
 func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
 	if x.hasFormerEncoding() {
 		return writeInBackground(ctx, x.t, x.Commit)
@@ -164,8 +173,8 @@ func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
 	if x.builder.Writes() {
 		spec, id = &opTransaction, x.ID()
 	}
-	// The highest slot takes one step, the commit, and the others a lock and a roll. So the leader of the lowest
-	// slot forwards the fewest steps.
+	// Send the request to the leader of the lowest slot, which minimises the number of forwarded steps. The
+	// highest slot needs only one step, the commit, while every other slot needs a lock and a roll.
 	slot := uint16(key.SlotCount - 1)
 	for i := range x.builder.Parts {
 		slot = min(slot, x.builder.Parts[i].Slot())
@@ -184,7 +193,7 @@ func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
 	return p
 }
 
-// withoutKeptExpiries turns each ReplaceMutation into a put, and reports whether there was any.
+// withoutKeptExpiries converts each ReplaceMutation into a plain put, and reports whether it converted any.
 func (x *Transaction) withoutKeptExpiries() (some bool) {
 	for _, p := range x.builder.Parts {
 		for i := range p.Do {
@@ -194,7 +203,8 @@ func (x *Transaction) withoutKeptExpiries() (some bool) {
 	return some
 }
 
-// check applies the servers' own rules, so that a request which they would reject is not sent.
+// check validates the transaction by the same rules as the servers, to avoid sending a request that they
+// would reject.
 func (x *Transaction) check() error {
 	err := x.builder.Check()
 	if err == nil {
@@ -233,8 +243,8 @@ func (x *Transaction) decode(c *pendingCall, body []byte) (TransactionResult, er
 	return r, nil
 }
 
-// failure explains a verdict other than OK. An id has one verdict, so the outcome is known even if an earlier attempt
-// went unanswered.
+// failure returns the error for a verdict other than OK. Each ID has only one verdict, so the outcome is
+// known even if an earlier attempt received no reply.
 func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	e := c.describe()
 	e.Class, e.Kind = code.ClassPermanent, ErrInvalidArgument
@@ -264,7 +274,8 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	return e
 }
 
-// decodeVerdict returns a verdict that aliases body, or the reason for which the server has rejected the request.
+// decodeVerdict decodes the reply to a transaction, or returns an error if the server rejected the request.
+// The verdict shares memory with body.
 func decodeVerdict(c *pendingCall, body []byte) (kv.Verdict, error) {
 	resp := arion.NewTransactResponse()
 	if err := wire.Decode(body, resp); err != nil {
@@ -296,16 +307,18 @@ func decodeVerdict(c *pendingCall, body []byte) (kv.Verdict, error) {
 	return v, nil
 }
 
-// TransactionOutcome reports whether the caller's transaction with this id was done. The answer is final: a
-// transaction that has not been decided yet is cancelled, and a Commit with its id then fails with ErrCanceled.
+// TransactionOutcome reports whether the caller's transaction with the given ID was committed. The result is
+// final: a transaction that is still undecided is cancelled, and a later Commit with its ID fails with
+// ErrCanceled.
 //
-// Ask within TransactionIDLifetime of the first Commit. After that time the answer is false for every id.
-// If the table may lack the outcome, as a duplicate of a lost cluster does, the error is ErrCannotTell.
+// Call it within TransactionIDLifetime of the first Commit. After that time, the result is false for every
+// ID. It fails with ErrCannotTell if the table may not have a record of the outcome, for example if the table
+// is a duplicate whose source cluster was lost.
 func (t *Table) TransactionOutcome(ctx context.Context, id string) (done bool, err error) {
 	return t.outcome(id).wait(ctx)
 }
 
-// TransactionOutcomeAsync is TransactionOutcome without waiting.
+// TransactionOutcomeAsync is the asynchronous version of TransactionOutcome.
 func (t *Table) TransactionOutcomeAsync(ctx context.Context, id string) *Deferred[bool] {
 	return t.outcome(id).async(ctx, t.c)
 }
@@ -325,7 +338,8 @@ func (t *Table) outcome(id string) prepared[bool] {
 var errNoTransactions = errors.New(
 	"the server does not support transactions across hash keys: it runs Apache Pegasus or an older Arion release")
 
-// unsupportedCause explains why a server does not know the call, if there is more to say than its name.
+// unsupportedCause returns a specific explanation for a call that the server does not support, or nil if
+// there is none.
 func (c *pendingCall) unsupportedCause() error {
 	switch c.op {
 	case &opTransaction, &opReadTransaction, &opOutcome:

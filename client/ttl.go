@@ -11,16 +11,18 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// expiry is when a written record ends.
+// expiry is the expiry time of a record that is being written.
 type expiry struct {
-	// at is the protocol's moment: seconds since 2016, which are read as unsigned, and 0 for never.
+	// at is the expiry time in the protocol's format: seconds since 2016, interpreted as unsigned. Zero means
+	// that the record never expires.
 	at int32
-	// ttl, unless 0, is the seconds that at stands for. Arion's servers count them anew by the cluster's clock.
+	// ttl, if not 0, is the TTL in seconds from which at was computed. Arion servers use it to recompute the
+	// expiry time from the cluster's clock.
 	ttl uint32
 }
 
-// checkTTL returns the expiry for a time to live. Servers that know no TTLs go by at, which counts from this machine's
-// last whole second.
+// checkTTL validates a TTL and converts it to an expiry. Servers that do not support relative TTLs use the
+// field at, which is computed from the local time rounded down to a whole second.
 func checkTTL(op, table string, ttl time.Duration) (expiry, error) {
 	if ttl == 0 || ttl == NoTTL {
 		return expiry{}, nil
@@ -33,7 +35,7 @@ func checkTTL(op, table string, ttl time.Duration) (expiry, error) {
 	return expiry{int32(uint32(at)), uint32(seconds)}, nil
 }
 
-// addTo adds the expiry to the TTLs of a write.
+// addTo appends the expiry's TTL to the TTLs of a write, unless the record never expires.
 func (e expiry) addTo(ttls kv.TTLs) kv.TTLs {
 	if e.at == 0 {
 		return ttls
@@ -41,14 +43,15 @@ func (e expiry) addTo(ttls kv.TTLs) kv.TTLs {
 	return ttls.Add(e.ttl)
 }
 
-// living sets the TTLs that the expiries of a write stand for.
+// living attaches to a write the TTLs from which its expiry times were computed.
 func (p prepared[T]) living(ttls kv.TTLs) prepared[T] {
 	p.op.c.terms.TTLs = ttls
 	return p
 }
 
-// Now returns the cluster's time, by which records expire. It asks a meta server only if the table's routing is not
-// known yet. With Apache Pegasus and older servers it is this machine's time.
+// Now returns the cluster's current time, which determines when records expire. It contacts a meta server
+// only if the table's routing is not cached yet. With Apache Pegasus and older Arion servers, it returns the
+// local time.
 func (t *Table) Now(ctx context.Context) (time.Time, error) {
 	if known := t.route.Current(); known != nil && known.Simulated { // a test may have moved the clock
 		t.rereadClock(ctx)
@@ -62,7 +65,8 @@ func (t *Table) Now(ctx context.Context) (time.Time, error) {
 	return time.Now(), nil
 }
 
-// rereadClock asks each meta server at most once. If none answers, the known time stays.
+// rereadClock fetches the cluster's time, trying each meta server at most once. If none responds, the cached
+// time remains in use.
 func (t *Table) rereadClock(ctx context.Context) {
 	request := &admin.QueryCfgRequest{AppName: t.name, WantsNumber: new(true)}
 	for _, addr := range t.c.KnownMetaServers() {
@@ -75,7 +79,7 @@ func (t *Table) rereadClock(ctx context.Context) {
 	}
 }
 
-// NowAsync is Now without waiting.
+// NowAsync is the asynchronous version of Now.
 func (t *Table) NowAsync(ctx context.Context) *Deferred[time.Time] {
 	return inBackground(ctx, t, t.Now)
 }

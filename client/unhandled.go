@@ -12,18 +12,19 @@ import (
 	"weak"
 )
 
-// unhandledFailures has the errors of Deferreds that nobody has read yet. A program may read a result at any later
-// time, so an error is reported only once its Deferred has become unreachable.
+// unhandledFailures tracks the errors of Deferreds whose results have not been read. A program may read a
+// result at any later time, so an error is reported as unhandled only once its Deferred has become
+// unreachable.
 type unhandledFailures struct {
 	hooks *hooks
-	// closed ends the reports to the logger, which a program may dispose of after Close. drains counts the running calls
-	// of Drain, which still make them.
+	// Once closed is set, nothing more is logged, because a program may dispose of its logger after Close.
+	// Logging continues while Drain is running; drains counts those calls.
 	closed *atomic.Bool
 	drains atomic.Int32
 
 	mu     sync.Mutex
 	unread map[*unreadFailure]struct{}
-	// reporting lets flush wait for a report that the garbage collector has begun.
+	// reporting lets flush wait for a report that the garbage collector has started.
 	reporting sync.Mutex
 }
 
@@ -33,7 +34,8 @@ type unreadFailure struct {
 	cleanup runtime.Cleanup
 }
 
-// watch notes the error of a chain. It returns nil if nobody wants reports.
+// watch starts tracking the error of a chain. It returns nil if there is no logger or hook to report to, or
+// if the error is not worth reporting.
 func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 {
 		return nil
@@ -55,11 +57,12 @@ func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
 	return f
 }
 
-// lookups are the operations for which a missing record is an answer. For the others it means that a write was lost.
+// lookups are the operations for which a missing record is a normal result. For any other operation, it means
+// that a write was not applied.
 var lookups = []string{opGet.name, opGetRecord.name, opBatchGet.name, opTTL.name, "nearest"}
 
-// isAnswer reports whether err says no more than that a read has found no record, or that a scan has ended. A broken
-// connection or a codec may wrap io.EOF too, so that counts only by itself.
+// isAnswer reports whether err only means that a read found no record, or that a scan is complete. io.EOF
+// counts only if it is not wrapped, because a broken connection or a codec may wrap it too.
 func isAnswer(err error) bool {
 	return err == io.EOF || isMiss(err) //nolint:errorlint // see above
 }
@@ -76,7 +79,7 @@ func isMiss(err error) bool {
 	return isMiss(errors.Unwrap(err))
 }
 
-// forget reports whether the failure was still watched.
+// forget stops tracking a failure, and reports whether it was still being tracked.
 func (u *unhandledFailures) forget(f *unreadFailure) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -100,7 +103,8 @@ func (u *unhandledFailures) report(f *unreadFailure) {
 	}
 }
 
-// flush makes the reports that are due, since the program may exit before its next garbage collection.
+// flush reports the failures of all unreachable Deferreds now, because the program may exit before its next
+// garbage collection.
 func (u *unhandledFailures) flush() {
 	unread := u.list()
 	if len(unread) > 0 {
@@ -121,8 +125,9 @@ func (u *unhandledFailures) list() []*unreadFailure {
 	return slices.Collect(maps.Keys(u.unread))
 }
 
-// afterFunc is time.AfterFunc for an f that refers to a chain. The runtime may keep a stopped timer until it is due,
-// which would keep the chain reachable and make flush miss its error. So stop also drops f.
+// afterFunc is like time.AfterFunc, for a function f that references a chain. The runtime may retain a
+// stopped timer until its deadline, which would keep the chain reachable and make flush miss its error. The
+// returned stop function therefore also drops the reference to f.
 func afterFunc(d time.Duration, f func()) (stop func()) {
 	var pending atomic.Pointer[func()]
 	pending.Store(&f)

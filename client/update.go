@@ -12,34 +12,36 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Update describes a change of some fields of a JSON value, in the language of docs/reference/expressions.md:
+// Update describes a change to some fields of a JSON value, in the language of docs/reference/expressions.md:
 //
 //	client.Update{Set: `status = ?, payments += 1`, Args: []any{"paid"}, If: `status = "open"`}
 type Update struct {
-	// Set has the actions, which may also remove and append. Each ? in it stands for the next of Args.
+	// Set contains the update actions, which can set, remove and append to fields. Each ? placeholder is
+	// replaced by the next element of Args.
 	Set  string
 	Args []any
-	// If, unless it is empty, is a filter that the record must pass. IfArgs are its parameters.
+	// If is an optional filter that the record must match. IfArgs contains the values for its placeholders.
 	If     string
 	IfArgs []any
-	// Create lets a record that does not exist start as {}.
+	// Create treats a missing record as the empty object {} instead of failing.
 	Create bool
-	// Return asks for the record after the update. Otherwise the result has only its Version.
+	// Return requests the updated record. Without it, the result contains only the Version.
 	Return bool
 }
 
 var opUpdateFields = opSpec{name: "update", class: classWrite, write: true, once: true}
 
-// Update changes fields of a record at the server, in one atomic step. All other bytes of the value, and the record's
-// expiry, stay as they are. The hash key must not be empty.
+// Update atomically changes fields of a record on the server. The rest of the value is preserved byte for
+// byte, and so is the record's expiry time. The hash key must not be empty.
 //
-// A record that does not exist is ErrNotFound, and one that fails u.If is ErrConditionFailed. A value that the actions
-// do not apply to is ErrInvalidArgument. Apache Pegasus and clusters below release level 9 give ErrNotSupported.
+// Update fails with ErrNotFound if the record does not exist, with ErrConditionFailed if the record does not
+// match u.If, and with ErrInvalidArgument if the actions cannot be applied to the value. It fails with
+// ErrNotSupported on Apache Pegasus and on clusters below release level 9.
 func (t *Table) Update(ctx context.Context, hashKey, sortKey []byte, u Update) (Versioned, error) {
 	return t.update(hashKey, sortKey, &u).wait(ctx)
 }
 
-// UpdateAsync is Update without waiting.
+// UpdateAsync is the asynchronous version of Update.
 func (t *Table) UpdateAsync(ctx context.Context, hashKey, sortKey []byte, u Update) *Deferred[Versioned] {
 	return t.update(hashKey, sortKey, &u).async(ctx, t.c)
 }
@@ -69,7 +71,7 @@ func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {
 		txn.If = append(txn.If, kv.Condition{Test: kv.IfMatch, SortKey: sortKey, Operand: filter})
 		unmet = &ConditionError{HashKey: clone(hashKey), Check: Check{SortKey: clone(sortKey), Type: filterMatch, Operand: filter}}
 	}
-	if len(txn.If) == 2 { // the record tells which has failed
+	if len(txn.If) == 2 { // read the record, to find out which of the two conditions failed
 		txn.Else = []kv.Mutation{get}
 	}
 	return prepareTxn(t, &opUpdateFields, &txn, func(c *pendingCall, body []byte) (Versioned, error) {
@@ -77,7 +79,8 @@ func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {
 	})
 }
 
-// decodeUpdated reads the reply to an Update. unmet describes its condition, if it has one.
+// decodeUpdated decodes the reply to an Update. unmet is the error to report if the update's filter does not
+// match, or nil if it has no filter.
 func decodeUpdated(c *pendingCall, body []byte, unmet *ConditionError) (Versioned, error) {
 	r, err := decodeTxn(c, body)
 	switch {
@@ -96,9 +99,9 @@ func decodeUpdated(c *pendingCall, body []byte, unmet *ConditionError) (Versione
 	return Versioned{}, e
 }
 
-// UpdateMutation changes fields of a JSON value as [Table.Update] does, but a record that does not exist starts as {}; add
-// the check IsPresent to prevent that. It is for a Txn or a Transaction, which fails as a whole if the actions do not apply.
-// It returns no record.
+// UpdateMutation returns a mutation for a Txn or a Transaction that changes fields of a JSON value. It works
+// like [Table.Update], except that a missing record is treated as {}; add an IsPresent check to prevent that.
+// If the actions cannot be applied, the whole transaction fails. The mutation does not return the record.
 func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	u, err := expr.ParseUpdate(actions, args...)
 	if err != nil {
@@ -107,7 +110,7 @@ func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch, written: u.AsWritten()}
 }
 
-// optionalFilter returns an encoded filter, or nil if none is given.
+// optionalFilter parses and encodes a filter. It returns nil if no filter is given.
 func optionalFilter(text string, args []any) ([]byte, error) {
 	if text == "" && len(args) == 0 {
 		return nil, nil
@@ -116,7 +119,8 @@ func optionalFilter(text string, args []any) ([]byte, error) {
 	return f.Encoded(), err
 }
 
-// faulted returns the error of a mutation that does not apply to its record, so that nothing was written.
+// faulted returns the error for a mutation that could not be applied to its record. Nothing was written in
+// that case.
 func (c *pendingCall) faulted(f object.Fault) *Error {
 	reason, tooLarge := kv.ExplainFault(f)
 	e := c.describe()
@@ -133,8 +137,9 @@ func expressionsNeed(level int32) error {
 	return fmt.Errorf("these expressions need release level %d: upgrade all servers, then run cluster finalize", level)
 }
 
-// blameLevel explains the rejection of a write whose expressions need a later release level than the cluster has.
-// Its servers call such a write malformed.
+// blameLevel improves the error of a write whose expressions need a higher release level than the cluster
+// has. The servers reject such a write as malformed, so blameLevel replaces that with ErrNotSupported and the
+// required level.
 func (c *pendingCall) blameLevel(err error, needed int32) error {
 	e, ok := errors.AsType[*Error](err)
 	tooNew := release.Queries.In(needed) && c.snap != nil && c.snap.Level < needed

@@ -14,34 +14,38 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// BulkOptions adjust DeleteWhere and UpdateWhere.
+// BulkOptions configure DeleteWhere and UpdateWhere.
 type BulkOptions struct {
-	// DryRun changes nothing, and only counts the records that match. It does not call Progress.
+	// DryRun only counts the matching records, without changing them. Progress is not called in a dry run.
 	DryRun bool
-	// Progress, unless nil, gets the totals after every few hundred records. It may wait in order to limit the rate.
-	// Its error ends the run, and is returned as it is. Only a retryable error is wrapped, to make IsRetryable false,
-	// if a second run would change more.
+	// Progress, if not nil, is called with the running totals after every few hundred records. It may block to
+	// limit the rate. If it returns an error, the run stops and returns that error unchanged. The one exception
+	// is a retryable error when a second run would make further changes: it is wrapped so that IsRetryable is
+	// false.
 	Progress func(BulkResult) error
-	// Batch, if positive, is the most records between two calls of Progress.
+	// Batch, if positive, is the maximum number of records between two calls of Progress.
 	Batch int
-	// Checkpoint, unless nil, gets a cursor after each batch of an UpdateWhere without a limit. If the run stops early,
-	// the last one, as Query.Cursor, continues it with the records that it has not tried. The cursor is empty if a write
-	// has ended the run, which then cannot be continued.
+	// Checkpoint, if not nil, is called with a cursor after each batch of an UpdateWhere that has no limit. If
+	// the run stops early, pass the last cursor as Query.Cursor to continue with the records that were not
+	// attempted. If a failed write stopped the run, the cursor is empty and the run cannot be continued.
 	Checkpoint func(cursor string)
 }
 
-// BulkResult counts the records of DeleteWhere, UpdateWhere or BatchDelIf. It is also valid with an error.
+// BulkResult contains the record counts of a DeleteWhere, UpdateWhere or BatchDelIf. It is valid even if the
+// call returns an error.
 type BulkResult struct {
-	// Matched is the sum of the four counts below. In a dry run, it counts the records that would be tried.
+	// Matched is the sum of the four counts below. In a dry run, it is the number of records that the call
+	// would attempt to change.
 	Matched int64
 	Changed int64 // deleted or updated
-	Skipped int64 // left alone, because they no longer matched or existed
-	Failed  int64 // left alone because of an error
-	Unknown int64 // whose writes have an unknown outcome
+	Skipped int64 // not changed, because they no longer matched or existed
+	Failed  int64 // not changed, because of an error
+	Unknown int64 // the outcome of the write is unknown
 	// Index is the name of the index that was used, if any.
 	Index string
-	// MayHaveMissed says that other writers can have moved matching records past the run, by changing their indexed
-	// fields. See docs/reference/queries.md for the queries that rule this out.
+	// MayHaveMissed is set if the run may have missed matching records, because concurrent writers could change
+	// their indexed fields and so move them to a part of the index that was already read. See
+	// docs/reference/queries.md for the queries that are not affected.
 	MayHaveMissed bool
 }
 
@@ -50,35 +54,39 @@ var (
 	opUpdateWhere = opSpec{name: "update-where", class: classWrite, write: true, once: true}
 )
 
-// DeleteWhere deletes the records of a query, which must have a filter. q.Limit bounds the matches. The server tests
-// the filter again as it deletes each record, so a record that has stopped matching stays. The whole is not atomic.
+// DeleteWhere deletes the records that match a query, which must have a filter. q.Limit limits the number of
+// matches. The server evaluates the filter again when it deletes each record, so a record that no longer
+// matches is kept. The operation as a whole is not atomic.
 //
-// A failure that concerns one record, such as a missing right on it, does not end the run. The error is then a
-// *BatchError. Any other failure ends the run, and the result says how far it has come.
+// A failure that affects only one record, such as a missing right on that record, does not stop the run, and
+// is reported at the end in a *BatchError. Any other failure stops the run, and the result shows how far it
+// got.
 func (t *Table) DeleteWhere(ctx context.Context, q Query, o BulkOptions) (BulkResult, error) {
 	return t.changeWhere(&opDeleteWhere, q, nil, o)(ctx)
 }
 
-// DeleteWhereAsync is DeleteWhere without waiting.
+// DeleteWhereAsync is the asynchronous version of DeleteWhere.
 func (t *Table) DeleteWhereAsync(ctx context.Context, q Query, o BulkOptions) *Deferred[BulkResult] {
 	return writeInBackground(ctx, t, mayLinger(t.changeWhere(&opDeleteWhere, q, nil, o)))
 }
 
-// UpdateWhere applies u.Set to the records of a query, and is otherwise like DeleteWhere. It updates each record at
-// most once, through failovers and splits, and also if the update moves the record within the index.
+// UpdateWhere applies u.Set to the records that match a query, and otherwise behaves like DeleteWhere. It
+// updates each record at most once, even across failovers and splits, and even if the update moves the record
+// within the index.
 //
-// A second call updates the records again. To make a run safe to repeat, let the update make the filter false.
-// IsRetryable is false once a record has changed.
+// Calling it a second time updates the records again. To make a run safe to repeat, write the update so that
+// updated records no longer match the filter. Once any record has changed, IsRetryable is false for the
+// returned error.
 func (t *Table) UpdateWhere(ctx context.Context, q Query, u Update, o BulkOptions) (BulkResult, error) {
 	return t.changeWhere(&opUpdateWhere, q, &u, o)(ctx)
 }
 
-// UpdateWhereAsync is UpdateWhere without waiting.
+// UpdateWhereAsync is the asynchronous version of UpdateWhere.
 func (t *Table) UpdateWhereAsync(ctx context.Context, q Query, u Update, o BulkOptions) *Deferred[BulkResult] {
 	return writeInBackground(ctx, t, mayLinger(t.changeWhere(&opUpdateWhere, q, &u, o)))
 }
 
-// bulkCall runs a change whose arguments have been copied.
+// bulkCall runs a bulk change whose arguments have already been copied.
 type bulkCall = func(context.Context) (BulkResult, error)
 
 func failingBulk(err error) bulkCall {
@@ -108,7 +116,8 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		table.Ask = w.read
 		tally, err := change.Run(ctx, table, q)
 		result, err := w.result(ctx, &tally, err)
-		halfDone := (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0 // a second run would change more
+		// repeating the call would make additional changes
+		halfDone := (u != nil || q.Limit > 0) && result.Changed+result.Unknown > 0
 		switch {
 		case halfDone && IsRetryable(stopped): // errors.Is must still find the application's error
 			return result, &amendedError{original: stopped, inner: unrepeatable(stopped)}
@@ -121,7 +130,7 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 	}
 }
 
-// ownedQuery returns a copy of q that shares no memory with it. Its filter has the parameters written in.
+// ownedQuery returns a deep copy of q, with the arguments substituted into its filter.
 func ownedQuery(q Query) (Query, error) {
 	for _, b := range []*[]byte{&q.HashKey, &q.SortKeyPrefix, &q.SortKeyFrom, &q.SortKeyBelow} {
 		*b = slices.Clone(*b)
@@ -152,14 +161,14 @@ func bulkResultOf(t *query.Tally) BulkResult {
 	}
 }
 
-// guardedWriter carries out the writes of query.GuardedWrite.
+// guardedWriter executes the conditional writes that query.GuardedWrite builds.
 type guardedWriter struct {
-	t    *Table // pinned
+	t    *Table // a pinned handle
 	spec *opSpec
 }
 
-// bulkTimeout is the least time that each request of a run gets. A long run must outlast a failover or a
-// throttle, since it cannot always be repeated.
+// bulkTimeout is the minimum timeout for each request of a bulk change. A long run must survive a failover or
+// throttling, because it cannot always be repeated.
 const bulkTimeout = 30 * time.Second
 
 func (w *guardedWriter) read(ctx context.Context, s *kv.Select) (query.Answer, error) {
@@ -173,7 +182,8 @@ func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, 
 	defer cancel()
 	backoff := retry.Conflicts()
 	held, err := w.try(ctx, txn)
-	for errors.Is(err, ErrOverloaded) && backoff.Wait(ctx) { // the run's own writes may fill the client
+	// the run's own writes may have reached the client's limit on calls
+	for errors.Is(err, ErrOverloaded) && backoff.Wait(ctx) {
 		held, err = w.try(ctx, txn)
 	}
 	switch {
@@ -197,14 +207,14 @@ func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ erro
 	case !errors.Is(err, ErrNotSupported):
 	case deletes:
 		return w.deleteByValue(ctx, txn)
-	case len(txn.HashKey) == 0: // the other records can be updated
+	case len(txn.HashKey) == 0: // fail only this record; the others can still be updated
 		err = invalid(w.spec.name, w.t.name, "updating a record with an empty hash key requires release level %d",
 			release.UnhashedUpdates.Level())
 	}
 	return r.Held, err
 }
 
-// result returns the counts and the error of a run that err, unless nil, has ended.
+// result returns the final counts and error of a run. err is the error that stopped the run, or nil.
 func (w *guardedWriter) result(ctx context.Context, tally *query.Tally, err error) (BulkResult, error) {
 	_, ofCall := errors.AsType[*Error](err)
 	switch {
@@ -216,7 +226,7 @@ func (w *guardedWriter) result(ctx context.Context, tally *query.Tally, err erro
 		}
 	}
 	if isCancellation(err) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = timeouts.Mark(err) // writes get a grace after the deadline, and are then cancelled
+		err = timeouts.Mark(err) // writes are cancelled after a grace period that follows the deadline
 	}
 	return bulkResultOf(tally), timeouts.Expose(err)
 }

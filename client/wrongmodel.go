@@ -2,11 +2,11 @@ package client
 
 import "fmt"
 
-// handles names the handle that serves each model.
+// handles maps each table model to the API that serves it, for error messages.
 var handles = map[string]string{"records": "the methods of Table", "ordered": "Table.Ordered", "bins": "Table.Bins"}
 
-// wrongModel explains that a table of the model has takes no call for the model wants. It returns nil
-// if it does, or if has is not known.
+// wrongModel returns the error for a call that requires the model wants on a table whose model is has. It
+// returns nil if the models match or the table's model is unknown.
 func wrongModel(has, wants string) error {
 	if has == wants || handles[has] == "" {
 		return nil
@@ -14,13 +14,14 @@ func wrongModel(has, wants string) error {
 	return fmt.Errorf("the table has the model %s, but this call requires the model %s: use %s", has, wants, handles[has])
 }
 
-// wrongModel is the cause of an invalid argument if the call does not suit its table, and otherwise nil.
+// wrongModel returns an error if the call is not valid for the table's model, and nil otherwise. It serves as
+// the cause of an ErrInvalidArgument.
 func (c *pendingCall) wrongModel() error {
 	if c.snap == nil {
 		return nil
 	}
 	switch c.op {
-	case &opChanges, &opDuplicate, &opWipe: // for tables of several models
+	case &opChanges, &opDuplicate, &opWipe: // these calls work with several models
 		return nil
 	case &opUpdate, &opRange:
 		return wrongModel(c.snap.Model, "ordered")
