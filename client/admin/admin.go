@@ -367,7 +367,7 @@ func ParseLevel(s string) (Level, error) {
 			return l, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: level %q", client.ErrInvalidArgument, s)
+	return 0, fmt.Errorf("%w: unknown level %q", client.ErrInvalidArgument, s)
 }
 
 // Level reads the function level.

@@ -45,7 +45,7 @@ type BackupOptions struct {
 // StartBackup registers a plan, and returns the id of its first backup, which begins at once.
 func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, err error) {
 	if o.Every != 0 && o.Every < time.Minute {
-		return "", misuse(fmt.Sprintf("a backup every %v is too often: a minute is the least", o.Every), "")
+		return "", misuse(fmt.Sprintf("the backup interval must be at least one minute (got %v)", o.Every), "")
 	}
 	args := []string{cmp.Or(o.Plan, DefaultPlan), o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
 	id, err = Call(ctx, a, metacmd.BackupCreate, append(args, o.Tables...)...)
@@ -85,7 +85,7 @@ func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResu
 	}
 	made, err := a.lastBackup(ctx, planName, id)
 	if !running && errors.Is(err, errNoBackup) {
-		return made, failure(ErrNoJob, "backup %q is neither running nor the last of plan %q", id, planName)
+		return made, failure(ErrNoJob, "backup %q is not running, and is not the most recent backup of plan %q", id, planName)
 	}
 	return made, afterJobStart(JobBackup, planName, err)
 }

@@ -109,7 +109,8 @@ func gather[T any](ctx context.Context, a *Admin, command string, from func(item
 			return all, answer.Err
 		}
 		if json.Unmarshal([]byte(answer.Text), &list) != nil {
-			return all, &Refusal{Text: fmt.Sprintf("%s answers %s with something else than a list", answer.Addr, command), Code: fault.Unknown, Try: "server_info shows the versions"}
+			return all, &Refusal{Text: fmt.Sprintf("%s did not return a list for the command %s", answer.Addr, command),
+				Code: fault.Unknown, Try: "run server_info to check the server versions"}
 		}
 		for j := 0; j < len(list) && from != nil; j++ {
 			from(&list[j], answer.Addr)

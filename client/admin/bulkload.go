@@ -64,11 +64,12 @@ func (a *Admin) loadJob(ctx context.Context, table string, run *jobRun) (*Job, e
 	case err != nil:
 		return nil, err
 	case i < 0:
-		return nil, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no bulk load", table), Advice: "bulk_load status lists them"}
+		return nil, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no bulk load", table),
+			Advice: "run bulk_load status to list the loads"}
 	case !run.matches(strconv.FormatUint(all[i].Load.ID, 10)):
 		return nil, &Failure{
-			Kind: ErrCannotTell, What: fmt.Sprintf("it is not known how the bulk load of table %q has ended", table),
-			Why: "another load has taken its place", Advice: "bulk_load status shows the other load",
+			Kind: ErrCannotTell, What: fmt.Sprintf("the outcome of the bulk load of table %q is unknown", table),
+			Why: "another load has replaced it", Advice: "run bulk_load status to see the other load",
 		}
 	case all[i].Load.Running():
 		return new(all[i].Job()), nil
@@ -76,5 +77,5 @@ func (a *Admin) loadJob(ctx context.Context, table string, run *jobRun) (*Job, e
 		return nil, nil
 	}
 	what := strings.TrimSuffix(fmt.Sprintf("load %s: %s", all[i].State(), all[i].Trouble), ": ")
-	return nil, failure(ErrJobFailed, "%s; bulk_load start begins anew", what)
+	return nil, failure(ErrJobFailed, "%s; run bulk_load start to start again", what)
 }

@@ -73,7 +73,8 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 		}
 	}
 	if node != "" && len(expected) == 0 && len(history) == 0 {
-		return columns, nil, &Failure{Kind: client.ErrNotFound, What: "no node has the address " + node, Advice: "node list shows the addresses"}
+		return columns, nil, &Failure{Kind: client.ErrNotFound, What: "no node has the address " + node,
+			Advice: "run node list to see the addresses"}
 	}
 	return columns, history.Points(columns, expected), nil
 }
@@ -81,7 +82,7 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 // chartedNodes lists the nodes, unless they keep no chart of so many minutes.
 func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]NamedNode, error) {
 	if minutes < 1 || minutes > ops.HistoryMinutes {
-		return nil, misuse(fmt.Sprintf("a chart covers 1 to %d minutes, not %d", ops.HistoryMinutes, minutes), "")
+		return nil, misuse(fmt.Sprintf("a chart must cover 1 to %d minutes (got %d)", ops.HistoryMinutes, minutes), "")
 	}
 	return a.NamedNodes(ctx)
 }

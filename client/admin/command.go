@@ -64,7 +64,8 @@ func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string
 		return "", &Refusal{Text: e.Hint, Code: e.Code}
 	}
 	if strings.HasPrefix(reply.V, unknownCommand) {
-		return "", &Refusal{Text: reply.V + ": not active on this server", Code: fault.Unknown, Try: "server_info shows the versions; remote_command help lists what it knows"}
+		return "", &Refusal{Text: reply.V + ": not active on this server", Code: fault.Unknown,
+			Try: "run server_info to check the server versions, or remote_command help to list the available commands"}
 	}
 	return reply.V, nil
 }
@@ -121,7 +122,7 @@ func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, erro
 		stop()
 		refusal, refused := errors.AsType[*Refusal](err)
 		if refused && IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
-			refusal.Text += "; an earlier attempt got no answer: " + ops.OutcomeUnknown
+			refusal.Text += "; an earlier attempt received no reply: " + ops.OutcomeUnknown
 		}
 		if err == nil || refused {
 			return text, err

@@ -106,7 +106,7 @@ type Comparison struct {
 // client.ErrTableNotFound.
 func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherTable Table, o CompareOptions) (Comparison, error) {
 	if other == nil || t.Name == "" || otherTable.Name == "" {
-		return Comparison{}, misuse("a comparison needs two tables and the Admin of the second", "")
+		return Comparison{}, misuse("a comparison requires two table names and an Admin for the second table", "")
 	}
 	checkNames := func() error { return cmp.Or(a.checkName(ctx, &t), other.checkName(ctx, &otherTable)) }
 	if err := checkNames(); err != nil {

@@ -42,9 +42,10 @@ func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	case err != nil || only == "":
 		return all, err
 	case !found:
-		return nil, misuse(fmt.Sprintf("no replica server has the address %q", only), "name the node by its address, as node list shows it")
+		return nil, misuse(fmt.Sprintf("no replica server has the address %q", only),
+			"specify the node by its address, as shown by node list")
 	case len(all) == 0:
-		return nil, misuse(fmt.Sprintf("the node %s is not alive", only), "node list shows which are")
+		return nil, misuse(fmt.Sprintf("the node %s is not alive", only), "run node list to see which nodes are alive")
 	}
 	return all, all[0].Err
 }
@@ -162,7 +163,8 @@ func (a *Admin) diskCommand(ctx context.Context, node, command string, args ...s
 		return err
 	})
 	if refused, ok := errors.AsType[*Refusal](err); ok && refused.Try != "" {
-		return "", failure(client.ErrNotSupported, "%s is no replica server, or runs a release with one disk for each node", node)
+		return "", failure(client.ErrNotSupported,
+			"%s is not a replica server, or runs a release that supports only one disk per node", node)
 	} else if ok {
 		return "", failure(client.ErrServer, "%s", refused.Text)
 	}
@@ -179,11 +181,11 @@ func (a *Admin) awaitDiskCommand(ctx context.Context, node, command string, args
 		left, err := strconv.Atoi(text)
 		switch {
 		case err != nil:
-			return failure(client.ErrServer, "%s answers %q", node, text)
+			return failure(client.ErrServer, "unexpected reply from %s: %q", node, text)
 		case left == 0:
 			return nil
 		case left != said:
-			a.say("%s to go; the node goes on if this command is interrupted", plural.Count(left, "replica"))
+			a.say("%s left to move; the node continues if this command is interrupted", plural.Count(left, "replica"))
 		}
 		said = left
 		if err := sleep(ctx, pollInterval); err != nil {
