@@ -10,21 +10,24 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
-// A node that advertises a name has two forms of its address. The calls of Pegasus's protocol, such as ListNodes and
-// QueryTable, give its IP address. The catalog, and so Servers, Shards and Drains, has the name. Every call takes both.
+// A node that advertises a host name has two forms of address. Calls that use the Pegasus protocol, such as
+// ListNodes and QueryTable, return its IP address. The catalog stores the host name, so Servers, Shards and
+// Drains return that. Every call accepts both forms.
 
-// NamedNode is a Node with the address that it advertises.
+// NamedNode is a Node together with the address that it advertises.
 type NamedNode struct {
 	Node
-	// Name is the address by which the catalog knows the node. It equals Addr unless the node advertises a host name.
+	// Name is the node's address as stored in the catalog. It equals Addr unless the node advertises a host
+	// name.
 	Name string
 }
 
 // Has reports whether addr is either form of the node's address.
 func (n NamedNode) Has(addr string) bool { return addr == n.Addr || addr == n.Name }
 
-// FindNode returns both forms of the address of a replica server, given either. If there is no such server, or the
-// caller may not list the nodes, both are addr, so that the caller's next step gives its usual result.
+// FindNode looks up a replica server by either form of its address, and returns both forms. If there is no
+// such server, or the caller is not allowed to list nodes, both forms are set to addr, so that the caller's
+// next step produces its usual result or error.
 func (a *Admin) FindNode(ctx context.Context, addr string) (NamedNode, error) {
 	nodes, err := a.NamedNodes(ctx)
 	n, _ := findNode(nodes, addr)
@@ -34,14 +37,14 @@ func (a *Admin) FindNode(ctx context.Context, addr string) (NamedNode, error) {
 	return n, err
 }
 
-// NodeAt is FindNode for a caller that can go on with addr if the meta servers do not answer.
+// NodeAt is like FindNode, but falls back to addr instead of failing if the meta servers do not respond.
 func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
 	n, _ := a.FindNode(ctx, addr)
 	return n
 }
 
-// dropTakenAddresses lists a dead node by its name if another node has its last IP address too. Whatever is meant for
-// the dead node would otherwise reach the other one.
+// dropTakenAddresses replaces the IP address of a dead node with its name if another node now has the same IP
+// address. Requests for the dead node would otherwise reach the other node.
 func dropTakenAddresses(nodes []NamedNode) {
 	holders := map[string]int{}
 	for _, n := range nodes {
@@ -54,7 +57,8 @@ func dropTakenAddresses(nodes []NamedNode) {
 	}
 }
 
-// findNode is FindNode within a list. An address that several nodes have stands for none.
+// findNode is like FindNode, but searches the given list. An address that several nodes share matches none of
+// them.
 func findNode(nodes []NamedNode, addr string) (n NamedNode, found bool) {
 	matches := slices.DeleteFunc(slices.Clone(nodes), func(n NamedNode) bool { return !n.Has(addr) })
 	if len(matches) == 1 {
@@ -71,9 +75,10 @@ func withoutNames(nodes []NamedNode) []Node {
 	return plain
 }
 
-// nodeCall is client.Client.NodeCall for either form of a node's address. If this machine cannot resolve a name, or
-// finds another cluster there, nothing was sent, and the meta servers are asked where the node is. That question also
-// lets the client notice that its cluster has been recreated.
+// nodeCall is like client.Client.NodeCall, but accepts either form of a node's address. If a host name cannot
+// be resolved locally or leads to another cluster, nothing has been sent yet, and nodeCall retries with the
+// address that the meta servers report. Querying the meta servers also lets the client detect that its
+// cluster has been recreated.
 func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
 	err := a.c.NodeCall(ctx, addr, rpc, arg, reply)
 	misled := errors.As(err, new(*net.DNSError)) || errors.Is(err, mux.ErrOtherCluster)

@@ -10,14 +10,17 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// This file has what a Deferred needs from the calls that a function of client.AsyncOn makes through this package.
+// This file provides the methods that a Deferred needs in order to classify the calls that a client.AsyncOn
+// function makes through this package.
 
-// OnlyReads tells package client that the command does not count as a write.
+// OnlyReads reports whether the command is read-only, so that package client does not count it as a write.
 func (q commandRequest) OnlyReads() bool { return metacmd.OnlyReads(q.Cmd) }
 
-// Timeout reports whether time has run out, for os.IsTimeout. The change may have been made nevertheless.
+// Timeout reports whether the call timed out, which makes os.IsTimeout work. The change may have been applied
+// despite the timeout.
 func (e *Error) Timeout() bool {
-	// A call that must not be repeated keeps only the text of its cause, so that it does not match client.ErrTimeout.
+	// The error of a non-retryable call keeps only the text of its cause, so that it does not match
+	// client.ErrTimeout.
 	if e.Code == code.NetworkFailure && strings.Contains(e.Hint, context.DeadlineExceeded.Error()) {
 		return true
 	}

@@ -15,34 +15,35 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// The servers make backups; a client only registers a named plan with the meta servers and polls it. A
-// single backup is a plan without an interval. The URL of a store is resolved by the servers, with their
-// credentials and their backup.dir.
+// Backups are made by the servers. A client only registers a named plan with the meta servers and polls its
+// status. A one-off backup is a plan without an interval. The servers resolve the URL of a store, using their
+// own credentials and their backup.dir setting.
 
-// DefaultPlan is the name of the plan of backups that were given none.
+// DefaultPlan is the plan name that is used when none is given.
 const DefaultPlan = "once"
 
 type (
-	// BackupPlan is a plan with the backup that is running, if any, and the result of the last one.
+	// BackupPlan describes a backup plan, including its running backup, if any, and the result of its last
+	// backup.
 	BackupPlan = plan.Status
-	// BackupResult is how a backup has ended.
+	// BackupResult is the outcome of a finished backup.
 	BackupResult = plan.Result
 	// Backup describes a backup in a store.
 	Backup = plan.Summary
-	// RestoreProgress is how far the restore of a table is.
+	// RestoreProgress is the progress of a table restore.
 	RestoreProgress = plan.Restore
 )
 
-// BackupOptions describe a plan of backups.
+// BackupOptions describe a backup plan.
 type BackupOptions struct {
 	To     string        // the URL of the store, such as file:nightly or s3://bucket/arion
-	Plan   string        // the default is DefaultPlan; an idle plan of this name is replaced
-	Tables []string      // none means all tables, with users and roles
-	Every  time.Duration // 0 for a single backup, and otherwise at least a minute
-	Keep   int           // the newest backups of the plan that stay; 0 keeps all
+	Plan   string        // the plan's name, DefaultPlan by default; an idle plan with this name is replaced
+	Tables []string      // if empty, all tables are backed up, along with users and roles
+	Every  time.Duration // the interval, at least one minute; 0 for a one-off backup
+	Keep   int           // the number of most recent backups to keep; 0 keeps all
 }
 
-// StartBackup registers a plan, and returns the id of its first backup, which begins at once.
+// StartBackup registers a backup plan and returns the ID of its first backup, which starts immediately.
 func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, err error) {
 	if o.Every != 0 && o.Every < time.Minute {
 		return "", misuse(fmt.Sprintf("the backup interval must be at least one minute (got %v)", o.Every), "")
@@ -52,8 +53,8 @@ func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, er
 	return id, blameURL(err, o.To)
 }
 
-// blameURL makes a refusal one of an invalid argument if store cannot be the URL of a store. The servers
-// do not tell such a URL from a store that fails.
+// blameURL reclassifies a server error as an invalid argument if store is not a valid store URL. The servers
+// report an invalid URL in the same way as a failing store.
 func blameURL(err error, store string) error {
 	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Is(client.ErrServer) {
 		if u, malformed := url.Parse(store); malformed != nil || u.Scheme != "file" && u.Scheme != "s3" {
@@ -71,8 +72,8 @@ func orDash[T int | int64](name string, n T) string {
 	return fmt.Sprintf("%s=%d", name, n)
 }
 
-// WaitBackup waits for the backup that StartBackup has begun for a plan. It succeeds only if that very
-// backup has succeeded. The error is ErrNoJob if it is neither running nor the last of the plan.
+// WaitBackup waits for the backup that StartBackup started for a plan. It succeeds only if that particular
+// backup succeeded. It fails with ErrNoJob if the backup is neither running nor the plan's most recent one.
 func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResult, error) {
 	planName = cmp.Or(planName, DefaultPlan)
 	plans, err := a.BackupPlans(ctx)
@@ -92,8 +93,9 @@ func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResu
 
 var errNoBackup = failure(ErrJobFailed, "the backup was cancelled")
 
-// lastBackup returns the result of a plan's last backup, or an error if that failed. The error is
-// errNoBackup if the plan is gone, has no result, or id is given and the result has another.
+// lastBackup returns the result of a plan's last backup, or an error if that backup failed. It returns
+// errNoBackup if the plan no longer exists, has no result, or has a result whose ID differs from a non-empty
+// id.
 func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, error) {
 	plans, err := a.BackupPlans(ctx)
 	switch i := slices.IndexFunc(plans, func(p BackupPlan) bool { return p.Name == name && (id == "" || p.Last.ID == id) }); {
@@ -106,12 +108,12 @@ func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, 
 	}
 }
 
-// BackupPlans lists the plans. CancelJob ends one.
+// BackupPlans lists the backup plans. Use CancelJob to cancel a plan.
 func (a *Admin) BackupPlans(ctx context.Context) ([]BackupPlan, error) {
 	return Call(ctx, a, metacmd.BackupPlans)
 }
 
-// Backups lists the backups in a store, the oldest first.
+// Backups lists the backups in a store, oldest first.
 func (a *Admin) Backups(ctx context.Context, url string) ([]Backup, error) {
 	all, err := Call(ctx, a, metacmd.BackupList, url)
 	return all, blameURL(err, url)
@@ -122,8 +124,8 @@ func (a *Admin) Restores(ctx context.Context) ([]RestoreProgress, error) {
 	return Call(ctx, a, metacmd.BackupRestores)
 }
 
-// unprotected returns the tables whose archives are not known to be sound. If the meta leader does not
-// answer, that is true of every table with an archive.
+// unprotected returns the tables whose archives are not known to be healthy. If the meta leader does not
+// respond, it returns every table that has an archive.
 func (a *Admin) unprotected(ctx context.Context, now *Snapshot) []plan.Unprotected {
 	all, err := Call(ctx, a, metacmd.BackupUnprotected)
 	if err == nil || errors.Is(err, client.ErrNotSupported) {
@@ -137,8 +139,8 @@ func (a *Admin) unprotected(ctx context.Context, now *Snapshot) []plan.Unprotect
 	return all
 }
 
-// readsStore reports whether the leader answers a command from a backup store. That may take seconds, and
-// asking another meta server would only make it start again.
+// readsStore reports whether the meta leader must read a backup store to execute a command. Such a command
+// may take seconds, and retrying it on another meta server would only restart it.
 func readsStore(command string) bool {
 	return slices.Contains([]string{metacmd.BackupList.Name, metacmd.BackupCheck.Name, metacmd.BackupScan.Name, metacmd.BackupRestore.Name, metacmd.BackupUnprotected.Name}, command)
 }

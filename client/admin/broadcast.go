@@ -16,42 +16,44 @@ import (
 	"github.com/arionkv/arion/internal/patience"
 )
 
-// ProbeTimeout bounds a question to a server whose answer is optional, so that a dead one does not hold
-// up the others. For slow servers, raise Options.Timeout: the bound grows to a fifth of it, up to 15 s,
-// but not beyond a fifth of the time that the context has left.
+// ProbeTimeout is the timeout for a request to a server whose reply is optional, so that a dead server does
+// not delay the results from the others. For slow servers, raise Options.Timeout. The probe timeout then
+// grows to a fifth of Options.Timeout, but to no more than 15 s or a fifth of the context's remaining time.
 const ProbeTimeout = 2 * time.Second
 
 func (a *Admin) probeTimeout(ctx context.Context) time.Duration {
 	return patience.For(ctx, a.timeout(), ProbeTimeout)
 }
 
-// despiteSilence repeats a call that changes nothing while its server is silent, for up to twice probeTimeout. The
-// client gives up a silent connection within two seconds, whatever the timeout, so as to find a shard's new leader.
-// But no other server can answer a question about this one.
+// despiteSilence retries a read-only call while its server is unresponsive, for up to twice probeTimeout. The
+// client closes an unresponsive connection within two seconds regardless of the timeout, in order to find a
+// shard's new leader quickly. That does not help for a request about one particular server, which no other
+// server can answer.
 func (a *Admin) despiteSilence(ctx context.Context, call func() error) error {
 	if _, ok := ctx.Deadline(); !ok {
-		return call() // the client's own timeout applies, and would begin anew with each attempt
+		return call() // the client's default timeout applies, and would restart with each attempt
 	}
 	const pause = 100 * time.Millisecond
-	last := time.Now().Add(2 * a.probeTimeout(context.WithoutCancel(ctx))) // ctx may already be cut to probeTimeout
+	// the deadline of ctx may already be shortened to probeTimeout
+	last := time.Now().Add(2 * a.probeTimeout(context.WithoutCancel(ctx)))
 	err := call()
 	for isSilence(err) && time.Now().Before(last) && sleep(ctx, pause) == nil {
 		again := call()
 		if errors.Is(again, mux.ErrOpen) {
-			break // ctx has ended before the next connection, and the silence is the better explanation
+			break // ctx expired before the next connection attempt; the earlier error is more informative
 		}
 		err = again
 	}
 	return err
 }
 
-// isSilence reports whether a server has left a ping or the opening of a connection unanswered.
+// isSilence reports whether err means that a server did not respond to a ping or a connection attempt.
 func isSilence(err error) bool {
 	failure, ok := errors.AsType[net.Error](err)
 	return ok && failure.Timeout() || errors.Is(err, mux.ErrSilent)
 }
 
-// inParallel calls ask for all servers at once, and returns the results in the same order.
+// inParallel calls ask for all servers concurrently, and returns the results in the order of servers.
 func inParallel[S, R any](servers []S, ask func(S) R) []R {
 	results := make([]R, len(servers))
 	var calls sync.WaitGroup
@@ -68,7 +70,7 @@ type Answer struct {
 	Err        error
 }
 
-// Broadcast runs Command on several servers in parallel, and returns their answers in the same order.
+// Broadcast runs Command on several servers in parallel, and returns their results in the order of addrs.
 func (a *Admin) Broadcast(ctx context.Context, addrs []string, command string, args ...string) []Answer {
 	return inParallel(addrs, func(addr string) Answer {
 		text, err := a.Command(ctx, addr, command, args...)
@@ -76,7 +78,7 @@ func (a *Admin) Broadcast(ctx context.Context, addrs []string, command string, a
 	})
 }
 
-// survey is Broadcast for a command that changes nothing, and so can be repeated.
+// survey is like Broadcast for a read-only command, which it retries on unresponsive servers.
 func (a *Admin) survey(ctx context.Context, addrs []string, command string, args ...string) []Answer {
 	return inParallel(addrs, func(addr string) Answer {
 		var text string
@@ -98,9 +100,9 @@ func living(nodes []Node) (addrs []string) {
 	return addrs
 }
 
-// gather runs a text command that answers with a JSON list on every living replica server, and joins the
-// lists. from, unless nil, notes the server in an item. The failure of any one server fails the call, but
-// the result has the lists before that one.
+// gather runs a text command that returns a JSON list on every live replica server, and concatenates the
+// lists. If from is not nil, it is called for each item to record which server it came from. If any server
+// fails, gather returns the error together with the lists of the servers before it.
 func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
 	nodes, err := a.ListNodes(ctx)
 	for _, answer := range a.survey(ctx, living(nodes), command) {
@@ -120,15 +122,16 @@ func gather[T any](ctx context.Context, a *Admin, command string, from func(item
 	return all, err
 }
 
-// gatherAvailable returns the JSON answers of those nodes that give one within probeTimeout. It fails
-// only if none of the living ones does.
+// gatherAvailable runs a command on the live nodes, and returns the decoded JSON replies that arrive within
+// probeTimeout. It fails only if no live node replies.
 func gatherAvailable[T any](ctx context.Context, a *Admin, nodes []Node, command string, args ...string) (all []T, failures error) {
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
 	return decodeAvailable[T](a.survey(ctx, living(nodes), command, args...))
 }
 
-// decodeAvailable decodes the answers that are JSON. It fails only if all answers are failures.
+// decodeAvailable decodes the JSON replies among answers, and skips the others. It fails only if every answer
+// is an error or cannot be decoded.
 func decodeAvailable[T any](answers []Answer) (all []T, failures error) {
 	for _, answer := range answers {
 		var decoded T

@@ -13,11 +13,12 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Heat returns the heat maps of the last minutes, sorted by table. Without a table it covers all
-// that had requests, with one row each. With a table it has a row for each range of slots.
+// Heat returns heat maps of the requests in the last given number of minutes, sorted by table. If table is
+// empty, it returns a single-row map for each table that received requests. Otherwise it returns that table's
+// map, with one row for each range of slots.
 //
-// Every node counts the requests that it served itself, so the maps are added up. The requests of a
-// node that does not answer are missing, which is an error only if no node answers.
+// Each node counts only the requests that it served, so Heat sums the maps of all nodes. Requests served by a
+// node that does not respond are missing from the result. Heat fails only if no node responds.
 func (a *Admin) Heat(ctx context.Context, minutes int, table string) ([]*ops.Heat, error) {
 	nodes, err := a.chartedNodes(ctx, minutes)
 	if err != nil {
@@ -41,9 +42,9 @@ func (a *Admin) Heat(ctx context.Context, minutes int, table string) ([]*ops.Hea
 	return slices.SortedFunc(maps.Values(sums), func(x, y *ops.Heat) int { return cmp.Compare(x.Table, y.Table) }), err
 }
 
-// History returns the charts of the last minutes: of the whole cluster, or only of the table or the
-// node that is named. Each living node is asked, and adds the copies that it keeps of other nodes, so
-// the past of a dead node is included. It fails only if no node answers.
+// History returns chart data for the last given number of minutes, for the whole cluster or only for the
+// named table or node. It queries every live node. Nodes also return the copies that they keep of other
+// nodes' history, so the history of a dead node is included. History fails only if no node responds.
 func (a *Admin) History(ctx context.Context, minutes int, table, node string) (ops.Columns, []ops.Point, error) {
 	nodes, err := a.chartedNodes(ctx, minutes)
 	if err != nil {
@@ -79,7 +80,7 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 	return columns, history.Points(columns, expected), nil
 }
 
-// chartedNodes lists the nodes, unless they keep no chart of so many minutes.
+// chartedNodes lists the nodes, after checking that minutes is within the period for which they keep history.
 func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]NamedNode, error) {
 	if minutes < 1 || minutes > ops.HistoryMinutes {
 		return nil, misuse(fmt.Sprintf("a chart must cover 1 to %d minutes (got %d)", ops.HistoryMinutes, minutes), "")
@@ -87,8 +88,9 @@ func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]NamedNode, err
 	return a.NamedNodes(ctx)
 }
 
-// checkCharted fails for a name that no table has, since the nodes answer for it as for an idle table.
-// A dropped table still has a past. The empty name stands for all tables.
+// checkCharted returns an error if no table has the given name. The check is needed because nodes report an
+// unknown table in the same way as an idle one. Dropped tables are accepted, since they still have a history,
+// and so is the empty name, which means all tables.
 func (a *Admin) checkCharted(ctx context.Context, table string) error {
 	if table == "" {
 		return nil

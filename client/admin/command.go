@@ -19,18 +19,18 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Refusal is a server's rejection of a text command, as opposed to a failure to reach the server. With
-// errors.Is it matches the sentinel that fits its code, such as client.ErrTableNotFound or ErrBusy, and
-// client.ErrServer if none does.
+// Refusal is the error for a text command that a server rejected, as opposed to a failure to reach the
+// server. With errors.Is, it matches the sentinel error that corresponds to its code, such as
+// client.ErrTableNotFound or ErrBusy, or client.ErrServer if there is none.
 type Refusal struct {
 	Text string
-	Code fault.Code // fault.Unknown from a replica server, and from a meta server that tells none
-	Try  string     // advice for the user; set if the server does not know the command
+	Code fault.Code // fault.Unknown if the reply has no code, as is always the case for replica servers
+	Try  string     // advice for the user; set if the server does not recognise the command
 }
 
 func (e *Refusal) Error() string { return e.Text }
 
-// Is reports whether target is the sentinel for the refusal.
+// Is reports whether target is the sentinel error that corresponds to the refusal.
 func (e *Refusal) Is(target error) bool {
 	if strings.HasPrefix(e.Text, unknownCommand) {
 		return target == client.ErrNotSupported
@@ -48,12 +48,12 @@ var refusalKinds = map[fault.Code]error{
 	fault.Unavailable: ErrNotReady, fault.TooFewNodes: client.ErrInvalidArgument, fault.SettingChanged: ErrState, fault.Timeout: ErrUnfinished,
 }
 
-// Command is RemoteCommand with a *Refusal as the error of a command that is unknown or fails.
+// Command is like RemoteCommand, but returns a *Refusal if the command is unknown or fails.
 func (a *Admin) Command(ctx context.Context, addr, command string, args ...string) (string, error) {
 	return a.send(ctx, addr, commandRequest{Command: &wire.Command{Cmd: command, Arguments: args}})
 }
 
-// send runs a command on one server, and returns its reply as it was sent.
+// send runs a command on one server, and returns the undecoded reply.
 func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string, error) {
 	var reply base.String
 	if err := a.nodeCall(ctx, addr, frame.RPCCLICall, q, &reply); err != nil {
@@ -70,7 +70,8 @@ func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string
 	return reply.V, nil
 }
 
-// commandRequest is a command with fault.AskField, and if typed is set metacmd.TypedField, in front of its own fields.
+// commandRequest is a command whose encoding starts with the extra field fault.AskField and, if typed is set,
+// metacmd.TypedField.
 type commandRequest struct {
 	*wire.Command
 	typed bool
@@ -84,8 +85,9 @@ func (q commandRequest) Write(ctx context.Context, p thrift.TProtocol) error {
 	return errors.Join(err, q.Command.Write(ctx, p))
 }
 
-// Call runs a declared command on the meta servers as MetaCommand does, and returns its typed reply. The
-// methods of Admin are built on it; use it for a command or a field that they do not offer.
+// Call runs a command from package metacmd on the meta servers, like MetaCommand, and returns its typed
+// reply. The methods of Admin are built on Call. Use it directly for a command or a reply field that they do
+// not expose.
 func Call[T any](ctx context.Context, a *Admin, command metacmd.Command[T], args ...string) (reply T, err error) {
 	sent, err := a.sendToMetas(ctx, commandRequest{Command: &wire.Command{Cmd: command.Name, Arguments: args}, typed: true})
 	if err != nil {
@@ -94,19 +96,21 @@ func Call[T any](ctx context.Context, a *Admin, command metacmd.Command[T], args
 	return command.Decode(sent)
 }
 
-// MetaCommand runs a command on a meta server, the leader if it is known; any other passes it
-// on. It returns the text for people. A program that needs the contents of a reply uses Call.
+// MetaCommand runs a command on a meta server and returns its human-readable output. It prefers the leader;
+// any other meta server forwards the command to the leader. Programs that need to process the reply should
+// use Call.
 //
-// A command that can be repeated without harm is sent to the next server if there is no reply within a
-// third of Options.Timeout. If that server refuses it, IsUnknownOutcome is true of the error. Any other
-// command is carried out at most once, and has the whole timeout for its reply. So has one that reads a backup store,
-// or recovers shards.
+// If a command is safe to repeat and there is no reply within a third of Options.Timeout, it is sent to the
+// next server. If that server rejects it, IsUnknownOutcome is true for the error. Any other command is
+// executed at most once, and may use the whole timeout. Commands that read a backup store or recover shards
+// may also use the whole timeout.
 func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
 	return a.sendToMetas(ctx, commandRequest{Command: &wire.Command{Cmd: command, Arguments: args}})
 }
 
 func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout()) // that of the caller may be the wait for a job
+	// the caller's deadline may be much later, to cover waiting for a job
+	ctx, cancel := context.WithTimeout(ctx, a.timeout())
 	defer cancel()
 	servers, err := a.metasByUse(ctx)
 	if err != nil {
@@ -121,13 +125,14 @@ func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, erro
 		text, err := a.send(one, addr, q)
 		stop()
 		refusal, refused := errors.AsType[*Refusal](err)
-		if refused && IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
+		if refused && IsUnknownOutcome(last) { // the rejection may be the result of a successful earlier attempt
 			refusal.Text += "; an earlier attempt received no reply: " + ops.OutcomeUnknown
 		}
 		if err == nil || refused {
 			return text, err
 		}
-		// An unknown outcome is kept. A later "connection refused" would claim that nothing ran.
+		// Keep an error with an unknown outcome, because a later "connection refused" would wrongly imply that
+		// the command never ran.
 		if !IsUnknownOutcome(last) {
 			last = err
 		}
@@ -145,21 +150,21 @@ func (a *Admin) knownMetas() []string {
 	return a.c.KnownMetaServers()
 }
 
-// metasByUse lists the meta servers in the order in which to try them: the leader, those known at
-// first, and the rest. Each appears once.
+// metasByUse returns the meta servers in the order in which to try them: the leader, then the initially known
+// servers, then the rest. The list has no duplicates.
 func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	known := a.knownMetas()
 	if len(known) == 1 && strings.HasPrefix(known[0], client.Local) {
-		return known, nil // a caller on the socket has no credentials for the others
+		return known, nil // a caller on the local socket has no credentials for other servers
 	}
 	facts, err := a.ClusterInfo(ctx)
 	if errors.Is(err, client.ErrNotSupported) {
-		return nil, err // these are no meta servers
+		return nil, err // the addresses do not belong to meta servers
 	}
 	if err != nil && ctx.Err() != nil {
-		return nil, err // no time is left to try one, and the first on the list would get the blame
+		return nil, err // no time is left, and the timeout would be attributed to the first server in the list
 	}
-	// After any other error there are no facts, which leaves the servers known at first.
+	// After any other error, facts is empty, so only the initially known servers are used.
 	var servers []string
 	first := firstMeta(facts.Get("primary_meta_server"), a.c.KnownMetaServers()[0])
 	for _, addr := range slices.Concat([]string{first}, known, strings.Split(facts.Get("meta_servers"), ",")) {
@@ -170,8 +175,9 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	return servers, nil
 }
 
-// firstMeta returns the leader, unless that would need a DNS lookup although the server that has just answered needs
-// none. That server forwards commands to the leader.
+// firstMeta chooses the meta server to try first. This is the leader, unless the leader's address needs a DNS
+// lookup and the server that just responded has an IP address. In that case firstMeta returns that server,
+// which forwards commands to the leader.
 func firstMeta(leader, answered string) string {
 	_, leaderErr := netip.ParseAddrPort(leader)
 	_, answeredErr := netip.ParseAddrPort(answered)
@@ -181,7 +187,7 @@ func firstMeta(leader, answered string) string {
 	return leader
 }
 
-// converted returns the entries of a reply as a type of this package.
+// converted applies convert to each entry of a reply, to obtain this package's public type.
 func converted[From, To any](entries []From, convert func(From) To) (all []To) {
 	for _, entry := range entries {
 		all = append(all, convert(entry))

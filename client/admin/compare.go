@@ -19,14 +19,16 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// The two sides order their records differently and are read at different moments. So each is reduced
-// to sums of hashes, which ignore order, with one sum for each span of expiry times: those that have
-// passed by the end, and of which one side may have seen more, can then be left out.
+// The two tables return their records in different orders, and are read at slightly different times. Each
+// table is therefore reduced to sums of record hashes, which do not depend on order. There is one sum for
+// each interval of expiry times. Intervals that have expired by the end of the comparison are excluded,
+// because one scan may have seen records that expired before the other scan reached them.
 const (
 	expirySpan = 10 * time.Second
-	// horizon bounds the number of spans. Later expiry times share the sum of records without one.
+	// horizon limits the number of expiry intervals. Records that expire later are added to the same sum as
+	// records that never expire.
 	horizon = 14 * 24 * time.Hour
-	// clockMargin allows for the clocks of the two clusters and of this machine.
+	// clockMargin allows for clock skew between the two clusters and the local machine.
 	clockMargin = time.Minute
 )
 
@@ -43,7 +45,7 @@ type digest struct {
 	began time.Time
 
 	mu       sync.Mutex
-	bySpan   map[int64]sum // by the start of the span, in Unix seconds
+	bySpan   map[int64]sum // keyed by the start of the expiry interval, in Unix seconds
 	longLife sum
 }
 
@@ -53,12 +55,12 @@ func (d *digest) add(rows []client.Row) {
 	var h maphash.Hash
 	for _, r := range rows {
 		h.SetSeed(d.seed)
-		var header [24]byte // the lengths keep a byte from passing between the parts
+		var header [24]byte // hash the lengths too, so that the boundaries between the parts are unambiguous
 		binary.BigEndian.PutUint64(header[0:], uint64(len(r.HashKey)))
 		binary.BigEndian.PutUint64(header[8:], uint64(len(r.SortKey)))
 		binary.BigEndian.PutUint64(header[16:], uint64(r.Expires.Unix()))
 		for _, part := range [][]byte{header[:], r.HashKey, r.SortKey, r.Value} {
-			_, _ = h.Write(part) // it never fails
+			_, _ = h.Write(part) // Write never fails
 		}
 		one := sum{1, h.Sum64()}
 		if r.Expires.IsZero() || r.Expires.Sub(d.began) > horizon {
@@ -70,7 +72,8 @@ func (d *digest) add(rows []client.Row) {
 	}
 }
 
-// at returns the sum of the records that are certainly alive at a moment, and counts the others.
+// at returns the sum of the records that have certainly not expired at the given moment, and the number of
+// other records.
 func (d *digest) at(moment time.Time) (alive sum, expiring int64) {
 	alive = d.longLife
 	for span, s := range d.bySpan {
@@ -83,27 +86,27 @@ func (d *digest) at(moment time.Time) (alive sum, expiring int64) {
 	return alive, expiring
 }
 
-// CompareOptions adjust CompareTables.
+// CompareOptions configure CompareTables.
 type CompareOptions struct {
-	Lanes int // scans at a time on each side; the default is 8
-	// Read, unless nil, is told concurrently how many further records of the first table have been read.
-	// It may block to slow the comparison down, and ends it by an error.
+	Lanes int // the number of concurrent scans of each table; the default is 8
+	// Read, if not nil, is called with the number of records in each batch that is read from the first table.
+	// It may be called concurrently. It may block to throttle the comparison, or return an error to stop it.
 	Read func(ctx context.Context, records int) error
 }
 
 // Comparison is the result of CompareTables.
 type Comparison struct {
 	Equal                 bool
-	Records, OtherRecords int64 // that were compared, of the first table and of the other
-	// Expiring counts the records of the other table that were left out, because they expire within about
-	// a minute of the end.
+	Records, OtherRecords int64 // the number of records compared in the first and the second table
+	// Expiring is the number of records in the second table that were excluded because they expire within about
+	// a minute of the end of the comparison.
 	Expiring int64
 }
 
-// CompareTables reads a table of this cluster and one of any cluster at the same time, and reports whether
-// they have the same keys, values and expiry times. They must be of the model records or bins, and not be
-// written meanwhile. A Table with an ID must have its name from the beginning to the end, or else the error is
-// client.ErrTableNotFound.
+// CompareTables scans a table in this cluster and a table in any cluster concurrently, and reports whether
+// they have the same keys, values and expiry times. The tables must have the model records or bins, and must
+// not be written to during the comparison. If a Table has an ID, its name must refer to that ID throughout
+// the comparison, or CompareTables fails with client.ErrTableNotFound.
 func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherTable Table, o CompareOptions) (Comparison, error) {
 	if other == nil || t.Name == "" || otherTable.Name == "" {
 		return Comparison{}, misuse("a comparison requires two table names and an Admin for the second table", "")
@@ -139,7 +142,7 @@ func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherT
 	return Comparison{got == want, want.records, got.records, expiring}, nil
 }
 
-// checkName fails if t has an id, and its name no longer belongs to that id.
+// checkName fails if t has an ID and its name no longer refers to the table with that ID.
 func (a *Admin) checkName(ctx context.Context, t *Table) error {
 	if t.ID == 0 {
 		return nil
@@ -184,16 +187,17 @@ func (a *Admin) scanBins(ctx context.Context, table string, f func([]client.Row)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = b.Close() }() // it has only read
+	defer func() { _ = b.Close() }() // nothing was written, so the error is irrelevant
 	return b.Scan(ctx, "", 0, func(r *client.BinRecord) error {
-		if r.Set == aerospike.MonitorSet { // the state of a transaction stays in its cluster
+		if r.Set == aerospike.MonitorSet { // transaction state is local to each cluster
 			return nil
 		}
 		return f([]client.Row{rowOfBins(r)})
 	})
 }
 
-// rowOfBins returns a row that is equal for two records with the same set, digest, bins and expiry time.
+// rowOfBins converts a record to a row for hashing. Two records produce equal rows if they have the same set,
+// digest, bins and expiry time.
 func rowOfBins(r *client.BinRecord) client.Row {
 	row := client.Row{HashKey: r.Digest, SortKey: []byte(r.Set), Expires: r.Expires}
 	slices.SortFunc(r.Bins, func(a, b bins.Op) int { return strings.Compare(a.Name, b.Name) })

@@ -8,16 +8,18 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// StartSplit doubles the partitions of a table; to must be twice the present number.
+// StartSplit doubles the number of partitions of a table. The argument to must be twice the current count.
 //
 // Deprecated: use DoublePartitions.
 func (a *Admin) StartSplit(ctx context.Context, table string, to int) error {
 	return a.DoublePartitions(ctx, table, to)
 }
 
-// SplitState returns the state of each partition that is still splitting, or ErrState if the table is not splitting.
+// SplitState returns the state of each partition that is still splitting, or ErrState if the table is not
+// splitting.
 //
-// Deprecated: Arion has finished a doubling when it answers, so only Apache Pegasus returns states.
+// Deprecated: Arion finishes doubling the partitions before it replies, so only Apache Pegasus returns any
+// states.
 func (a *Admin) SplitState(ctx context.Context, table string) (map[int]string, error) {
 	reply := wire.NewQuerySplitResponse()
 	c := operation{op: "query-split", target: table, rpc: frame.RPCQueryPartitionSplit, repeatable: true}
@@ -31,23 +33,23 @@ func (a *Admin) SplitState(ctx context.Context, table string) (map[int]string, e
 	return states, nil
 }
 
-// SplitControl is what ControlSplit does.
+// SplitControl selects the action of ControlSplit.
 type SplitControl = wire.SplitControlType
 
-// The controls of a split.
+// The actions of ControlSplit.
 const (
 	SplitPause   SplitControl = wire.SplitControlType_PAUSE
 	SplitRestart SplitControl = wire.SplitControlType_RESTART
 	SplitCancel  SplitControl = wire.SplitControlType_CANCEL
 )
 
-// AllPartitions stands for every partition of a splitting table.
+// AllPartitions selects every partition of a splitting table in ControlSplit.
 const AllPartitions = -1
 
-// ControlSplit pauses or restarts the split of one partition or of all, or cancels the whole split.
-// oldCount is the count to go back to when cancelling.
+// ControlSplit pauses or restarts the split of one or all partitions, or cancels the whole split. oldCount is
+// the partition count to return to when cancelling.
 //
-// Deprecated: Arion has finished a doubling when it answers, so this returns ErrState.
+// Deprecated: Arion finishes doubling the partitions before it replies, so this call returns ErrState.
 func (a *Admin) ControlSplit(ctx context.Context, table string, what SplitControl, partition, oldCount int) error {
 	arg := &wire.ControlSplitRequest{AppName: table, ControlType: what, ParentPidx: saturated(partition)}
 	if oldCount > 0 {
@@ -56,22 +58,23 @@ func (a *Admin) ControlSplit(ctx context.Context, table string, what SplitContro
 	return a.meta(ctx, operation{op: "control-split", target: table, rpc: frame.RPCControlPartitionSplit}, arg, wire.NewControlSplitResponse())
 }
 
-// Replica is one replica as its node sees it. Partition.Index is the number of its shard.
+// Replica describes one replica as reported by its node. Partition.Index is the number of its shard.
 //
-// Deprecated: NodeState.Replicas holds the node's full reports. ReplicaOf converts one.
+// Deprecated: use NodeState.Replicas, which contains the node's full reports. ReplicaOf converts a report to
+// a Replica.
 type Replica struct {
 	Partition PartitionID
-	State     string // SERVING and others
+	State     string // for example, SERVING
 	Leading   bool
 	Term      int64
-	Applied   int64 // index in the raft log
+	Applied   int64 // the last applied raft log index
 	SizeBytes int64
 	Error     string
 }
 
-// ReplicaOf converts an element of NodeState.Replicas for programs that use Replica.
+// ReplicaOf converts an element of NodeState.Replicas for programs that still use Replica.
 //
-// Deprecated: read the report itself.
+// Deprecated: use the report directly.
 func ReplicaOf(r *arion.ReplicaReport) Replica {
 	return Replica{
 		Partition: PartitionID{r.TableID, r.Shard}, State: r.State.String(),

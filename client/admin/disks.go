@@ -16,15 +16,15 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// NodeDisks are the disks of one replica server.
+// NodeDisks lists the disks of one replica server.
 type NodeDisks struct {
 	Addr  string
 	Disks []Disk
-	Err   error // why it has not told
+	Err   error // set if the server could not be queried
 }
 
-// Disks asks the living replica servers for their disks, each as ProbeTimeout describes. If only is not
-// empty it asks that node alone, and fails unless it answers.
+// Disks queries the live replica servers for their disks, with the timeout described at ProbeTimeout. If only
+// is not empty, Disks queries just the node with that address, and fails if the node does not respond.
 func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	nodes, err := a.NamedNodes(ctx)
 	chosen, found := findNode(nodes, only)
@@ -50,14 +50,14 @@ func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	return all, all[0].Err
 }
 
-// DiskReplica says on which disk a node keeps its replica of a shard.
+// DiskReplica identifies the disk on which a node stores its replica of a shard.
 type DiskReplica struct {
 	Node, Disk string
 	Shard      string // as in Shard.Name
 }
 
-// DiskReplicas lists the replicas on the disks of the nodes, which it asks as Disks does. It leaves out
-// replicas of shards that the meta servers no longer list.
+// DiskReplicas lists the replicas on each disk. It selects and queries nodes in the same way as Disks.
+// Replicas of shards that the meta servers no longer list are omitted.
 func (a *Admin) DiskReplicas(ctx context.Context, only string) ([]DiskReplica, error) {
 	nodes, err := a.Disks(ctx, only)
 	if err != nil {
@@ -96,7 +96,8 @@ func (a *Admin) DiskReplicas(ctx context.Context, only string) ([]DiskReplica, e
 	return all, nil
 }
 
-// firstPartitions lists all shards, and the first partition of each, under which a node reports its replica.
+// firstPartitions returns all shards and the first partition of each. Nodes identify a replica by that
+// partition in their disk reports.
 func (a *Admin) firstPartitions(ctx context.Context) (shards []Shard, firsts []PartitionID, err error) {
 	tables, err := a.ListTables(ctx, StatusUnknown)
 	if err != nil {
@@ -117,7 +118,7 @@ func (a *Admin) firstPartitions(ctx context.Context) (shards []Shard, firsts []P
 	return shards, firsts, err
 }
 
-// diskTags asks a node for the disk of each of its replicas.
+// diskTags queries a node for the tag of the disk that holds each of its replicas.
 func (a *Admin) diskTags(ctx context.Context, addr string) (map[PartitionID]string, error) {
 	reply := wire.NewQueryDiskInfoResponse()
 	if err := a.askNode(ctx, "query-disks", addr, frame.RPCQueryDiskInfo, &wire.QueryDiskInfoRequest{Node1: &base.RPCAddress{}}, reply); err != nil {
@@ -136,14 +137,15 @@ func (a *Admin) diskTags(ctx context.Context, addr string) (map[PartitionID]stri
 	return tags, nil
 }
 
-// AddDisk takes an empty directory on a node into use for replicas, and returns its tag. dir may be
-// TAG:DIR to choose that.
+// AddDisk adds an empty directory on a node as a disk for replicas, and returns the disk's tag. To choose the
+// tag, pass dir in the form TAG:DIR.
 func (a *Admin) AddDisk(ctx context.Context, node, dir string) (tag string, err error) {
 	return a.diskCommand(ctx, node, ops.AddDiskCommand, dir)
 }
 
-// RemoveDisk moves all replicas off a disk of a node, and waits for that. The node goes on if ctx ends
-// first. With giveUp, the replicas of a failed disk are given up, so that they are replaced at once.
+// RemoveDisk moves all replicas off one of a node's disks, and waits until they have moved. If ctx is done
+// first, the node continues in the background. If giveUp is set, the replicas on a failed disk are abandoned,
+// so that they are replaced immediately.
 func (a *Admin) RemoveDisk(ctx context.Context, node, tag string, giveUp bool) error {
 	if giveUp {
 		return a.awaitDiskCommand(ctx, node, ops.RemoveDiskCommand, tag, "give-up")
@@ -151,8 +153,8 @@ func (a *Admin) RemoveDisk(ctx context.Context, node, tag string, giveUp bool) e
 	return a.awaitDiskCommand(ctx, node, ops.RemoveDiskCommand, tag)
 }
 
-// MoveToDisk moves a node's replica of a shard, which Shard has found, to another of its disks, and waits
-// for that.
+// MoveToDisk moves a node's replica of a shard to another disk of the same node, and waits until it has
+// moved. Use the Shard method to look up the shard.
 func (a *Admin) MoveToDisk(ctx context.Context, node string, shard Shard, tag string) error {
 	return a.awaitDiskCommand(ctx, node, ops.MoveToDiskCommand, shard.Name, tag)
 }
@@ -171,7 +173,7 @@ func (a *Admin) diskCommand(ctx context.Context, node, command string, args ...s
 	return text, err
 }
 
-// awaitDiskCommand repeats a command until it says that no replica is left to be moved.
+// awaitDiskCommand repeats a command until the node reports that no replicas remain to be moved.
 func (a *Admin) awaitDiskCommand(ctx context.Context, node, command string, args ...string) error {
 	for said := 0; ; {
 		text, err := a.diskCommand(ctx, node, command, args...)
