@@ -344,7 +344,7 @@ class QuerySteps(OnTable, Generic[V]):
                 if "cursor" not in members:
                     raise
                 tally.exact &= not call.in_doubt
-                raise PartialError(f"stopped after changing {tally.changed} records: {error}", tally) from error
+                raise PartialError(f"stopped after {tally.changed} records were changed: {error}", tally) from error
             table_id = call.table_id
             tally.changed += answer["changed"]
             tally.skipped += answer["skipped"]
@@ -353,7 +353,7 @@ class QuerySteps(OnTable, Generic[V]):
             tally.may_have_missed |= answer.get("may_have_missed", False)
             if answer.get("stopped"):
                 failure = _error_of(answer)
-                raise PartialError(f"stopped after changing {tally.changed} records: {failure}", tally) from failure
+                raise PartialError(f"stopped after {tally.changed} records were changed: {failure}", tally) from failure
             if "code" in answer:
                 failure = failure or _error_of(answer)
             if progress:
