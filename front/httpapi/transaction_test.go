@@ -86,7 +86,7 @@ func TestBadTransactionDropsNoCondition(t *testing.T) {
 		`"conditions": [{}]`:   "/conditions/0",
 		`"condition": []`:      "unknown member",
 		`"id": null`:           "/id",
-		`"id": ""`:             "the id has 0 bytes",
+		`"id": ""`:             "the id is 0 bytes long",
 
 		`"conditions": [{` + keys + `}]`:                                    "needs exists",
 		`"conditions": [{` + keys + `, "exists": false, "version": null}]`:  "/conditions/0/version",
