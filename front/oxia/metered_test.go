@@ -46,9 +46,9 @@ func TestOnlyPayloadsOfDataFramesAreCharged(t *testing.T) {
 func TestRefusedRequestsLeaveNothingCharged(t *testing.T) {
 	n, c := alone(t)
 	for want, raw := range map[string]string{
-		"must be UTF-8":      "\x12\x03\x0a\x01\xfe",
-		"does not decode":    "\x12\x09\x0a",
-		"send fewer at once": strings.Repeat("\x12\x00", maxItems+1),
+		"must be UTF-8":          "\x12\x03\x0a\x01\xfe",
+		"failed to decode":       "\x12\x09\x0a",
+		"send fewer per request": strings.Repeat("\x12\x00", maxItems+1),
 	} {
 		q := &wire.WriteRequest{}
 		q.ProtoReflect().SetUnknown([]byte(raw)) // sent as it is

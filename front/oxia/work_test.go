@@ -104,5 +104,5 @@ func TestARangeDeleteThatBreaksOffIsInDoubt(t *testing.T) {
 	}))
 	err := other.dial("root").at(wholePartition).try(deletesRange("a", "z"))
 	require.Equal(t, codes.DeadlineExceeded, status.Code(err))
-	require.ErrorContains(t, err, "a part of the write")
+	require.ErrorContains(t, err, "partially applied")
 }
