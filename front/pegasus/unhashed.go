@@ -18,24 +18,29 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// A record with an empty hash key is placed by the hash of its sort key, so the records of that one hash
-// key lie all over the table, while clients address calls about it to partition 0. Reads gather them from
-// every shard. A write is carried out where its records lie, if that is one shard: it must be atomic.
+// A record with an empty hash key is placed by the hash of its sort key. Such records are therefore spread
+// over the whole table, although clients send all requests for the empty hash key to partition 0. Reads
+// gather the records from every shard. A write must be atomic, so it is forwarded only if all of its records
+// are in a single shard.
 
 const (
-	// unhashedExamined is how many records a page of a gathering looks at. Few of them are returned.
+	// unhashedExamined is the number of records that one page of a gathering examines. Usually only a few of
+	// them have an empty hash key.
 	unhashedExamined = 100_000
-	// gatherTime bounds a gathering, which reads the whole table. Clients have given up by then.
+	// gatherTime is the timeout for a gathering, which scans the whole table. Clients have timed out by then.
 	gatherTime = 5 * time.Second
 )
 
-// nothing is the query by which a read of the empty hash key passes the gate before it is gathered.
+// nothing returns an empty range query. A read of the empty hash key uses it to pass the gate's checks before
+// the records are gathered.
 func nothing() kv.Query { return &kv.Range{} }
 
-// asksUnhashed reports whether the request is a multi_get of the empty hash key, as far as it is decoded.
+// asksUnhashed reports whether the request is a multi_get for the empty hash key. It returns false if the
+// request has not been decoded yet.
 func (c *recordRequest) asksUnhashed() bool { return c.multi != nil && c.multi.HashKey.Len() == 0 }
 
-// gather answers a multi_get or sortkey_count of the empty hash key in the background.
+// gather serves a multi_get or sortkey_count for the empty hash key in the background, by reading from all
+// shards.
 func (c *recordRequest) gather() {
 	t, ok := c.records.router.Addressed(c.Who(), c.AppID)
 	if !ok {
@@ -54,15 +59,16 @@ func (c *recordRequest) gather() {
 	})
 }
 
-// gathering is one read of the empty hash key.
+// gathering is a read that collects the records with an empty hash key from all shards.
 type gathering struct {
 	*recordRequest
 	table *route.Addressed
 	until time.Time
 }
 
-// each reads a range from one shard after the other, and calls f after each page. If the table is too large for
-// gatherTime the status is kv.Late, since a partial result says nothing: the least sort key may come last.
+// each reads range q from each shard in turn, and calls f with the row count after each page. It returns
+// kv.Late if the scan does not finish within gatherTime. A partial result would be useless, because the
+// smallest sort key may be in the last shard.
 func (g *gathering) each(q kv.Range, f func(count int) error) (kv.Status, error) {
 	q.Unhashed, q.Open, q.KeyFrom, q.MaxExamined = &kv.SortKeys{}, true, key.SlotLen, unhashedExamined
 	if q.MaxRows = g.records.limits.ScanRows; q.As != nil {
@@ -130,16 +136,16 @@ func (g *gathering) multiGet() error {
 	return nil
 }
 
-// gathered is the records of a multi_get so far, within its limits.
+// gathered accumulates the records of a multi_get across shards, and keeps them within the request's limits.
 type gathered struct {
 	want    kv.Want
 	afford  func(bytes int) bool
-	among   *kv.SortKeys // nil for named keys, which stay in the order of the request
+	among   *kv.SortKeys // nil if the request lists its keys; those stay in request order
 	reverse bool
 
-	records []*rrdb.KeyValue // by sort key, descending if reverse
-	cut     bool             // a limit has left records out
-	paid    int              // bytes that afford has granted
+	records []*rrdb.KeyValue // ordered by sort key, descending if reverse is set
+	cut     bool             // records were dropped because of a limit
+	paid    int              // bytes already reserved with afford
 }
 
 func (s *gathered) add(encoded []byte, r *kv.Record) {
@@ -148,7 +154,8 @@ func (s *gathered) add(encoded []byte, r *kv.Record) {
 	}
 }
 
-// trim merges the last page, and drops the records behind the one that reaches a limit.
+// trim merges the latest page into the sorted records, and drops all records after the one that reaches the
+// row or byte limit.
 func (s *gathered) trim(int) error {
 	if s.among != nil {
 		slices.SortFunc(s.records, func(a, b *rrdb.KeyValue) int {
@@ -171,13 +178,15 @@ func (s *gathered) trim(int) error {
 	return nil
 }
 
-// placeUnhashed takes over a write to the empty hash key that the addressed shard has refused for its
-// records, and reports whether it did. No route would help the client, which would try until its timeout.
+// placeUnhashed handles a write to the empty hash key that the addressed shard rejected because the records
+// belong to another shard. It forwards the write, or fails it if the records span several shards, and reports
+// whether it took over the request. Refreshing its routes would not help the client, which would retry until
+// it timed out.
 func (c *recordRequest) placeUnhashed(refusal error) bool {
 	if c.kind.write == nil || !errors.Is(refusal, kv.ErrForeign) {
 		return false
 	}
-	w, _ := c.Write() // nil if it cannot be decoded
+	w, _ := c.Write() // nil if the request is malformed
 	m, ok := w.(*kv.Mutate)
 	if !ok || len(m.HashKey) > 0 || !m.Valid() {
 		return false
