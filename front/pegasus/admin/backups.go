@@ -45,7 +45,8 @@ func placeOf(provider, path string) (url string, err error) {
 	case strings.Contains(provider, ":") && path == "":
 		return provider, nil
 	}
-	return "", invalid("provider %q with path %q: there are %s, %s with BUCKET/PREFIX, and URLs as for backup create", provider, path, localProvider, s3Provider)
+	return "", invalid("invalid provider %q with path %q: use %s, %s with BUCKET/PREFIX, or a URL as for backup create",
+		provider, path, localProvider, s3Provider)
 }
 
 // providerOf translates a store URL back into a Pegasus provider and path; see placeOf.
@@ -73,7 +74,7 @@ func (s *front) startBackup(ctx context.Context, state *catalog.State, q *admin.
 	}
 	id, err := s.EnterPlan(ctx, state, plan.Plan{Name: onceName(t.ID), To: url, Tables: []string{t.Name}}.Begin(s.Now()))
 	if err == nil {
-		r.HintMessage, r.BackupID = "backup "+id+" begins", new(api.MillisOf(id))
+		r.HintMessage, r.BackupID = "backup "+id+" started", new(api.MillisOf(id))
 	}
 	return err
 }
@@ -139,9 +140,9 @@ func (s *front) startRestore(ctx context.Context, state *catalog.State, q *admin
 	case err != nil:
 		return err
 	case restore.Saved.ID != q.AppID && restore.Saved.ID != api.OwnID(state, q.AppID):
-		return invalid("table %s has the id %d in backup %s, not %d", q.AppName, restore.Saved.ID, from.Backup, q.AppID)
+		return invalid("table %s has ID %d in backup %s, not %d", q.AppName, restore.Saved.ID, from.Backup, q.AppID)
 	case s.Group.State().TableNamed(q.NewAppName_) != nil:
-		return invalid("there is a table %q", q.NewAppName_)
+		return invalid("table %q already exists", q.NewAppName_)
 	}
 	id, err := s.StartRestore(ctx, restore, 0)
 	if err == nil {

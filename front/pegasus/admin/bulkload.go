@@ -25,7 +25,8 @@ func (s *front) startBulkLoad(ctx context.Context, state *catalog.State, q *admi
 		return err
 	}
 	if q.IngestBehind { // as Pegasus answers for a table without rocksdb.allow_ingest_behind
-		return fault.Errorf(fault.Inconsistent, "ingest_behind is not supported: load another table, and copy_data --no_overwrite from it")
+		return fault.Errorf(fault.Inconsistent, "ingest_behind is not supported: load the files into another table, "+
+			"then run copy_data --no_overwrite from that table")
 	}
 	l := setting.BulkLoad{Dir: path.Join(q.ClusterName, q.AppName), DataVersion: toldDataVersion}
 	if l.URL, err = placeOf(q.FileProviderType, q.RemoteRootPath); err != nil {
@@ -36,7 +37,8 @@ func (s *front) startBulkLoad(ctx context.Context, state *catalog.State, q *admi
 		return err
 	}
 	if folder.Partitions != t.PartitionCount || !t.KnownAs(folder.TableID) {
-		return fault.Errorf(fault.Inconsistent, "the files are for table id %d with %d partitions, not %d with %d; `arion bulk_load start` takes them nevertheless",
+		return fault.Errorf(fault.Inconsistent, "the files were generated for table id %d with %d partitions, not %d "+
+			"with %d; use `arion bulk_load start` to load them anyway",
 			folder.TableID, folder.Partitions, t.ID, t.PartitionCount)
 	}
 	return s.BeginLoad(ctx, t, l)

@@ -104,7 +104,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		defer cancel()
 		send(s.answer(dispatch.WithPatience(ctx, &req.Header), m, q))
 	}) {
-		send(s.finish(m, m.newReply(), fault.Errorf(fault.Busy, "the meta server has too much to do")))
+		send(s.finish(m, m.newReply(), fault.Errorf(fault.Busy, "the meta server is overloaded")))
 	}
 }
 
@@ -155,7 +155,7 @@ func (s *front) finish(m *method, r reply, err error) reply {
 	case errors.Is(err, dispatch.ErrUnanswered):
 		e = &code.Error{Code: code.Timeout, Hint: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
-		e = &code.Error{Code: code.Timeout, Hint: "not finished in time"}
+		e = &code.Error{Code: code.Timeout, Hint: "the request timed out"}
 	case errors.Is(err, context.Canceled) && !m.writes: // clients take this code for "nothing was done"
 		e = &code.Error{Code: code.ServiceNotActive, Hint: "the meta server is stopping"}
 	default:

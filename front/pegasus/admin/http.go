@@ -17,13 +17,14 @@ import (
 
 // registerPages adds the /meta/ paths. Values are texts, as in the tables of the Pegasus shell that these paths mirror.
 func (s *front) registerPages(h *obs.HTTP) {
-	h.Route("/meta/app", "one table: name=X, with &detail its partitions", s.page(s.appPage))
-	h.Route("/meta/apps", "all tables, with ?detail their health", s.page(s.appsPage))
-	h.Route("/meta/nodes", "replica servers, with ?detail what they carry", s.page(s.nodesPage))
-	h.Route("/meta/cluster", "facts of the cluster", s.page(s.clusterPage))
+	h.Route("/meta/app", "describe a table: name=X; add &detail for its partitions", s.page(s.appPage))
+	h.Route("/meta/apps", "list all tables; add ?detail for their health", s.page(s.appsPage))
+	h.Route("/meta/nodes", "list replica servers; add ?detail for their replica counts", s.page(s.nodesPage))
+	h.Route("/meta/cluster", "general information about the cluster", s.page(s.clusterPage))
 	h.Route("/meta/app_envs", "settings of a table: name=X", s.page(s.envsPage))
 	h.RouteChange("/meta/app/start_compaction", "POST: compact a table, {app_name, trigger_time, bottommost_level_compaction}", s.post(s.compactionPage))
-	h.RouteChange("/meta/app/usage_scenario", "POST: what a table is mostly used for, {app_name, scenario}", s.post(s.scenarioPage))
+	h.RouteChange("/meta/app/usage_scenario", "POST: set a table's usage scenario, {app_name, scenario}",
+		s.post(s.scenarioPage))
 }
 
 // row is one line of a table, by column name.
@@ -55,7 +56,7 @@ func (s *front) page(body func(state *catalog.State, r *http.Request) (any, int,
 func (s *front) redirect(w http.ResponseWriter, r *http.Request) {
 	leader, self := s.LeaderAddress()
 	if leader == "" || self {
-		http.Error(w, "no meta server leads", http.StatusServiceUnavailable)
+		http.Error(w, "the meta servers have no leader", http.StatusServiceUnavailable)
 		return
 	}
 	http.Redirect(w, r, listen.Scheme(r)+"://"+leader+r.URL.RequestURI(), http.StatusTemporaryRedirect)
@@ -65,7 +66,7 @@ func (s *front) redirect(w http.ResponseWriter, r *http.Request) {
 func namedTable(state *catalog.State, r *http.Request) (*catalog.Table, int, string) {
 	name := r.URL.Query().Get("name")
 	if name == "" {
-		return nil, http.StatusBadRequest, "parameter name is missing"
+		return nil, http.StatusBadRequest, "the name parameter is missing"
 	}
 	t := state.TableNamed(name)
 	if t == nil {

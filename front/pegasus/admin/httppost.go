@@ -29,14 +29,14 @@ const maxPost = 64 << 10
 func (s *front) post(do func(context.Context, *catalog.State, map[string]any) (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {
-			http.Error(w, "POST a JSON object", http.StatusMethodNotAllowed)
+			http.Error(w, "this path requires a POST request with a JSON object", http.StatusMethodNotAllowed)
 			return
 		}
 		d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxPost))
 		d.UseNumber()
 		var body map[string]any
 		if err := d.Decode(&body); err != nil {
-			http.Error(w, "the body is no JSON object", http.StatusBadRequest)
+			http.Error(w, "the body is not a JSON object", http.StatusBadRequest)
 			return
 		}
 		ctx, cancel := context.WithTimeout(events.WithActor(r.Context(), dispatch.Actor(node.UserOf(r), r.RemoteAddr)), dispatch.WriteTimeout)

@@ -45,9 +45,10 @@ func (s *front) setIdempotent(_ context.Context, state *catalog.State, q *admin.
 	case state.Settings.Level <= catalog.LevelFreezed:
 		return fault.Errorf(fault.Frozen, "the meta level is %s", state.Settings.Level)
 	case q.AtomicIdempotent:
-		return fault.Errorf(fault.Disabled, "atomic writes need no rewriting here: they are applied in one order on every replica")
+		return fault.Errorf(fault.Disabled,
+			"atomic_idempotent is not needed: every replica applies atomic writes in the same order")
 	}
-	r.HintMessage = "it is off already: nothing to do"
+	r.HintMessage = "atomic_idempotent is already off; nothing to do"
 	return nil
 }
 
@@ -59,12 +60,13 @@ func (s *front) startSplit(ctx context.Context, _ *catalog.State, q *admin.Start
 // so even a healthy table gives ERR_INVALID_STATE.
 func notSplitting(state *catalog.State, name string) error {
 	_, err := api.AvailableTable(state, name)
-	return cmp.Or(err, fault.Errorf(fault.WrongState, "the table is not splitting: a new partition count is in force at once"))
+	return cmp.Or(err,
+		fault.Errorf(fault.WrongState, "the table is not splitting: a new partition count takes effect immediately"))
 }
 
 func (s *front) controlSplit(_ context.Context, state *catalog.State, q *admin.ControlSplitRequest, _ *admin.ControlSplitResponse) error {
 	if q.ControlType < 0 || q.ControlType > admin.SplitControlType_CANCEL {
-		return invalid("no such control")
+		return invalid("unknown split control type")
 	}
 	return notSplitting(state, q.AppName)
 }

@@ -64,11 +64,12 @@ func (s *front) addPolicy(ctx context.Context, state *catalog.State, q *admin.Co
 	case err != nil:
 		return err
 	case len(tables) == 0:
-		return invalid("a policy needs tables")
+		return invalid("a policy requires at least one table")
 	case !plan.ValidName(q.PolicyName) || state.Plans()[q.PolicyName] != "":
-		return invalid("policy %q exists, or has letters that no name has", q.PolicyName)
+		return invalid("policy %q already exists, or its name contains invalid characters", q.PolicyName)
 	case !validInterval(q.BackupIntervalSeconds) || q.BackupHistoryCountToKeep < 0:
-		return invalid("the interval is %d to %d seconds, and the count to keep is not negative", leastPolicy, api.MostEvery)
+		return invalid("the interval must be %d to %d seconds, and the number of backups to keep must not be negative",
+			leastPolicy, api.MostEvery)
 	}
 	_, err := s.EnterPlan(ctx, state, plan.Plan{
 		Name: q.PolicyName, To: url, Tables: tables, Every: q.BackupIntervalSeconds, Keep: int(q.BackupHistoryCountToKeep), First: first.Unix(), Next: first.Unix(),
@@ -133,7 +134,7 @@ func (s *front) modifyPolicy(ctx context.Context, state *catalog.State, q *admin
 	}
 	if q.GetIsDisable() && p.Run != "" {
 		if !q.GetForceDisable() {
-			return fault.Errorf(fault.Busy, "backup %s is being made", p.Run)
+			return fault.Errorf(fault.Busy, "backup %s is in progress", p.Run)
 		}
 		p.Run = ""
 	}

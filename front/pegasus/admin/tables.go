@@ -22,7 +22,7 @@ var errNoApp = fault.Errorf(fault.NoTable, "app cannot be found")
 func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.ConfigurationCreateAppRequest, r *admin.ConfigurationCreateAppResponse) (err error) {
 	o := q.Options
 	if o == nil || (o.AppType != "" && o.AppType != tableType) || !o.IsStateful || o.AtomicIdempotent {
-		return invalid("only stateful tables of type %s can be made, without atomic_idempotent", tableType)
+		return invalid("only stateful tables of type %s without atomic_idempotent can be created", tableType)
 	}
 	r.Appid, err = s.CreateTable(ctx, state, api.TableSpec{
 		Name: q.AppName, Partitions: o.PartitionCount, Replicas: o.ReplicaCount, Settings: o.Envs, IfNotExists: o.SuccessIfExist,
@@ -148,7 +148,7 @@ func (s *front) startCompaction(ctx context.Context, state *catalog.State, q *ad
 		return err
 	}
 	if q.TargetLevel != nil && *q.TargetLevel != -1 {
-		return invalid("target_level must be -1: levels are chosen by the size of the data")
+		return invalid("target_level must be -1: the level is chosen automatically from the data size")
 	}
 	err = s.StartCompaction(ctx, state, t, api.Compaction{TriggerUnixSec: q.TriggerTime, Bottommost: q.GetBottommost(), MaxRunning: q.GetMaxRunningCount()})
 	if err == nil {
