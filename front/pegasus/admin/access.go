@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// audit records an admin RPC with its outcome. It runs before the reply is sent, and only on the
-// server that the client called, so the audit logs of all meta servers have to be read together.
+// audit writes an admin RPC and its outcome to the audit log. It runs before the reply is sent, and only on
+// the server that the client called. For a complete history, combine the audit logs of all meta servers.
 func (s *front) audit(req *rpc.Request, name string, q any, outcome code.Code) {
 	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.Group.State(), q), ","), Want: needs.Calls[name].Want}
 	if outcome == code.ACLDeny {
@@ -28,9 +28,9 @@ func (s *front) audit(req *rpc.Request, name string, q any, outcome code.Code) {
 	s.Guard.Audit(req.Who(), e)
 }
 
-// denial returns the code for a request that failed the rights check. A server that knows no
-// leader, for example just after it started, may have stale rules. It answers ServiceNotActive so
-// that the client tries another server.
+// denial returns the error code for a request that failed the rights check. A server without a known leader,
+// for example just after startup, may have stale access rules. It returns ServiceNotActive, so that the
+// client tries another server.
 func (s *front) denial() code.Code {
 	if addr, self := s.LeaderAddress(); addr == "" && !self {
 		return code.ServiceNotActive
@@ -38,8 +38,9 @@ func (s *front) denial() code.Code {
 	return code.ACLDeny
 }
 
-// refusal returns an error if who may not make request q. A request that names several tables, such
-// as a rename, needs the right on each of them. What the request changes may need more; see meta/rights.
+// refusal returns an error if who is not allowed to make request q. A request that names several tables, such
+// as a rename, requires the right on each of them. The resulting catalog change may require further rights;
+// see meta/rights.
 func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.Restricts(who) {
 		return nil
@@ -48,7 +49,7 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 		need.Want |= acl.Read
 	}
 	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
-		return nil // hideTables does the rest
+		return nil // hideTables filters the reply
 	}
 	tables := []string{""}
 	if need.Scope == needs.OnTable {
@@ -56,7 +57,8 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	}
 	if _, byID := q.(*admin.ConfigurationRecallAppRequest); byID {
 		if _, err := s.Guard.Parts(who, 0, tables[0]); err != nil {
-			// A user without any right on the table must not learn its name, and gets the answer for an unknown id.
+			// Do not reveal the table's name to a user who has no rights on it. Return the same error as for an
+			// unknown ID.
 			return &acl.Refusal{User: s.Guard.Name(who), Want: need.Want}
 		}
 	}
@@ -68,8 +70,9 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	return nil
 }
 
-// sendsAway reports whether a request configures archiving or duplication. It matters only during an
-// upgrade: a leader of an earlier release relies on this server to demand the right to read for them.
+// sendsAway reports whether a request configures archiving or duplication, which send a table's data
+// elsewhere. It matters only during an upgrade: a leader that runs an older release relies on this server to
+// require the read right for such requests.
 func sendsAway(q any) bool {
 	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
 	switch q := q.(type) {
@@ -81,8 +84,9 @@ func sendsAway(q any) bool {
 	return false
 }
 
-// tablesOf returns the names of the tables on which a request needs rights. A request that names no
-// table, or recalls an unknown id, gives "", which requires the right on the whole cluster.
+// tablesOf returns the names of the tables on which a request requires rights. If the request names no table,
+// or recalls an unknown table ID, the result is the single name "", which requires the right on the whole
+// cluster.
 func tablesOf(state *catalog.State, q any) []string {
 	switch q := q.(type) {
 	case *admin.ConfigurationRenameAppRequest:
@@ -100,9 +104,9 @@ func tablesOf(state *catalog.State, q any) []string {
 	return []string{""}
 }
 
-// hideTables removes the tables that who may not list from a list of tables, and leaves other
-// replies alone. Filtering, instead of refusing, lets a user with rights on a few tables use tools
-// that begin by listing all of them.
+// hideTables removes the tables that who is not allowed to list from a table listing. Other replies are left
+// unchanged. Filtering the list instead of rejecting the request lets a user with rights on only a few tables
+// use tools that start by listing all tables.
 func (s *front) hideTables(who *auth.Caller, r any) {
 	if list, ok := r.(*admin.ConfigurationListAppsResponse); ok && s.Guard.On() {
 		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.Guard.May(who, acl.List, t.AppName) != nil })

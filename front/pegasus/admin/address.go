@@ -9,19 +9,21 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// packed turns "host:port" into the IPv4 form that the Pegasus protocol carries. It is zero if there is none.
+// packed converts "host:port" to the packed IPv4 address that the Pegasus protocol uses. It returns the zero
+// address if the host has no IPv4 address.
 func (s *front) packed(text string) *base.RPCAddress { return new(base.RPCAddressOf(s.IPv4(text))) }
 
-// readsHostPorts reports whether q reveals a client that understands host_port fields. Older Go
-// clients, on which admin-cli and pegic are built, cannot decode them and never set
-// success_if_exist. The current Go client sets it, and fails if the fields are missing. The Java client
-// sets it too and cannot decode them, but it sends version 1 of the header.
+// readsHostPorts reports whether q shows that the client understands host_port fields. Older Go clients,
+// which admin-cli and pegic are built on, cannot decode those fields and never set success_if_exist. The
+// current Go client sets success_if_exist, and fails if the fields are missing. The Java client also sets it
+// and cannot decode the fields, but can be recognised because it sends version 1 of the header.
 func readsHostPorts(proto frame.Proto, q frame.Message) bool {
 	create, ok := q.(*admin.ConfigurationCreateAppRequest)
 	return ok && proto == frame.ProtoTHFT0 && create.Options != nil && create.Options.SuccessIfExist
 }
 
-// stripHostPorts removes the optional host_port fields, which older clients cannot read. Handlers always fill them.
+// stripHostPorts removes the optional host_port fields from a reply, because older clients cannot decode
+// them. Handlers always set these fields.
 func stripHostPorts(m frame.Message) {
 	switch r := m.(type) {
 	case *admin.QueryCfgResponse:
@@ -44,14 +46,15 @@ func stripHostPorts(m frame.Message) {
 
 func stripPartition(p *admin.PartitionConfiguration) {
 	p.HpPrimary, p.HpSecondaries, p.HpLastDrops = nil, nil, nil
-	if slices.ContainsFunc(p.Secondaries, (*base.RPCAddress).IsZero) { // the partitions of a shard share the list
+	// clone first: the partitions of a shard share this slice
+	if slices.ContainsFunc(p.Secondaries, (*base.RPCAddress).IsZero) {
 		p.Secondaries = slices.DeleteFunc(slices.Clone(p.Secondaries), (*base.RPCAddress).IsZero)
 	}
 }
 
-// shiftRoutes adds offset to the ports in a routing reply, so that a client that came in by the
-// anonymous port (tls.anonymous_port_offset) is sent to that of the replica servers. It replaces
-// addresses and their lists instead of changing them, since the partitions of a shard share them.
+// shiftRoutes adds offset to the ports in a routing reply. A client that connected to the anonymous port
+// (tls.anonymous_port_offset) is then directed to the anonymous ports of the replica servers. Addresses and
+// address lists are copied instead of modified in place, because the partitions of a shard share them.
 func shiftRoutes(m frame.Message, offset int) {
 	routes, ok := m.(*admin.QueryCfgResponse)
 	if !ok || offset == 0 {

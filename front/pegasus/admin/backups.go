@@ -18,14 +18,14 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// The tools of Pegasus know backups of one table, made once, and policies. Both are plans here.
-// A provider is a name of theirs:
+// Pegasus tools support one-off backups of a single table, and recurring backup policies. Both map to Arion's
+// backup plans. The tools identify a backup store by a provider name and a path:
 //
-//	local_service, local   a directory below backup.dir, or that itself without a path
+//	local_service, local   a directory under backup.dir, or backup.dir itself if there is no path
 //	s3                     the path is BUCKET/PREFIX
 //	a URL                  as for backup create; policies have no path
 //
-// Their backups are named by when they began, in Unix milliseconds.
+// The tools identify a backup by its start time, in Unix milliseconds.
 const (
 	localProvider = "local_service"
 	s3Provider    = "s3"
@@ -58,11 +58,11 @@ func providerOf(url string) (provider, path string) {
 	return localProvider, strings.TrimPrefix(path, "//")
 }
 
-// onceName is the name of the plan that stands for a table's one-off backups.
+// onceName returns the name of the backup plan that is used for a table's one-off backups.
 func onceName(table int32) string { return fmt.Sprintf("table_%d", table) }
 
-// startBackup begins a single backup of one table and returns its id without waiting. All such
-// backups of a table share a plan, so only one can run at a time.
+// startBackup starts a one-off backup of a table, and returns the backup's ID without waiting for it to
+// finish. All one-off backups of a table share one plan, so only one can run at a time.
 func (s *front) startBackup(ctx context.Context, state *catalog.State, q *admin.StartBackupAppRequest, r *admin.StartBackupAppResponse) error {
 	t := state.Table(q.AppID)
 	if t == nil || t.Status != catalog.StatusAvailable {
@@ -102,9 +102,9 @@ func (s *front) queryBackup(ctx context.Context, state *catalog.State, q *admin.
 	return nil
 }
 
-// backupMeant returns the id of the Arion backup that a restore request refers to, or "". Requests
-// identify a backup by its start time, which several plans may share. If q names a policy, only
-// that plan's backups match; otherwise the table's one-off plan is preferred.
+// backupMeant returns the ID of the Arion backup that a restore request refers to, or "" if there is none.
+// Requests identify a backup by its start time, which backups from several plans may share. If q names a
+// policy, only that plan's backups match. Otherwise the table's one-off plan is preferred.
 func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant string) {
 	for _, id := range ids {
 		switch {
@@ -151,11 +151,11 @@ func (s *front) startRestore(ctx context.Context, state *catalog.State, q *admin
 	return err
 }
 
-// partDone is how far a partition is that serves, per mille.
+// partDone is the restore progress of a partition that is available, in thousandths.
 const partDone = 1000
 
-// queryRestore reports no intermediate progress: all partitions are at 0 until the table is
-// available, and at partDone afterwards.
+// queryRestore reports the progress of a restore. There are no intermediate values: all partitions report 0
+// until the table is available, and partDone afterwards.
 func (s *front) queryRestore(_ context.Context, state *catalog.State, q *admin.ConfigurationQueryRestoreRequest, r *admin.ConfigurationQueryRestoreResponse) error {
 	t, progress := state.Table(q.RestoreAppID), int32(0)
 	switch {

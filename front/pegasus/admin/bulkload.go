@@ -14,17 +14,18 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// toldDataVersion is what /replica/data_version tells pegasus-spark to write.
+// toldDataVersion is the data version that /replica/data_version reports, and therefore the version of the
+// files that pegasus-spark generates.
 const toldDataVersion = 1
 
-// startBulkLoad begins a load from ROOT/CLUSTER/TABLE. As in Pegasus, the files must have been
-// generated for this table's id and partition count. It returns once the load is recorded.
+// startBulkLoad starts a bulk load from ROOT/CLUSTER/TABLE. As in Pegasus, the files must have been generated
+// for this table's ID and partition count. It returns as soon as the load is recorded in the catalog.
 func (s *front) startBulkLoad(ctx context.Context, state *catalog.State, q *admin.StartBulkLoadRequest, _ *admin.StartBulkLoadResponse) error {
 	t, err := api.LoadTable(state, q.AppName)
 	if err != nil {
 		return err
 	}
-	if q.IngestBehind { // as Pegasus answers for a table without rocksdb.allow_ingest_behind
+	if q.IngestBehind { // same error code as Pegasus for a table without rocksdb.allow_ingest_behind
 		return fault.Errorf(fault.Inconsistent, "ingest_behind is not supported: load the files into another table, "+
 			"then run copy_data --no_overwrite from that table")
 	}
@@ -53,17 +54,16 @@ func (s *front) controlBulkLoad(ctx context.Context, state *catalog.State, q *ad
 	return s.ControlLoad(ctx, state, q.AppName, loadOrders[q.Type])
 }
 
-// loadStatus has Pegasus's words for the states. The others are BLS_INVALID.
+// loadStatus maps bulk load states to Pegasus's status values. Any other state maps to BLS_INVALID.
 var loadStatus = map[setting.LoadState]admin.BulkLoadStatus{
 	setting.LoadStaging: admin.BulkLoadStatus_BLS_DOWNLOADING, setting.LoadIngesting: admin.BulkLoadStatus_BLS_INGESTING,
 	setting.LoadSucceeded: admin.BulkLoadStatus_BLS_SUCCEED, setting.LoadFailed: admin.BulkLoadStatus_BLS_FAILED,
 	setting.LoadCancelled: admin.BulkLoadStatus_BLS_CANCELED,
 }
 
-// queryBulkLoad reports a table's last load. Tools expect a figure for each replica of each
-// partition and average them. Loads go by shards here, so every replica is shown with the progress
-// of the whole table. A failed load has the code Corruption whatever its cause, which is in the
-// hint.
+// queryBulkLoad reports the status of a table's most recent bulk load. Tools expect a progress value for each
+// replica of each partition, and average them. Arion loads data per shard, so every replica reports the
+// progress of the whole table. A failed load always has the code Corruption; the actual cause is in the hint.
 func (s *front) queryBulkLoad(ctx context.Context, state *catalog.State, q *admin.QueryBulkLoadRequest, r *admin.QueryBulkLoadResponse) error {
 	t, err := api.LoadTable(state, q.AppName)
 	if err == nil {
@@ -91,7 +91,8 @@ func (s *front) queryBulkLoad(ctx context.Context, state *catalog.State, q *admi
 	return nil
 }
 
-// replicaLoad describes a load in the two phases of Pegasus. Staging is shown as downloading.
+// replicaLoad describes a load in terms of Pegasus's two phases, downloading and ingesting. Staging is
+// reported as downloading.
 func replicaLoad(sum ops.TableLoad) *admin.PartitionBulkLoadState {
 	r := &admin.PartitionBulkLoadState{DownloadStatus: base.ErrorCodeOf(code.OK), IsPaused: sum.Load.Paused, IsCleanedUp: !sum.Load.Running()}
 	switch sum.Load.State {

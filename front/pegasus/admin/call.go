@@ -18,24 +18,24 @@ import (
 	"github.com/arionkv/arion/meta/dispatch"
 )
 
-// routeTimeout is how long a routing query waits for the leader before it is answered from local
-// state. It is short because the client keeps using its stale routes meanwhile, and some clients query
-// again only after five more timeouts.
+// routeTimeout is how long a routing query waits for the meta leader before it is answered from local state.
+// It is short because the client keeps using its stale routes in the meantime, and some clients query again
+// only after five more timeouts.
 const routeTimeout = 500 * time.Millisecond
 
-// kind is what the dispatch of an RPC depends on.
+// kind holds the properties of an RPC that determine how it is dispatched.
 type kind struct {
 	timeout time.Duration
-	writes  bool // must not be sent again when its outcome is unknown
+	writes  bool // the RPC must not be retried if its outcome is unknown
 }
 
-// reply is a pointer to a generated response.
+// reply is implemented by pointers to the generated Thrift response types.
 type reply interface {
 	frame.Message
 	GetErr() *base.ErrorCode
 }
 
-// method is one RPC. serve runs on the leader and fills in r, whose status is OK to begin with.
+// method describes one RPC. serve runs on the leader and fills in r, whose status is initially OK.
 type method struct {
 	kind
 	name       string
@@ -55,7 +55,8 @@ func methodOf[Q, R any](name string, k kind, serve func(context.Context, *catalo
 	}
 }
 
-// register enters an RPC under its name and under the one for requests passed on by other metas.
+// register adds two handlers for an RPC to mux: one for clients, and one for requests forwarded by other meta
+// servers.
 func (s *front) register(mux *rpc.Mux, m *method) {
 	mux.Handle(m.name, func(req *rpc.Request) { s.accept(m, req) })
 	mux.Handle(m.name+dispatch.Forwarded, func(req *rpc.Request) {
@@ -67,8 +68,8 @@ func (s *front) register(mux *rpc.Mux, m *method) {
 	})
 }
 
-// accept admits a client's request and serves it on a new goroutine. It decodes first, on the
-// connection's goroutine, because the request's bytes are only borrowed.
+// accept checks a client's request and serves it in a new goroutine. It decodes the request first, on the
+// connection's goroutine, because the request's buffer is reused after accept returns.
 func (s *front) accept(m *method, req *rpc.Request) {
 	q := m.newRequest()
 	if !req.DecodeOrFail(q) {
@@ -108,8 +109,9 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	}
 }
 
-// answer returns the leader's reply. A routing query that gets none within routeTimeout is answered
-// from local state if possible (see localRoutes), and otherwise keeps waiting.
+// answer returns the leader's reply to q. If the leader does not answer a routing query within routeTimeout,
+// the query is answered from local state if possible (see localRoutes). Otherwise it keeps waiting for the
+// leader.
 func (s *front) answer(ctx context.Context, m *method, q frame.Message) reply {
 	if query, ok := q.(*admin.QueryCfgRequest); ok {
 		early, cancel := context.WithTimeout(ctx, routeTimeout)
@@ -124,7 +126,8 @@ func (s *front) answer(ctx context.Context, m *method, q frame.Message) reply {
 	return s.askLeader(ctx, m, q)
 }
 
-// askLeader always returns a reply: the leader's, or one that says why there is none.
+// askLeader executes q on the meta leader. It always returns a reply: either the leader's, or an error reply
+// that explains why the leader did not answer.
 func (s *front) askLeader(ctx context.Context, m *method, q frame.Message) reply {
 	var served, forwarded reply
 	_, err := s.OnLeader(ctx, dispatch.Call{
@@ -144,8 +147,8 @@ func (s *front) askLeader(ctx context.Context, m *method, q frame.Message) reply
 	return s.finish(m, cmp.Or(served, m.newReply()), err)
 }
 
-// finish puts the error of a handler, if any, into its reply. Anything that may leave the outcome of a
-// write open becomes ERR_TIMEOUT.
+// finish stores a handler's error, if any, in reply r and returns r. Any error that leaves the outcome of a
+// write unknown is reported as ERR_TIMEOUT.
 func (s *front) finish(m *method, r reply, err error) reply {
 	e := dispatch.WireError(err)
 	switch {
@@ -156,7 +159,7 @@ func (s *front) finish(m *method, r reply, err error) reply {
 		e = &code.Error{Code: code.Timeout, Hint: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
 		e = &code.Error{Code: code.Timeout, Hint: "the request timed out"}
-	case errors.Is(err, context.Canceled) && !m.writes: // clients take this code for "nothing was done"
+	case errors.Is(err, context.Canceled) && !m.writes: // clients interpret this code as "nothing was done"
 		e = &code.Error{Code: code.ServiceNotActive, Hint: "the meta server is stopping"}
 	default:
 		s.Log.WithError(err).WithField("rpc", m.name).Warn("request failed")
@@ -169,7 +172,8 @@ func (s *front) finish(m *method, r reply, err error) reply {
 	return r
 }
 
-// initReply gives a new reply the status OK, and the fields that tools expect even after an error.
+// initReply sets the status of a new reply to OK, and initialises the fields that tools expect to be present
+// even after an error.
 func initReply(r reply) reply {
 	switch r := r.(type) {
 	case *admin.ConfigurationRecallAppResponse:
@@ -189,8 +193,9 @@ func initReply(r reply) reply {
 	return r
 }
 
-// setStatus stores a code and a hint in any reply. The generated types have no setters. The hint's
-// field has one of three names, is optional in some replies, and is missing in others.
+// setStatus stores a code and a hint in a reply of any type. It uses reflection because the generated types
+// have no setters. The hint field has one of three names, is optional in some replies, and is missing from
+// others.
 func setStatus(r reply, c code.Code, hint string) {
 	v := reflect.ValueOf(r).Elem()
 	v.FieldByName("Err").Set(reflect.ValueOf(base.ErrorCodeOf(c)))

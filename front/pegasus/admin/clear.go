@@ -7,9 +7,10 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// narrowClear turns the request of a Pegasus tool to clear settings into a deletion of those that Pegasus has.
-// There a duplication is no setting, so the user cannot mean to end one, nor to open a standby for writes.
-// It runs before the request is passed to the leader, which cannot tell who sent it.
+// narrowClear rewrites a Pegasus tool's request to clear table settings, so that it deletes only the settings
+// that exist in Pegasus. Duplications are not settings in Pegasus, so the user cannot intend to remove one,
+// or to make a standby table writable. narrowClear runs before the request is forwarded to the leader, which
+// cannot determine the type of client.
 func narrowClear(state func() *catalog.State, request frame.Message) {
 	q, ok := request.(*admin.ConfigurationUpdateAppEnvRequest)
 	if !ok || q.Op != admin.AppEnvOperation_APP_ENV_OP_CLEAR || q.ClearPrefix == nil {
@@ -17,10 +18,10 @@ func narrowClear(state func() *catalog.State, request frame.Message) {
 	}
 	var now setting.Values
 	if t := state().TableNamed(q.AppName); t != nil {
-		now, _ = setting.Parse(t.Envs) // as the replica servers read it
+		now, _ = setting.Parse(t.Envs) // ignore errors, as the replica servers do
 	}
 	q.Op, q.Were = admin.AppEnvOperation_APP_ENV_OP_DEL, nil
-	q.Keys = []string{""} // a deletion needs a key, and no setting has this one
+	q.Keys = []string{""} // a deletion requires at least one key; this one matches no setting
 	for _, name := range setting.OfPegasus {
 		if catalog.UnderPrefix(name, *q.ClearPrefix) && (name != setting.DenyClients || !now.Deny.Standby) {
 			q.Keys = append(q.Keys, name)

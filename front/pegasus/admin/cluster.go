@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// listNodes lists the replica servers with the requested status, live ones first; NS_INVALID
-// selects all.
+// listNodes lists the replica servers that have the requested status, live servers first. NS_INVALID selects
+// all servers.
 func (s *front) listNodes(_ context.Context, state *catalog.State, q *admin.ConfigurationListNodesRequest, r *admin.ConfigurationListNodesResponse) error {
 	servers := s.Servers(state)
 	for _, want := range []admin.NodeStatus{admin.NodeStatus_NS_ALIVE, admin.NodeStatus_NS_UNALIVE} {
@@ -29,7 +29,8 @@ func (s *front) listNodes(_ context.Context, state *catalog.State, q *admin.Conf
 	return nil
 }
 
-// clusterInfo answers two parallel lists whose keys and order tools rely on.
+// clusterInfo returns cluster information as parallel lists of keys and values. Tools depend on the keys and
+// their order.
 func (s *front) clusterInfo(_ context.Context, state *catalog.State, _ *admin.ConfigurationClusterInfoRequest, r *admin.ConfigurationClusterInfoResponse) error {
 	for _, fact := range s.clusterFacts(state) {
 		r.Keys, r.Values = append(r.Keys, fact[0]), append(r.Values, fact[1])
@@ -46,7 +47,7 @@ func (s *front) clusterFacts(state *catalog.State) [][2]string {
 	return [][2]string{
 		{"meta_servers", strings.Join(replaced(s.MetaServers(), s.Advertised), ",")},
 		{"primary_meta_server", s.Advertised(leader)},
-		{"zookeeper_hosts", ""}, // there is none; the keys stay because tools look for them
+		{"zookeeper_hosts", ""}, // Arion does not use ZooKeeper, but tools expect these keys
 		{"zookeeper_root", ""},
 		{"meta_function_level", state.Settings.Level.String()},
 		{"balance_operation_count", string(moves)},
@@ -56,9 +57,9 @@ func (s *front) clusterFacts(state *catalog.State) [][2]string {
 	}
 }
 
-// balanceCounts counts the moves that the balancer would make at level lively, in Pegasus's
-// categories. CopyPri is always zero: leadership is transferred first, and the replica then moves
-// as a follower.
+// balanceCounts holds the number of moves that the balancer would make at meta level lively, in Pegasus's
+// categories. CopyPri is always zero, because Arion transfers leadership first and then moves the replica as
+// a follower.
 type balanceCounts struct {
 	MovePri int `json:"move_pri"`
 	CopyPri int `json:"copy_pri"`
@@ -71,7 +72,7 @@ func (s *front) balanceCounts(state *catalog.State) balanceCounts {
 	return balanceCounts{MovePri: len(leaders), CopySec: len(replicas), Total: len(leaders) + len(replicas)}
 }
 
-// spread counts leaders and replicas per live node.
+// spread returns the number of leaders and the number of replicas on each live node.
 func (s *front) spread(state *catalog.State) (leaders, replicas []float64) {
 	led, held := s.Carried(state.Tables())
 	for _, n := range s.Servers(state) {
@@ -82,7 +83,7 @@ func (s *front) spread(state *catalog.State) (leaders, replicas []float64) {
 	return leaders, replicas
 }
 
-// deviation is the standard deviation of a whole population.
+// deviation returns the population standard deviation of v.
 func deviation(v []float64) float64 {
 	if len(v) == 0 {
 		return 0
@@ -96,11 +97,11 @@ func deviation(v []float64) float64 {
 	return math.Sqrt(max(squares/float64(len(v))-mean*mean, 0))
 }
 
-// controlMeta sets the meta level and returns the previous one. The level fl_invalid makes the
-// request a query.
+// controlMeta sets the meta level and returns the previous level. With the level fl_invalid, it only returns
+// the current level.
 func (s *front) controlMeta(ctx context.Context, state *catalog.State, q *admin.ConfigurationMetaControlRequest, r *admin.ConfigurationMetaControlResponse) (err error) {
 	old, level := state.Settings.Level, catalog.Level(q.Level)
-	// A number that was truncated by the conversion must not pass for a valid level.
+	// Reject a number that the conversion truncated, since the result could look like a valid level.
 	if int64(level) != int64(q.Level) {
 		level = 0
 	}
@@ -113,7 +114,7 @@ func (s *front) controlMeta(ctx context.Context, state *catalog.State, q *admin.
 	return err
 }
 
-// startRecovery always refuses: a catalog is recovered by `arion meta rebuild`.
+// startRecovery always fails. In Arion, the catalog is recovered with `arion meta rebuild`.
 func (s *front) startRecovery(_ context.Context, _ *catalog.State, _ *admin.ConfigurationRecoveryRequest, _ *admin.ConfigurationRecoveryResponse) error {
 	return code.Errorf(code.ServiceAlreadyRunning, "the cluster is running: there is nothing to recover")
 }

@@ -17,8 +17,9 @@ import (
 // dupID truncates a duplication's 64-bit id to the non-negative int32 that Pegasus tools use.
 func dupID(d *setting.Duplication) int32 { return int32(d.ID & 0x7fffffff) }
 
-// addDuplication takes a comma-separated list of meta servers as the remote cluster's name. If the
-// destination is already configured, the reply is ERR_DUP_EXIST with the existing id.
+// addDuplication adds a duplication to a table. The remote cluster name must be a comma-separated list of
+// that cluster's meta servers. If the destination is already configured, the reply is ERR_DUP_EXIST with the
+// existing ID.
 func (s *front) addDuplication(ctx context.Context, state *catalog.State, q *admin.DuplicationAddRequest, r *admin.DuplicationAddResponse) error {
 	t := state.TableNamed(q.AppName)
 	if t == nil {
@@ -34,7 +35,7 @@ func (s *front) addDuplication(ctx context.Context, state *catalog.State, q *adm
 	return nil
 }
 
-// queryDuplication lists the duplications of a table, including those that the shell has set up.
+// queryDuplication lists the duplications of a table, including those created with Arion's shell.
 func (s *front) queryDuplication(_ context.Context, state *catalog.State, q *admin.DuplicationQueryRequest, r *admin.DuplicationQueryResponse) error {
 	t := state.TableNamed(q.AppName)
 	if t == nil {
@@ -48,8 +49,8 @@ func (s *front) queryDuplication(_ context.Context, state *catalog.State, q *adm
 	return err
 }
 
-// duplicationEntry describes a duplication from the table's setting alone. The meta server does not
-// know its progress, so one that is not paused shows as DS_LOG even during its initial copy.
+// duplicationEntry describes a duplication using only the table's settings. The meta server does not track
+// its progress, so a duplication that is not paused is reported as DS_LOG even during its initial copy.
 func duplicationEntry(d setting.Duplication) *admin.DuplicationEntry {
 	status := admin.DuplicationStatus_DS_LOG
 	if d.Paused {
@@ -58,8 +59,8 @@ func duplicationEntry(d setting.Duplication) *admin.DuplicationEntry {
 	return &admin.DuplicationEntry{Dupid: dupID(&d), Status: status, Remote: strings.Join(d.Metas, ","), RemoteAppName: &d.Table}
 }
 
-// listDuplications lists the duplications of all available tables that match a pattern, which has
-// the same meaning as in listTables. Tables without any are left out.
+// listDuplications lists the duplications of all available tables whose names match a pattern, as in
+// listTables. Tables without duplications are omitted.
 func (s *front) listDuplications(_ context.Context, state *catalog.State, q *admin.DuplicationListRequest, r *admin.DuplicationListResponse) error {
 	match, err := matcher(q.MatchType)
 	if err != nil {
@@ -67,7 +68,7 @@ func (s *front) listDuplications(_ context.Context, state *catalog.State, q *adm
 	}
 	r.AppStates = map[string]*admin.DuplicationAppState{}
 	for _, t := range state.Tables() {
-		all, _ := api.Duplications(t) // what does not parse is not in force
+		all, _ := api.Duplications(t) // a setting that fails to parse has no effect
 		if len(all) == 0 || t.Status != catalog.StatusAvailable || !match(t.Name, q.AppNamePattern) {
 			continue
 		}
@@ -91,7 +92,7 @@ func (s *front) modifyDuplication(ctx context.Context, state *catalog.State, q *
 	switch i := slices.IndexFunc(all, func(d setting.Duplication) bool { return dupID(&d) == q.Dupid }); {
 	case i < 0:
 		return cmp.Or[error](err, &fault.Error{Code: fault.NotFound})
-	case q.Status == nil: // it is about the fail mode: changes always wait
+	case q.Status == nil: // a fail mode change, which is ignored: Arion never skips failed changes
 	case *q.Status == admin.DuplicationStatus_DS_PAUSE || *q.Status == admin.DuplicationStatus_DS_LOG:
 		all[i].Paused = *q.Status == admin.DuplicationStatus_DS_PAUSE
 	case *q.Status == admin.DuplicationStatus_DS_REMOVED:

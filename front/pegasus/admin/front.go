@@ -1,9 +1,9 @@
-// Package admin translates what the tools and clients of Apache Pegasus ask of a meta server into
-// calls of meta/api: the routing query, the admin RPCs and the /meta/ HTTP pages.
+// Package admin implements the Apache Pegasus meta server protocol on top of meta/api. It serves the routing
+// query, the admin RPCs and the /meta/ HTTP pages.
 //
-// An RPC reports a failure in its reply's err field and not in the frame, because some clients wait
-// forever after a frame error from a meta server. Only if the leader is known but unreachable does a
-// client get ERR_FORWARD_TO_OTHERS.
+// An RPC reports a failure in the err field of its reply and not in the frame header, because some clients
+// wait forever after a frame error from a meta server. A client receives ERR_FORWARD_TO_OTHERS only if the
+// meta leader is known but unreachable.
 package admin
 
 import (
@@ -18,25 +18,25 @@ import (
 	"github.com/arionkv/arion/meta/dispatch"
 )
 
-// longTimeout bounds the wait for a new table to serve, and calls that access a backup store. Clients
-// give up at about 10 s and poll.
+// longTimeout is the timeout for calls that wait for a new table to become available, or that access a backup
+// store. Clients time out after about 10 s and then poll.
 const longTimeout = 20 * time.Second
 
 // front serves Pegasus's protocol on a meta server. It is safe for concurrent use.
 type front struct {
 	*dispatch.Dispatcher
-	// secret is the source of the keys that seal page tokens; see sealkey.go.
+	// secret is used to derive the keys that seal page tokens; see sealkey.go.
 	secret []byte
 }
 
-// Serve adds the front to the RPCs and the HTTP pages of a meta server.
+// Serve registers the Pegasus RPC handlers and HTTP pages on a meta server.
 func Serve(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) { newFront(d).serve(mux, pages) }
 
 func newFront(d *dispatch.Dispatcher) *front {
 	return &front{Dispatcher: d, secret: []byte(rand.Text())}
 }
 
-// serve enters the RPCs and the HTTP pages.
+// serve registers the RPC handlers with mux and the HTTP handlers with pages.
 func (s *front) serve(mux *rpc.Mux, pages *obs.HTTP) {
 	for _, m := range s.methods() {
 		s.register(mux, m)
@@ -47,7 +47,7 @@ func (s *front) serve(mux *rpc.Mux, pages *obs.HTTP) {
 	s.registerPages(pages)
 }
 
-// methods lists the RPCs. The rights that each requires are in needs.Calls.
+// methods lists the supported RPCs. needs.Calls defines the rights that each one requires.
 func (s *front) methods() []*method {
 	reads, writes := kind{dispatch.ReadTimeout, false}, kind{dispatch.WriteTimeout, true}
 	readsLong, writesLong := kind{longTimeout, false}, kind{longTimeout, true}

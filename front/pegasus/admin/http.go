@@ -15,7 +15,8 @@ import (
 	"github.com/arionkv/arion/meta/dispatch"
 )
 
-// registerPages adds the /meta/ paths. Values are texts, as in the tables of the Pegasus shell that these paths mirror.
+// registerPages registers the /meta/ HTTP paths. All values in the responses are strings, as in the Pegasus
+// shell tables that these pages mirror.
 func (s *front) registerPages(h *obs.HTTP) {
 	h.Route("/meta/app", "describe a table: name=X; add &detail for its partitions", s.page(s.appPage))
 	h.Route("/meta/apps", "list all tables; add ?detail for their health", s.page(s.appsPage))
@@ -27,12 +28,12 @@ func (s *front) registerPages(h *obs.HTTP) {
 		s.post(s.scenarioPage))
 }
 
-// row is one line of a table, by column name.
+// row is one row of a tabular response, keyed by column name.
 type row map[string]string
 
-// page wraps body in a handler that runs it on the leader after a read barrier; followers redirect
-// to the leader. body returns a value to send as JSON, an HTTP status, and an error text that is
-// sent instead of the value if it is not empty.
+// page returns an HTTP handler that runs body on the meta leader, after a read barrier. Followers redirect to
+// the leader. body returns a value to send as JSON, an HTTP status and an error message. If the message is
+// not empty, it is sent instead of the value.
 func (s *front) page(body func(state *catalog.State, r *http.Request) (any, int, string)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), dispatch.ReadTimeout)
@@ -62,7 +63,8 @@ func (s *front) redirect(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, listen.Scheme(r)+"://"+leader+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 }
 
-// namedTable finds the table of the name parameter, or says what is wrong.
+// namedTable returns the table that the name parameter specifies. If there is none, it returns an HTTP status
+// and an error message.
 func namedTable(state *catalog.State, r *http.Request) (*catalog.Table, int, string) {
 	name := r.URL.Query().Get("name")
 	if name == "" {
@@ -89,8 +91,8 @@ func (s *front) appPage(state *catalog.State, r *http.Request) (any, int, string
 	return out, http.StatusOK, ""
 }
 
-// partitionRows returns the routing table of t as rows by partition index. Partitions of one shard
-// differ only in that index.
+// partitionRows returns the routing table of t as rows keyed by partition index. The rows for partitions of
+// the same shard differ only in that index.
 func (s *front) partitionRows(state *catalog.State, t *catalog.Table) map[string]row {
 	out := map[string]row{}
 	for i, index := range t.ByPartition() {
@@ -135,7 +137,7 @@ func (s *front) appsPage(state *catalog.State, r *http.Request) (any, int, strin
 	return out, http.StatusOK, ""
 }
 
-// statusText is the protocol's name of a status without its prefix, such as AVAILABLE.
+// statusText returns the protocol's name for a table status without the AS_ prefix, such as AVAILABLE.
 func statusText(s catalog.Status) string {
 	return strings.TrimPrefix(admin.AppStatus(s).String(), "AS_")
 }
@@ -154,8 +156,8 @@ func (s *front) nodesPage(state *catalog.State, r *http.Request) (any, int, stri
 		"alive_node_count": strconv.Itoa(alive), "unalive_node_count": strconv.Itoa(all - alive)}}, http.StatusOK, ""
 }
 
-// nodeRows describes every replica server, by address. The counts are of shards, and of the given
-// tables only.
+// nodeRows describes every replica server, keyed by address. The replica counts are per shard, not per
+// partition, and cover only the given tables.
 func (s *front) nodeRows(state *catalog.State, tables []*catalog.Table) map[string]row {
 	leads, held := s.Carried(tables)
 	out := map[string]row{}

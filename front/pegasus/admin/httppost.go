@@ -20,12 +20,13 @@ import (
 	"github.com/arionkv/arion/meta/events"
 )
 
-// maxPost bounds the body of a POST: some names and numbers.
+// maxPost is the maximum size of a POST body, which contains only a few names and numbers.
 const maxPost = 64 << 10
 
-// post serves a path that changes something: a JSON object in, the outcome in the body. do returns the
-// hint of a success. A rejection has status 200 and its code in the body. A follower redirects to the
-// leader. Status 503 does not tell whether the change was committed.
+// post returns an HTTP handler for a request that makes a change. It decodes a JSON object from the body and
+// passes it to do, which returns the hint to send on success. A rejected request gets status 200, with the
+// error code in the body. A follower redirects to the leader. After status 503, the change may or may not
+// have been committed.
 func (s *front) post(do func(context.Context, *catalog.State, map[string]any) (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {

@@ -7,20 +7,21 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// A doubling gives a table a further id, which routing replies carry (catalog.Route). Pegasus's tools join
-// those replies with others by id, so they are shown that id everywhere. Arion's own tools are shown the
-// table's first id, which also names its shards and directories. Requests may have either.
+// Doubling a table's partition count gives the table an additional ID, which routing replies use (see
+// catalog.Route). Pegasus tools join routing replies with other replies by table ID, so they are shown the
+// routing ID everywhere. Arion's own tools are shown the table's original ID, which also names its shards and
+// directories. Requests may use either ID.
 //
-// Handlers know only the first id: accept translates before and after them.
+// Handlers work only with the original ID. accept translates the IDs in requests and replies.
 
-// takeOwnIDs rewrites the table ids of a request to first ids.
+// takeOwnIDs replaces the table IDs in a request with the tables' original IDs.
 func takeOwnIDs(state func() *catalog.State, q frame.Message) {
 	for _, id := range idsAsked(q) {
 		*id = api.OwnID(state(), *id)
 	}
 }
 
-// showRouteIDs rewrites the table ids of a reply to those of routing replies.
+// showRouteIDs replaces the table IDs in a reply with the IDs that routing replies use.
 func showRouteIDs(state func() *catalog.State, r frame.Message) {
 	for _, id := range idsAnswered(r) {
 		if t := state().Table(*id); t != nil {
@@ -29,7 +30,8 @@ func showRouteIDs(state func() *catalog.State, r frame.Message) {
 	}
 }
 
-// idsAsked leaves out requests whose handlers look tables up by any id, and the id of a table in a backup.
+// idsAsked returns pointers to the table IDs in q that need translating. It skips requests whose handlers
+// accept either ID, and IDs that refer to a table inside a backup.
 func idsAsked(q frame.Message) []*int32 {
 	switch q := q.(type) {
 	case *admin.ConfigurationRecallAppRequest:

@@ -9,12 +9,13 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// needsHostPorts reports whether Arion's own client needs the host_port fields of a reply. Its tools match the listed
-// nodes with the catalog's by name, and it dials a server's name if it cannot use the IPv4 address. Routes that contain
-// only IPv4 addresses are sent without the fields, which would double their size.
+// needsHostPorts reports whether Arion's own client needs the host_port fields of a reply. Arion's tools
+// match listed nodes to catalog entries by name, and the client dials a server by name if it cannot use the
+// IPv4 address. Routes that contain only IPv4 addresses are sent without these fields, which would double
+// their size.
 //
-// Clients of release 1.1.0 dial any name that they find in a reply with one entry per partition, although they may be
-// unable to resolve it. Such a reply therefore has names only if no leader has an IPv4 address.
+// Clients of release 1.1.0 dial any host name in a reply that has one entry per partition, even if they
+// cannot resolve it. Such a reply therefore includes names only if no leader has an IPv4 address.
 func needsHostPorts(reply frame.Message) bool {
 	switch r := reply.(type) {
 	case *admin.ConfigurationListNodesResponse:

@@ -28,14 +28,14 @@ func (s *front) setReplicaCount(ctx context.Context, state *catalog.State, q *ad
 	return s.SetReplicaCount(ctx, state, t, q.MaxReplicaCount)
 }
 
-// getIdempotent answers false for every table: atomic writes are applied from the log in one order on every replica, and
-// need no rewriting.
+// getIdempotent reports atomic_idempotent as false for every table. Every replica applies atomic writes from
+// the log in the same order, so they do not have to be rewritten into idempotent ones.
 func (s *front) getIdempotent(_ context.Context, state *catalog.State, q *admin.ConfigurationGetAtomicIdempotentRequest, _ *admin.ConfigurationGetAtomicIdempotentResponse) error {
 	_, err := api.TableNamed(state, q.AppName)
 	return err
 }
 
-// setIdempotent accepts only switching the option off, which changes nothing; see getIdempotent.
+// setIdempotent only accepts requests to turn atomic_idempotent off, which is a no-op; see getIdempotent.
 func (s *front) setIdempotent(_ context.Context, state *catalog.State, q *admin.ConfigurationSetAtomicIdempotentRequest, r *admin.ConfigurationSetAtomicIdempotentResponse) error {
 	switch _, err := api.AvailableTable(state, q.AppName); {
 	case fault.Of(err) == fault.TableDropped:
@@ -56,8 +56,8 @@ func (s *front) startSplit(ctx context.Context, _ *catalog.State, q *admin.Start
 	return s.DoublePartitions(ctx, q.AppName, q.NewPartitionCount_)
 }
 
-// notSplitting returns the error for a request about a running partition split. There never is one,
-// so even a healthy table gives ERR_INVALID_STATE.
+// notSplitting returns the error for a request that refers to a partition split in progress. In Arion a new
+// partition count takes effect immediately, so the result is ERR_INVALID_STATE even for a healthy table.
 func notSplitting(state *catalog.State, name string) error {
 	_, err := api.AvailableTable(state, name)
 	return cmp.Or(err,
@@ -75,11 +75,11 @@ func (s *front) querySplit(_ context.Context, state *catalog.State, q *admin.Que
 	return notSplitting(state, q.AppName)
 }
 
-// diagnose lists the shards without a leader, each by its first partition, and why: which voters are
-// missing. Raft finds a leader by itself as soon as a majority is back, so nothing is asked of the
-// operator before that is known to be impossible.
+// diagnose lists the shards that have no leader, identified by their first partition, together with their
+// missing voters. Raft elects a leader automatically as soon as a majority is back, so the reply asks for no
+// operator action unless that is known to be impossible.
 func (s *front) diagnose(_ context.Context, state *catalog.State, q *admin.DddDiagnoseRequest, r *admin.DddDiagnoseResponse) error {
-	troubles, _ := s.Troubles(state) // a new leader, to which the nodes have yet to report, lists none
+	troubles, _ := s.Troubles(state) // empty on a new meta leader until the nodes have reported to it
 	for _, trouble := range troubles {
 		t := state.Table(trouble.TableID)
 		if !trouble.NoLeader || !asked(q.Pid, t, trouble.Shard) {
@@ -98,8 +98,8 @@ func (s *front) diagnose(_ context.Context, state *catalog.State, q *admin.DddDi
 	return nil
 }
 
-// asked reports whether pid selects the shard. Table id -1 selects all, partition index -1 a whole
-// table, and any other index the shard that stores this partition.
+// asked reports whether pid selects the given shard of t. Table ID -1 selects all shards, partition index -1
+// selects a whole table, and any other index selects the shard that stores that partition.
 func asked(pid *base.Gpid, t *catalog.Table, shard int32) bool {
 	if pid == nil || pid.AppID == -1 || t.KnownAs(pid.AppID) && pid.PartitionIndex == -1 {
 		return true

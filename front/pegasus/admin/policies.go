@@ -19,14 +19,15 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// leastPolicy is the shortest interval that tools know of.
+// leastPolicy is the minimum backup policy interval that Pegasus tools support, in seconds.
 const leastPolicy = 86400
 
-// validInterval applies to the requests of Pegasus tools only; backup.create allows less.
+// validInterval reports whether a backup interval is valid in a request from a Pegasus tool. Arion's own
+// backup.create allows shorter intervals.
 func validInterval(seconds int64) bool { return seconds >= leastPolicy && seconds <= api.MostEvery }
 
-// startOf returns the next moment, now included, at which the time of day is "hh:mm" in the time
-// zone of now. The hour 24 stands for now.
+// startOf returns the first time at or after now whose time of day is text, given as "hh:mm" in now's time
+// zone. Hour 24 means now.
 func startOf(text string, now time.Time) (time.Time, error) {
 	var hour, minute int
 	if n, err := fmt.Sscanf(text, "%d:%d", &hour, &minute); n != 2 || err != nil || hour < 0 || hour > 24 || minute < 0 || minute > 59 {
@@ -42,7 +43,7 @@ func startOf(text string, now time.Time) (time.Time, error) {
 	return at, nil
 }
 
-// namesOf translates table ids into names. It fails unless all of the tables are available.
+// namesOf translates table IDs to names. It fails unless all of the tables are available.
 func namesOf(state *catalog.State, ids []int32) (names []string, err error) {
 	for _, id := range ids {
 		t := state.Table(id)
@@ -77,8 +78,9 @@ func (s *front) addPolicy(ctx context.Context, state *catalog.State, q *admin.Co
 	return err
 }
 
-// queryPolicies describes the named repeating plans, or all, each with its newest BackupInfoCount
-// backups. Unknown names are an error only if none of the names is known.
+// queryPolicies describes the requested recurring plans, or all of them if no names are given. Each entry
+// includes the plan's newest BackupInfoCount backups. Unknown names cause an error only if none of the
+// requested names exists.
 func (s *front) queryPolicies(ctx context.Context, state *catalog.State, q *admin.ConfigurationQueryBackupPolicyRequest, r *admin.ConfigurationQueryBackupPolicyResponse) error {
 	unknown := slices.Clone(q.PolicyNames)
 	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
@@ -125,8 +127,8 @@ func (s *front) entryOf(state *catalog.State, p plan.Plan) *admin.PolicyEntry {
 	}
 }
 
-// modifyPolicy updates a repeating plan, and answers ERR_TRY_AGAIN if the scheduler changed it
-// meanwhile. Disabling by force stops the running backup.
+// modifyPolicy updates a recurring plan. It returns ERR_TRY_AGAIN if the scheduler changed the plan
+// concurrently. Forcibly disabling a policy stops its running backup.
 func (s *front) modifyPolicy(ctx context.Context, state *catalog.State, q *admin.ConfigurationModifyBackupPolicyRequest, _ *admin.ConfigurationModifyBackupPolicyResponse) error {
 	p, err := plan.Parse(state.Plans()[q.PolicyName])
 	if err != nil || p.Every == 0 {
@@ -163,7 +165,7 @@ func (s *front) modified(state *catalog.State, p plan.Plan, q *admin.Configurati
 	}
 	if gone, err := namesOf(state, q.RemovalAppids); err == nil {
 		if left := slices.DeleteFunc(slices.Clone(p.Tables), func(name string) bool { return slices.Contains(gone, name) }); len(left) > 0 {
-			p.Tables = left // none would mean all
+			p.Tables = left // an empty list would mean all tables
 		}
 	}
 	return p

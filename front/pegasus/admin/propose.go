@@ -9,14 +9,15 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// propose carries out an operator's proposal: a list of steps in the words of Pegasus, which together mean one of
+// propose executes an operator's balancer proposal. A proposal is a list of Pegasus actions that together
+// must express one of these changes:
 //
-//	a leader goes elsewhere      downgrade A to secondary, upgrade B to primary (either alone will do)
-//	a replica goes elsewhere     add B, downgrade A to inactive
-//	a leader and its replica go  add B, downgrade A to secondary, upgrade B to primary
-//	a replica comes, or goes     add B; or downgrade A to inactive, or remove A
+//	transfer leadership            downgrade A to secondary, upgrade B to primary (either is enough)
+//	move a replica                 add B, downgrade A to inactive
+//	move the leader's replica      add B, downgrade A to secondary, upgrade B to primary
+//	add or remove a replica        add B; or downgrade A to inactive, or remove A
 //
-// The request names a partition, but the effect is on the whole shard that stores it.
+// The request names a partition, but the change affects the whole shard that stores it.
 func (s *front) propose(ctx context.Context, state *catalog.State, q *admin.ConfigurationBalancerRequest, _ *admin.ConfigurationBalancerResponse) error {
 	if q.Gpid == nil || len(q.ActionList) == 0 {
 		return errProposal
@@ -36,7 +37,7 @@ func (s *front) propose(ctx context.Context, state *catalog.State, q *admin.Conf
 			return errProposal
 		}
 		if before.To != nil && before.To != p.To || before.From != nil && before.From.ID != p.From.ID {
-			return errProposal // one replica comes and one goes at most
+			return errProposal // at most one replica can be added and one removed
 		}
 	}
 	return s.MoveShard(ctx, state, t, index, p.Move)
@@ -52,9 +53,9 @@ type proposal struct {
 	leader catalog.Replica
 }
 
-// step folds one action into the proposal, and reports whether it is valid. It is checked against the
-// shard as it is now, not as the earlier actions would leave it, except for making a node primary
-// that has just been added.
+// step adds one action to the proposal, and reports whether the action is valid. The action is validated
+// against the shard's current state, ignoring the earlier actions. The one exception is promoting a node that
+// an earlier action added.
 func (p *proposal) step(action admin.ConfigType, node *catalog.Node) bool {
 	r, member := p.shard.On(node.ID)
 	switch action {
@@ -68,7 +69,7 @@ func (p *proposal) step(action admin.ConfigType, node *catalog.Node) bool {
 		p.Resign = true
 		return member && len(p.shard.Replicas) > 1 && r.ID == p.leader.ID
 	case admin.ConfigType_CT_UPGRADE_TO_PRIMARY, admin.ConfigType_CT_ASSIGN_PRIMARY:
-		if p.To == node { // the new replica leads when it can: it takes the place of the leader
+		if p.To == node { // the new replica replaces the current leader, and leads once it is able to
 			p.From = &p.leader
 			return true
 		}
@@ -78,13 +79,14 @@ func (p *proposal) step(action admin.ConfigType, node *catalog.Node) bool {
 	return false
 }
 
-// noTarget reports whether an action leaves open which node is to execute it. In Pegasus that means
-// the primary, so the shard must have one. A target that is given is not used.
+// noTarget reports whether an action does not specify the node that should execute it. In Pegasus that means
+// the primary, so the shard must have a leader. If a target is specified, it is ignored.
 func noTarget(a *admin.ConfigurationProposalAction) bool {
 	return a.Target.IsZero() && (a.HpTarget == nil || a.HpTarget.Host == "")
 }
 
-// nodeText prefers the address field, which all clients fill; native peers may fill only the other.
+// nodeText returns the address of the node in action a. It prefers the Node field, which all Pegasus clients
+// set, and falls back to HpNode, which may be the only field that Arion's own tools set.
 func nodeText(a *admin.ConfigurationProposalAction) string {
 	if !a.Node.IsZero() {
 		return a.Node.String()
@@ -92,7 +94,7 @@ func nodeText(a *admin.ConfigurationProposalAction) string {
 	return a.HpNode.String()
 }
 
-// nodeAt finds the node that has the address now.
+// nodeAt returns the node that currently has the address addr, or nil.
 func (s *front) nodeAt(state *catalog.State, addr string) *catalog.Node {
 	n, err := s.NodeKnownAs(state, addr)
 	if err != nil || n.State == catalog.NodeReplaced {

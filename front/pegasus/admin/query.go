@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// queryConfig answers where the partitions of a table are.
+// queryConfig returns a table's routing information: the servers that hold each partition.
 func (s *front) queryConfig(ctx context.Context, state *catalog.State, q *admin.QueryCfgRequest, r *admin.QueryCfgResponse) error {
 	t, err := s.AwaitRoutes(ctx, state, q.AppName)
 	if fault.Of(err) == fault.NoTable {
@@ -26,9 +26,10 @@ func (s *front) queryConfig(ctx context.Context, state *catalog.State, q *admin.
 	return err
 }
 
-// localRoutes answers a routing query from this server's own catalog and tracker, which keeps clients
-// working while the metas have no leader. A stale route is harmless, because a replica that does not
-// lead refuses the request. A stale "no such table" is not, so it returns nil in that case.
+// localRoutes answers a routing query from this server's own catalog and tracker, which keeps clients working
+// while the meta servers have no leader. A stale route is harmless, because a replica that is not the leader
+// rejects the request. A stale "no such table" would be harmful, so localRoutes returns nil if the table is
+// not found.
 func (s *front) localRoutes(q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 	state := s.Group.State()
 	t, err := api.Routable(state, q.AppName)
@@ -38,9 +39,9 @@ func (s *front) localRoutes(q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 	return s.config(state, t, q)
 }
 
-// config builds a routing table with one entry per partition. Entries of the same shard are shallow
-// copies and share their address lists. A client that wants shards gets only one entry for each, which
-// for most tables is a small part of the work for both sides.
+// config builds a routing table with one entry per partition. Entries for the same shard are shallow copies
+// that share their address lists. If the client asks for shards, it gets one entry per shard instead, which
+// is much cheaper for both sides for most tables.
 func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 	r := &admin.QueryCfgResponse{
 		Err: base.ErrorCodeOf(code.OK), AppID: t.Route().ID, PartitionCount: t.PartitionCount, IsStateful: true,
@@ -73,7 +74,8 @@ func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfg
 	return r
 }
 
-// wanted gives the valid ones of the asked indices, each once; all of them when none is valid.
+// wanted returns the valid partition indexes in asked, without duplicates. If none is valid, it returns all
+// indexes from 0 to count-1.
 func wanted(asked []int32, count int32) []int32 {
 	seen := make(map[int32]bool, min(len(asked), int(count)))
 	var out []int32
@@ -92,10 +94,12 @@ func wanted(asked []int32, count int32) []int32 {
 	return out
 }
 
-// shardConfig builds the routing entry that the partitions of a shard share, under the first of them.
-// The primary is the zero address if there is no leader. A secondary without an IPv4 address is left
-// out of both lists, so that they stay parallel, unless the leader has none either: on an IPv6 network
-// clients go by the names alone.
+// shardConfig builds the routing entry that all partitions of a shard share, with the index of the shard's
+// first partition. The primary is the zero address if there is no leader.
+//
+// A secondary without an IPv4 address is omitted from both address lists, so that the lists stay parallel. It
+// is kept if the leader has no IPv4 address either, because on an IPv6 network clients use only the host
+// names.
 func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32) *admin.PartitionConfiguration {
 	shard := s.Shard(state, t, index)
 	p := &admin.PartitionConfiguration{
@@ -113,8 +117,8 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 	return p
 }
 
-// refer completes ERR_FORWARD_TO_OTHERS. The protocol carries the meta leader's address as the primary
-// of a single dummy partition.
+// refer adds the meta leader's address to an ERR_FORWARD_TO_OTHERS reply. The protocol encodes it as the
+// primary of a single dummy partition.
 func (s *front) refer(r *admin.QueryCfgResponse) {
 	addr, _ := s.LeaderAddress()
 	r.Partitions = []*admin.PartitionConfiguration{{Pid: &base.Gpid{}, Primary: s.packed(addr),

@@ -11,16 +11,18 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// A page token may hold the positions of records that its query excludes. The key that seals them comes with the
-// routing, and is shared only by callers who can read the same records. It is not stored, so it changes with the meta
-// leader. A query that cannot open its token only repeats some work.
+// A page token may contain the positions of records that its query excludes, so tokens are sealed with a key.
+// The key is sent with the routing information, and is shared only among callers who can read the same
+// records. It is not persisted, so it changes whenever the meta leader changes. If a query cannot unseal its
+// token, it merely repeats some work.
 
-// sealKeyOf returns the key for callers who may read the whole table.
+// sealKeyOf returns the page token key for callers who are allowed to read the whole table.
 func (s *front) sealKeyOf(t *catalog.Table) []byte {
 	return deriveKey(s.secret, strconv.FormatInt(t.Number, 10))
 }
 
-// narrowSealKey gives any other caller a key for that user alone.
+// narrowSealKey replaces the page token key in a routing reply with a per-user key, if the caller is not
+// allowed to read the whole table.
 func (s *front) narrowSealKey(who *auth.Caller, request, response any) {
 	q, _ := request.(*admin.QueryCfgRequest)
 	r, ok := response.(*admin.QueryCfgResponse)

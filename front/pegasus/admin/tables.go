@@ -16,7 +16,7 @@ import (
 
 const tableType = "pegasus" // app_type, the same for every table
 
-// errNoApp has upstream's words, which scripts know.
+// errNoApp uses the same wording as Pegasus, because scripts match it.
 var errNoApp = fault.Errorf(fault.NoTable, "app cannot be found")
 
 func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.ConfigurationCreateAppRequest, r *admin.ConfigurationCreateAppResponse) (err error) {
@@ -27,13 +27,14 @@ func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.
 	r.Appid, err = s.CreateTable(ctx, state, api.TableSpec{
 		Name: q.AppName, Partitions: o.PartitionCount, Replicas: o.ReplicaCount, Settings: o.Envs, IfNotExists: o.SuccessIfExist,
 	})
-	if fault.Of(err) == fault.TooFewNodes { // shells recognise it by the missing hint
+	if fault.Of(err) == fault.TooFewNodes { // shells recognise this case by the empty hint
 		return &fault.Error{Code: fault.TooFewNodes}
 	}
 	return err
 }
 
-// dropTable cannot be asked for an immediate purge: zero seconds mean the default.
+// dropTable drops a table. This RPC cannot purge a table immediately, because a reserve time of zero seconds
+// means the default.
 func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationDropAppRequest, _ *admin.ConfigurationDropAppResponse) error {
 	o := cmp.Or(q.Options, &admin.DropAppOptions{})
 	return s.DropTable(ctx, q.AppName, meant(q.TableID), o.GetReserveSeconds(), o.SuccessIfNotExist)
@@ -41,12 +42,12 @@ func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.Config
 
 func (s *front) recallTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRecallAppRequest, r *admin.ConfigurationRecallAppResponse) error {
 	t, err := s.RecallTable(ctx, q.AppID, q.NewAppName_)
-	if fault.Of(err) == fault.NoTable { // upstream answers with the code alone
+	if fault.Of(err) == fault.NoTable { // Pegasus returns this code without a hint
 		return &code.Error{Code: code.AppNotExist}
 	}
 	if err == nil {
 		r.Info = appInfo(t)
-		r.Info.Status = admin.AppStatus_AS_AVAILABLE // the times of the drop stay in this one reply, as upstream has it
+		r.Info.Status = admin.AppStatus_AS_AVAILABLE // as in Pegasus, this reply still includes the drop and expiry times
 	}
 	return err
 }
@@ -55,8 +56,8 @@ func (s *front) renameTable(ctx context.Context, _ *catalog.State, q *admin.Conf
 	return s.RenameTable(ctx, q.OldAppName, q.NewAppName_)
 }
 
-// listTables lists the tables that match, in the order of their ids. Status AS_INVALID selects all,
-// dropped ones included. Those that the caller may not see are removed later, by hideTables.
+// listTables lists the matching tables in ID order. Status AS_INVALID selects all tables, including dropped
+// ones. hideTables later removes the tables that the caller is not allowed to see.
 func (s *front) listTables(_ context.Context, state *catalog.State, q *admin.ConfigurationListAppsRequest, r *admin.ConfigurationListAppsResponse) error {
 	match, err := matcher(*cmp.Or(q.MatchType, new(admin.PatternMatchType_PMT_MATCH_ALL)))
 	if err != nil {
@@ -70,7 +71,7 @@ func (s *front) listTables(_ context.Context, state *catalog.State, q *admin.Con
 	return nil
 }
 
-// matcher returns the test of a table's name that a request asks for.
+// matcher returns the function that matches table names against a pattern of the given type.
 func matcher(how admin.PatternMatchType) (func(name, pattern string) bool, error) {
 	unsupported := &code.Error{Code: code.InvalidParameters, Hint: "this kind of pattern is not supported"}
 	switch how {
@@ -90,8 +91,8 @@ func matcher(how admin.PatternMatchType) (func(name, pattern string) bool, error
 	return nil, unsupported
 }
 
-// appInfo describes a table for admin tools. The id is the table's own, which after a doubling of
-// its partitions differs from the one in routing replies. Envs is shared with the catalog.
+// appInfo describes a table for admin tools. It uses the table's original ID, which differs from the ID in
+// routing replies once the partition count has been doubled. The Envs map is shared with the catalog.
 func appInfo(t *catalog.Table) *admin.AppInfo {
 	envs := t.Envs
 	if envs == nil {
@@ -100,7 +101,8 @@ func appInfo(t *catalog.Table) *admin.AppInfo {
 	info := admin.NewAppInfo()
 	info.Status, info.AppType, info.AppName, info.AppID = admin.AppStatus(t.Status), tableType, t.Name, t.ID
 	info.PartitionCount, info.MaxReplicaCount = t.PartitionCount, t.ReplicaCount
-	// The recorded recall shows that a table never split says its count, not -1.
+	// A recorded Pegasus recall reply shows that a table that was never split reports its partition count here,
+	// not -1.
 	info.InitPartitionCount = t.InitPartitionCount
 	info.Duplicating, info.IsBulkLoading = envs[setting.DuplicateTo] != "", api.LoadOf(t).Running()
 	info.Envs, info.IsStateful = envs, true
@@ -108,7 +110,8 @@ func appInfo(t *catalog.Table) *admin.AppInfo {
 	return info
 }
 
-// updateEnvs tells an empty prefix, which clears everything, from a missing one.
+// updateEnvs sets, deletes or clears table settings. When clearing, an empty prefix matches every setting,
+// whereas a missing prefix is an error.
 func (s *front) updateEnvs(ctx context.Context, state *catalog.State, q *admin.ConfigurationUpdateAppEnvRequest, r *admin.ConfigurationUpdateAppEnvResponse) error {
 	t, c := state.TableNamed(q.AppName), catalog.UpdateEnvs{Keys: q.Keys}
 	switch replaced := api.CheckID(t, meant(q.TableID)); {
@@ -134,7 +137,8 @@ func (s *front) updateEnvs(ctx context.Context, state *catalog.State, q *admin.C
 	return err
 }
 
-// removedHint is text that shells print as it comes and scripts read; its form is upstream's.
+// removedHint lists the deleted settings in Pegasus's format. Shells print this text verbatim, and scripts
+// parse it.
 func removedHint(keys []string) string {
 	if len(keys) == 0 {
 		return "no key needs to be deleted"
@@ -171,5 +175,5 @@ func (s *front) queryCompaction(_ context.Context, state *catalog.State, q *admi
 	return err
 }
 
-// meant returns the id that a request demands of its table, or 0 for none.
+// meant returns the table ID that a request expects its table to have, or 0 if it does not specify one.
 func meant(id *int32) int32 { return *cmp.Or(id, new(int32)) }
