@@ -2,25 +2,26 @@ package reads
 
 import "github.com/arionkv/arion/kv/setting"
 
-// Limits bound one read. They are part of the protocol's behaviour: clients learn
-// from the reply that a limit was hit and go on from there.
+// Limits holds the size limits for a single read. They are visible in the protocol: a reply indicates that a
+// limit was reached, and the client continues from that point.
 type Limits struct {
-	// Rows is the most records a multi_get returns.
+	// Rows is the maximum number of records that a multi_get returns.
 	Rows int
-	// Examined is the most records a multi_get looks at in range mode, filtered
-	// and expired ones included.
+	// Examined is the maximum number of records that a multi_get examines in range mode, including filtered and
+	// expired records.
 	Examined int
-	// Bytes is where multi_get and batch_get stop. The record that crosses the
-	// line is still returned, so that every call makes progress.
+	// Bytes is the reply size at which multi_get and batch_get stop. The record that exceeds the limit is still
+	// returned, so that every call makes progress.
 	Bytes int
-	// ScanRows is the largest scan batch and what get_scanner examines at most.
+	// ScanRows is the maximum size of a scan batch, and the maximum number of records that get_scanner
+	// examines.
 	ScanRows int
-	// ScanBytes ends a scan batch early, so that wide records do not make
-	// replies of a size that no client expects.
+	// ScanBytes is the size at which a scan batch ends early, so that large records do not produce unexpectedly
+	// large replies.
 	ScanBytes int
 }
 
-// DefaultLimits are those of Pegasus; ScanBytes is our own.
+// DefaultLimits returns the same limits as Pegasus, plus ScanBytes, which is specific to Arion.
 func DefaultLimits() Limits {
 	return Limits{
 		Rows: setting.DefaultMultiGetRows, Examined: setting.DefaultMultiGetRows, Bytes: setting.MultiGetBytes,
@@ -28,8 +29,8 @@ func DefaultLimits() Limits {
 	}
 }
 
-// ForLongScan returns the limits of Arion's own scan. Its batches may have more rows than Pegasus allows, so that
-// small records need fewer round trips. Such batches get fewer bytes.
+// ForLongScan returns the limits for Arion's own scan call. Its batches may have more rows than Pegasus
+// allows, so that scanning small records takes fewer round trips. Such batches have a lower byte limit.
 func (l Limits) ForLongScan(batch int32) Limits {
 	const moreRows, fewerBytes = 8, 8
 	if int(batch) > l.ScanRows {
@@ -38,7 +39,7 @@ func (l Limits) ForLongScan(batch int32) Limits {
 	return l
 }
 
-// lower is a limit that a request may lower.
+// lower returns the smaller of limit and requested. A requested value of 0 or less is ignored.
 func lower(limit int, requested int32) int {
 	if requested > 0 {
 		return min(limit, int(requested))
@@ -46,7 +47,7 @@ func lower(limit int, requested int32) int {
 	return limit
 }
 
-// ForTable returns the limits as the settings of a table have raised them.
+// ForTable returns l with the multi_get row limits taken from a table's settings.
 func (l Limits) ForTable(s *setting.Values) Limits {
 	l.Rows, l.Examined = s.MultiGetRows, s.MultiGetRows
 	return l
