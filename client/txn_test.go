@@ -53,7 +53,7 @@ func TestInvalidTxnsNeverLeave(t *testing.T) {
 		ctx, h, del := t.Context(), b("h"), client.DeleteMutation(nil)
 		for text, err := range map[string]error{
 			"empty hash key":   errOf(s.tab.Txn(nil).Then(del).Commit(ctx)),
-			"nothing to do":    errOf(s.tab.Txn(h).If(client.HasVersion(h, 1)).Commit(ctx)),
+			"has no mutations": errOf(s.tab.Txn(h).If(client.HasVersion(h, 1)).Commit(ctx)),
 			"check type 99":    errOf(s.tab.Txn(h).If(client.Check{Type: 99}).Then(del).Commit(ctx)),
 			"time to live -1h": errOf(s.tab.Txn(h).Else(client.PutMutation(h, h, -time.Hour), del).Commit(ctx)),
 			"used in a Txn": errOf(s.tab.CheckAndMutate(ctx, h, client.Check{},

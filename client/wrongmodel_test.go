@@ -14,9 +14,9 @@ func TestCallOnATableOfAnotherModelNamesBoth(t *testing.T) {
 		op          *opSpec
 		model, want string
 	}{
-		{&opGet, "bins", "has the model bins, and this call is for the model records: use Table.Bins"},
+		{&opGet, "bins", "has the model bins, but this call requires the model records: use Table.Bins"},
 		{&opSet, "ordered", "use Table.Ordered"},
-		{&opRange, "records", "has the model records, and this call is for the model ordered"},
+		{&opRange, "records", "has the model records, but this call requires the model ordered"},
 		{&opGet, "records", ""},
 		{&opGet, "", ""}, // an older meta server
 		{&opWipe, "bins", ""},
