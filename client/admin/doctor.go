@@ -244,7 +244,7 @@ func releaseOf(info string) string {
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
 	var omitted omissions
-	omitted.note("ids of the tables", a.findRouteIDs(ctx, now.Tables)) // first, since the other questions read them
+	omitted.note("table IDs", a.findRouteIDs(ctx, now.Tables)) // first, since the other questions read them
 	ask := func(what string, question func() error) {
 		calls.Go(func() { omitted.note(what, question()) })
 	}
@@ -252,7 +252,7 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 		now.Refusals, err = Call(ctx, a, metacmd.NodeRefused)
 		return err
 	})
-	ask("progress of replicas", func() (err error) {
+	ask("replica progress", func() (err error) {
 		now.Progress, err = Call(ctx, a, metacmd.ShardProgress)
 		return err
 	})

@@ -49,17 +49,19 @@ func (d Duplication) within(t Table) (Duplication, error) {
 }
 
 func notSentThere(table string) error {
-	return &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not sent there", table), Advice: "dup ls shows where it is sent"}
+	return &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not duplicated to that destination", table),
+		Advice: "run dup ls to see its destinations"}
 }
 
 func sentToItself() error {
-	return misuse("that is this very table", "name another cluster with --to, or another table with --as")
+	return misuse("a table cannot be duplicated to itself",
+		"specify another cluster with --to, or another table with --as")
 }
 
 // changeDuplication replaces the destination that FindDuplication has found by to, or removes it for none.
 func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Destination) error {
 	if !d.found {
-		return misuse("the duplication is not one that FindDuplication has returned", "")
+		return misuse("the duplication was not returned by FindDuplication", "")
 	}
 	return a.setDuplications(ctx, &d.Table, d.stored(to...))
 }
@@ -78,7 +80,7 @@ func duplicationsOf(t *Table) ([]Destination, error) {
 	}
 	all, err := setting.ParseDuplications(text)
 	if err != nil {
-		return nil, failure(ErrState, "%s of table %q cannot be read: %v", setting.DuplicateTo, t.Name, err)
+		return nil, failure(ErrState, "cannot parse %s of table %q: %v", setting.DuplicateTo, t.Name, err)
 	}
 	return all, nil
 }
@@ -126,9 +128,9 @@ func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destinatio
 	case to.Table == table && sameServers(to.Metas, a.namedMetas(ctx)):
 		return d, sentToItself()
 	case indexOfDestination(a.withPresentMetas(ctx, d.others), to) >= 0:
-		return d, misuse("the table is sent there already", "dup ls shows how far it is")
+		return d, misuse("the table is already duplicated to that destination", "run dup ls to see its progress")
 	case to.PegasusID < 0 || to.PegasusID > math.MaxInt8 || to.NoCopy && !to.ToPegasus():
-		return d, misuse("--pegasus_id is from 1 to 127, and --no_copy needs it", "")
+		return d, misuse("--pegasus_id must be between 1 and 127, and is required for --no_copy", "")
 	case unsupported != nil:
 		what, advice, _ := strings.Cut(unsupported.Error(), "; ")
 		return d, misuse(what, advice)
@@ -143,11 +145,11 @@ func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destinatio
 // checkMetas refuses addresses of meta servers to which nobody could connect.
 func checkMetas(metas []string) error {
 	if len(metas) == 0 {
-		return misuse("no meta server of the other cluster is named", "")
+		return misuse("no meta server of the other cluster was specified", "")
 	}
 	for _, addr := range metas {
 		if _, port, err := net.SplitHostPort(addr); (err != nil || port == "") && !strings.HasPrefix(addr, client.Local) {
-			return misuse(fmt.Sprintf("%q is not an address such as 10.0.1.1:34601", addr), "")
+			return misuse(fmt.Sprintf("invalid address %q: expected a host and port such as 10.0.1.1:34601", addr), "")
 		}
 	}
 	return nil
@@ -156,7 +158,7 @@ func checkMetas(metas []string) error {
 // checkCerts refuses a name of certificates that the sending servers could not use.
 func checkCerts(name string) error {
 	if name != "" && !filepath.IsLocal(name) {
-		return misuse("--certs is the name of a directory in node.dir/certs of the servers, not a path", "")
+		return misuse("--certs must be the name of a directory under node.dir/certs on the servers, not a path", "")
 	}
 	return nil
 }
@@ -169,7 +171,7 @@ func checkCerts(name string) error {
 // made before that might never reach the other cluster.
 func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...client.Option) error {
 	if !d.planned {
-		return misuse("the duplication is not one that PlanDuplication has returned", "")
+		return misuse("the duplication was not returned by PlanDuplication", "")
 	}
 	if _, err := a.reread(ctx, &d.Table); err != nil {
 		return err
@@ -183,13 +185,14 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	if err := a.setDuplications(ctx, &d.Table, d.stored(d.To)); err != nil || !d.To.NoCopy {
 		return err
 	}
-	if err := a.until(ctx, "waiting until all shards send", func(ctx context.Context) (bool, error) {
+	if err := a.until(ctx, "waiting until all shards are sending", func(ctx context.Context) (bool, error) {
 		reports, err := a.duplicationReports(ctx)
 		sum := ops.SumDuplications(reports)[d.To.ID]
 		return sum.Whole && sum.State == ops.DuplicationFollows, err
 	}); err != nil {
-		return &Failure{Kind: ErrNotSending, What: "the duplication is added, but not all shards send yet", Cause: err,
-			Advice: "dup ls says why; let no client write here before it says follows"}
+		return &Failure{Kind: ErrNotSending, What: "the duplication was added, but not all shards are sending yet",
+			Cause:  err,
+			Advice: "run dup ls to see why; do not let clients write to this table until its state is follows"}
 	}
 	return nil
 }
@@ -211,7 +214,8 @@ func (a *Admin) openOther(ctx context.Context, metas []string, options []client.
 func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.Option) error {
 	other, err := a.openOther(ctx, d.To.Metas, options)
 	if err != nil {
-		return &Failure{Kind: client.ErrUnavailable, What: "the other cluster cannot be reached", Why: err.Error(), Cause: err, Advice: "check --to: is a meta server running there?"}
+		return &Failure{Kind: client.ErrUnavailable, What: "the other cluster cannot be reached", Why: err.Error(),
+			Cause: err, Advice: "check that a meta server is running at the address given with --to"}
 	}
 	defer other.c.Close()
 	if d.To.ToPegasus() {
@@ -222,7 +226,7 @@ func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.O
 	there, err := other.GetTable(ctx, d.To.Table)
 	switch {
 	case err == nil && there.Model() != like.Model():
-		return misuse("the table there is for clients of another protocol, see its "+setting.ModelName, "")
+		return misuse("the destination table is for clients of a different protocol; see its "+setting.ModelName, "")
 	case err == nil && there.ID == like.ID && sameServers(a.namedMetas(ctx), other.namedMetas(ctx)):
 		return sentToItself() // by an address that PlanDuplication did not know as one of this cluster
 	case err == nil && olderThanRestored(&there, like):
@@ -262,11 +266,13 @@ func (a *Admin) FindDuplication(ctx context.Context, table string, metas []strin
 	}
 	switch d.at = slices.IndexFunc(known, named); {
 	case len(all) == 0:
-		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is sent nowhere", table), Advice: "dup add begins it"}
+		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no duplications", table),
+			Advice: "run dup add to create one"}
 	case d.at < 0:
 		return d, notSentThere(table)
 	case slices.ContainsFunc(known[d.at+1:], named):
-		return d, misuse("the table is sent to several", "say which with --to and --as, as dup ls shows them")
+		return d,
+			misuse("the table is duplicated to several destinations", "select one with --to and --as, as shown by dup ls")
 	}
 	d.To, d.found = all[d.at], true
 	d.others = slices.Delete(all, d.at, d.at+1)

@@ -64,16 +64,18 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	err = a.editIndexes(ctx, table, x.Name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		switch {
 		case i < 0 && len(all) >= fieldindex.MaxPerTable:
-			return nil, failure(client.ErrInvalidArgument, "a table has at most %d indexes", fieldindex.MaxPerTable)
+			return nil, failure(client.ErrInvalidArgument, "a table can have at most %d indexes", fieldindex.MaxPerTable)
 		case i < 0:
 			return append(all, newListedIndex(added)), nil
 		case all[i].parsed == nil:
-			return nil, failure(ErrIndexExists, "index %s of %s exists with a definition of a later release", x.Name, table)
+			return nil, failure(ErrIndexExists,
+				"index %s of %s already exists, with a definition that only a later release supports", x.Name, table)
 		case all[i].parsed.Same(added):
 			return all, nil
 		}
 		old := all[i].Index
-		return nil, failure(ErrIndexExists, "index %s of %s exists with the paths %s and the sort key prefix %q; drop it, or choose another name",
+		return nil, failure(ErrIndexExists,
+			"index %s of %s already exists with the paths %s and the sort key prefix %q; drop it, or choose another name",
 			x.Name, table, strings.Join(old.Paths, ", "), old.SortKeyPrefix)
 	})
 	needed := expr.LevelOf(added.Fields.Paths)
@@ -159,7 +161,7 @@ func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
 		}
 	}
 	if errors.Is(err, client.ErrDenied) { // the job itself has succeeded
-		a.say("the indexes of %s may still be being built: %v", table, err)
+		a.say("the indexes of %s may not be ready yet: %v", table, err)
 		return nil
 	}
 	return err
@@ -169,7 +171,7 @@ func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
 func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	table, name, _ := strings.Cut(object, "/")
 	if name == "" {
-		return nil, misuse(fmt.Sprintf("%q is not TABLE/INDEX", object), "")
+		return nil, misuse(fmt.Sprintf("invalid index name %q: expected TABLE/INDEX", object), "")
 	}
 	percent, err := a.c.Table(table).IndexProgress(ctx, name)
 	if errors.Is(err, client.ErrBusy) { // which must not end a wait
@@ -226,6 +228,6 @@ func (a *Admin) probeIndex(ctx context.Context, object string) *Job {
 }
 
 func unknownIndexJob(object string, err error) *Job {
-	why := "a shard does not tell its progress: " + err.Error()
+	why := "a shard did not report its progress: " + err.Error()
 	return &Job{Kind: JobIndex, Object: object, State: "unknown", Percent: ops.Unknown, Left: why}
 }

@@ -126,7 +126,7 @@ func (a *Admin) pollJob(ctx context.Context, kind, object string, run *jobRun) (
 		}
 		return jobOf(drains, object), err
 	}
-	return nil, misuse(fmt.Sprintf("%q is no kind of job", kind), "")
+	return nil, misuse(fmt.Sprintf("unknown job kind %q", kind), "")
 }
 
 func jobOf(jobs []ops.Job, object string) *ops.Job {
@@ -155,8 +155,8 @@ func (a *Admin) restoreJob(ctx context.Context, table string, run *jobRun) (*Job
 	}
 	if !run.matches(source) {
 		return nil, &Failure{
-			Kind: ErrCannotTell, What: fmt.Sprintf("it is not known how the restore of table %q has ended", table),
-			Why: "another table has taken its name", Advice: "cluster events shows what has happened to the table",
+			Kind: ErrCannotTell, What: fmt.Sprintf("the outcome of the restore of table %q is unknown", table),
+			Why: "its name now belongs to another table", Advice: "run cluster events to see what happened to the table",
 		}
 	}
 	return jobOf(ops.Restores(all), table), nil
@@ -208,7 +208,7 @@ func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	if kind == JobSplit {
 		_, ran, err := a.WaitSplit(ctx, object)
 		if err == nil && !ran {
-			return failure(ErrNoJob, "no split of %s is under way", object)
+			return failure(ErrNoJob, "no split of %s is in progress", object)
 		}
 		return err
 	}
@@ -261,7 +261,8 @@ func (a *Admin) WaitStarted(ctx context.Context, kind, object string) error {
 
 func afterJobStart(kind, object string, err error) error {
 	job := kind + ":" + object
-	return unfinished(err, job+" has started, but was not seen to end", "job wait "+word(job)+" goes on waiting")
+	return unfinished(err, job+" has started, but could not be followed to completion", "run job wait "+word(job)+
+		" to continue waiting")
 }
 
 // follow reports how far a job is until it runs no more. ran is false if there was none. A nil error
@@ -323,5 +324,5 @@ func (a *Admin) CancelJob(ctx context.Context, kind, object string) (report stri
 	case JobBackup:
 		return Call(ctx, a, metacmd.BackupCancel, object)
 	}
-	return "", misuse(fmt.Sprintf("a job of the kind %q cannot be cancelled so", kind), "")
+	return "", misuse(fmt.Sprintf("a job of kind %q cannot be cancelled with this command", kind), "")
 }

@@ -82,7 +82,7 @@ func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
 // its first replicas a moment later.
 const stuckAfter = 5 * time.Second
 
-var errCalledOff = failure(ErrJobFailed, "the drain was called off: the node is in service")
+var errCalledOff = failure(ErrJobFailed, "the drain was cancelled: the node is back in service")
 
 // WaitDrained waits until a drain has finished, and returns its last status. The error is ErrStuck,
 // with the status, if no other node can take what is left, and ErrNoJob if the node is not being drained.
@@ -144,7 +144,7 @@ func (a *Admin) sayNeed(ctx context.Context, node string, drains ops.DrainList) 
 // The restart is detected by the node's boot counter, which works even if no poll sees the node down.
 func (a *Admin) RestartNode(ctx context.Context, node string, restart func() error) error {
 	if restart == nil {
-		return misuse("there is no function that restarts the node", "")
+		return misuse("the restart function is nil", "")
 	}
 	if err := a.WaitHealthy(ctx); err != nil {
 		return err
@@ -170,10 +170,10 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	resume, err := a.relieve(ctx, node)
 	defer resume() // also after an error: the drain may have been carried out
 	if err == nil {
-		err = await("leaders move off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
+		err = await("moving leaders off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
 	}
 	if err == nil {
-		err = a.until(ctx, "waiting until every shard can spare "+node, func(ctx context.Context) (bool, error) {
+		err = a.until(ctx, "waiting until every shard has a quorum without "+node, func(ctx context.Context) (bool, error) {
 			drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
 			return !slices.ContainsFunc(drains, isNeeded), err
 		})
@@ -201,7 +201,7 @@ func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err er
 	_, err = a.DrainNode(ctx, node, true)
 	return func() {
 		if _, err := a.ResumeNode(context.WithoutCancel(ctx), node); err != nil {
-			a.say("%s may still be relieved: node resume %s", node, node)
+			a.say("%s may still be out of service: run node resume %s", node, node)
 		}
 	}, err
 }
@@ -209,10 +209,10 @@ func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err er
 // WaitHealthy waits until every shard of every table has all its replicas caught up, for at most half an hour.
 func (a *Admin) WaitHealthy(ctx context.Context) error {
 	told := false
-	return a.until(ctx, "waiting until every shard is whole", func(ctx context.Context) (bool, error) {
+	return a.until(ctx, "waiting until every shard is healthy", func(ctx context.Context) (bool, error) {
 		tables, err := a.ListTables(ctx, StatusAvailable)
 		if err != nil && !told {
-			a.say("the meta servers do not answer: %v", err)
+			a.say("the meta servers are not responding: %v", err)
 			told = true
 		}
 		return err == nil && !slices.ContainsFunc(tables, func(t Table) bool {

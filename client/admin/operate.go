@@ -64,7 +64,7 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 	case code.InvalidParameters:
 		return explain(err, a.whyInvalid(ctx, steps))
 	case code.NotEnoughMember:
-		return explain(err, "the shard would be left without a working majority of its replicas")
+		return explain(err, "the shard would be left without a quorum of working replicas")
 	default:
 		return err
 	}
@@ -78,7 +78,7 @@ func (a *Admin) whyInvalid(ctx context.Context, steps []Step) string {
 			return fmt.Sprintf("no replica server has the address %q", s.Node)
 		}
 	}
-	return "the steps do not fit the replicas of the shard or the state of the nodes, or another change is under way"
+	return "the steps do not match the shard's replicas or the state of the nodes, or another change is in progress"
 }
 
 func (c operation) invalid(err error) error {

@@ -59,7 +59,7 @@ func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
 		return a.survey(ctx, living(nodes), command)
 	})
 	costs := decodeOrNote[[]QueryCost](answers[0], "queries", &omitted)
-	uses := decodeOrNote[[]IndexUse](answers[1], "use of indexes", &omitted)
+	uses := decodeOrNote[[]IndexUse](answers[1], "index usage", &omitted)
 	found := querySurvey{costs: ops.RankQueries(slices.Concat(costs...), nil)}
 	if len(uses) == len(nodes) {
 		found.uses = ops.SumIndexUses(slices.Concat(uses...))

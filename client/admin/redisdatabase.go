@@ -28,9 +28,11 @@ func (r *restore) noteRedisDatabase(ctx context.Context, p *pick) {
 	}
 	switch holder := RedisDatabaseHolder(tables, number); {
 	case err != nil:
-		r.note("%s gets Redis database %s only if no other table has it, which could not be checked: %v", p.name, number, err)
+		r.note("%s is assigned Redis database %s only if no other table uses it, which could not be checked: %v", p.name,
+			number, err)
 	case holder != "" && holder != p.name:
-		r.note("%s does not get Redis database %s, which stays with %s even if that is renamed; table swap %[3]s %[1]s exchanges them for all clients",
+		r.note("%s is not assigned Redis database %s, which stays with %s even if that table is renamed; run table swap "+
+			"%[3]s %[1]s to exchange the tables for all clients",
 			p.name, number, holder)
 	}
 }

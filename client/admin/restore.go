@@ -130,13 +130,13 @@ func (a *Admin) PlanRestore(ctx context.Context, o RestoreOptions) (*RestorePlan
 func (o RestoreOptions) Check() error {
 	switch {
 	case o.All == (o.Table != ""):
-		return misuse("name either one table or all", "")
+		return misuse("specify either one table or all", "")
 	case o.All && o.As != "":
-		return misuse("--as names one table, not all", "")
+		return misuse("--as can only be used with a single table, not with all", "")
 	case !o.All && o.Users:
-		return misuse("--users goes with all", "")
+		return misuse("--users can only be used with all", "")
 	case !o.Until.IsZero() && (o.Latest || o.Until.UnixMilli() <= 0):
-		return misuse("--until is either a moment after 1970 or latest", "")
+		return misuse("--until must be either a time after 1970 or latest", "")
 	}
 	return nil
 }
@@ -162,17 +162,17 @@ func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Forma
 func (r *restore) readPlace(ctx context.Context) (err error) {
 	r.place, err = Call(ctx, r.a, metacmd.BackupPlace, r.From)
 	if err == nil && r.place.Owner.Cluster == "" && (r.All || r.timed()) {
-		r.note("%s does not record what happened to tables, indexes and plans after its backups; "+
-			"none of that is restored, and tables are chosen by their names in the backups", r.From)
+		r.note("%s has no record of changes to tables, indexes and plans after its backups; those changes are not "+
+			"restored, and tables are selected by their names in the backups", r.From)
 	}
 	if _, refused := errors.AsType[*Refusal](err); !refused {
 		return err
 	}
 	switch older := errors.Is(err, client.ErrNotSupported); {
 	case !older && (r.timed() || leavesUnknown(err)) && r.Backup == "":
-		return fmt.Errorf("%w; with --backup, tables are chosen by their names in that backup", err)
+		return fmt.Errorf("%w; use --backup to select tables by their names in a specific backup", err)
 	case !older || r.timed():
-		r.note("it is not known what happened to the tables after their backups: %v", err)
+		r.note("cannot determine what happened to the tables after their backups: %v", err)
 	}
 	return nil
 }
@@ -193,20 +193,21 @@ func (r *restore) preview(ctx context.Context) (details string, _ error) {
 	r.picks = nil
 	for _, p := range picks {
 		dropped, err := r.check(ctx, &p)
-		taken := "there is a table " + strconv.Quote(p.name) + " already: rename it, or restore --as another"
+		taken := "table " + strconv.Quote(p.name) + " already exists: rename it, or restore under another name with --as"
 		switch {
 		case err != nil:
 			return "", err
 		case dropped:
-			r.note("table %s is not restored: it was dropped; backup restore %s %s --backup %s brings it back", p.name, r.From, p.Name, p.backup.ID)
+			r.note("table %s is not restored because it was dropped; to restore it, run backup restore %s %s --backup %s",
+				p.name, r.From, p.Name, p.backup.ID)
 			continue
 		case slices.ContainsFunc(r.picks, func(other pick) bool { return other.name == p.name }):
-			r.note("the table %s of backup %s is not restored: a newer one has its name", p.Name, p.backup.ID)
+			r.note("table %s in backup %s is not restored: a newer table has the same name", p.Name, p.backup.ID)
 			continue
 		case p.preview.NameTaken && !r.DryRun:
 			return "", failure(ErrTableExists, "%s", taken)
 		case p.preview.NameTaken:
-			details += "\nit would be refused, " + taken
+			details += "\nthe restore would be rejected: " + taken
 		}
 		if err := r.account(&p); err != nil {
 			return "", err
@@ -255,13 +256,14 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 	case p.preview.Unread:
 		return p.unread()
 	case p.preview.Unarchived && r.All:
-		r.note("table %s has no archive in %s, so its backup is the latest there is", p.name, r.From)
+		r.note("table %s has no archive in %s, so its backup is the latest available state", p.name, r.From)
 		return nil
 	case p.preview.UntilMS == 0:
-		return failure(ErrState, "%s; only the backup itself can be restored, without --until. Later moments need an archive, and a backup that was made after it began",
-			cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
+		return failure(ErrState, "%s; only the backup itself can be restored, without --until. Restoring to a later "+
+			"time requires an archive, and a backup that was made after archiving started",
+			cmp.Or(p.preview.Gap, "no changes are archived after this backup"))
 	case p.preview.Gap != "":
-		return failure(ErrState, "%s; --dry-run without --until shows which moments there are", p.preview.Gap)
+		return failure(ErrState, "%s; use --dry-run without --until to see which times can be restored", p.preview.Gap)
 	case p.preview.UntilMS < p.preview.SavedMS:
 		if stepped, err := r.stepBack(ctx, p); !stepped {
 			return err
@@ -312,7 +314,8 @@ func describeReach(table string, r plan.Reach) (lines string) {
 		lines += "; " + r.Gap
 	}
 	for _, l := range r.Losses {
-		lines += fmt.Sprintf("\n%s: %s at %s; just before is --until %s", table, l.What, momentText(l.UnixMS), momentText(l.UnixMS-1))
+		lines += fmt.Sprintf("\n%s: %s at %s; to restore to just before that, use --until %s", table, l.What,
+			momentText(l.UnixMS), momentText(l.UnixMS-1))
 	}
 	return lines
 }
@@ -331,18 +334,19 @@ func (r *restore) arguments(p *pick) []string {
 // plan were made, but some table or moment that was asked for is not among them.
 func (a *Admin) Restore(ctx context.Context, p *RestorePlan, wait bool) error {
 	if p == nil || p.r == nil {
-		return misuse("the plan is not one that PlanRestore has returned", "")
+		return misuse("the plan was not returned by PlanRestore", "")
 	}
 	r := *p.r
 	if r.a = a; r.DryRun {
-		return misuse("the plan is that of a dry run", "")
+		return misuse("the plan is from a dry run and cannot be executed", "")
 	}
 	var started []string
 	partly := func(err error) error {
 		if len(started) == 0 {
 			return err
 		}
-		return unfinished(err, "the restore stopped after "+strings.Join(started, ", "), "ls -s all and user list show what is missing")
+		return unfinished(err, "the restore stopped after "+strings.Join(started, ", "),
+			"run ls -s all and user list to see what is missing")
 	}
 	for _, one := range r.picks {
 		if err := r.one(ctx, &one, wait); err != nil {
@@ -356,10 +360,12 @@ func (a *Admin) Restore(ctx context.Context, p *RestorePlan, wait bool) error {
 			return partly(err)
 		}
 		const none = "no users or roles"
-		a.say("made: %s; left as they are: %s", cmp.Or(strings.Join(users.Free, ", "), none), cmp.Or(strings.Join(users.Taken, ", "), none))
+		a.say("created: %s; left unchanged: %s", cmp.Or(strings.Join(users.Free, ", "), none),
+			cmp.Or(strings.Join(users.Taken, ", "), none))
 	}
 	if len(r.short) > 0 {
-		return &Failure{Kind: ErrIncomplete, What: "the restore lacks some of what was asked for", Why: strings.Join(r.short, "; "), Advice: "ls -s all shows the tables that were made"}
+		return &Failure{Kind: ErrIncomplete, What: "the restore is missing some of the requested data",
+			Why: strings.Join(r.short, "; "), Advice: "run ls -s all to see the tables that were created"}
 	}
 	return nil
 }
