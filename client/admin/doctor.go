@@ -19,36 +19,40 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Finding is one thing that is wrong with a cluster, with its evidence and what to do next.
+// Finding describes one problem in a cluster, with its evidence and the recommended next step.
 type Finding = ops.Finding
 
 // The severities of a Finding.
 const (
-	Critical = ops.Critical // data cannot be reached, or is about to be lost
-	Warning  = ops.Warning  // it will become critical if nobody acts
-	Note     = ops.Note     // worth knowing
+	Critical = ops.Critical // data is unavailable, or is about to be lost
+	Warning  = ops.Warning  // the problem will become critical if nobody acts
+	Note     = ops.Note     // informational
 )
 
-// Doctor returns what is wrong with the cluster, the most severe first, and the snapshot that shows it.
-// It compares two snapshots, watch apart, to find hot shards and slow disks; 0 leaves those checks out.
+// Doctor diagnoses the cluster. It returns its findings, most severe first, and the snapshot on which they
+// are based. To detect hot shards and slow disks, it compares two snapshots that are taken the duration watch
+// apart. A watch of 0 skips those checks.
 //
-// Servers that do not answer are findings, as long as one meta server does. Each snapshot may wait
-// ProbeTimeout for a silent meta server and again for a silent node. A meta server that has just begun to
-// lead is given some seconds to learn which nodes are alive, and so is a shard to elect its leader.
+// An unresponsive server is reported as a finding rather than an error, as long as at least one meta server
+// responds. Each snapshot may wait up to ProbeTimeout for an unresponsive meta server, and as long again for
+// an unresponsive node. Doctor also waits a few seconds for a newly elected meta leader to find out which
+// nodes are alive, and for a shard to elect a leader.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	queries := make(chan querySurvey, 1)
 	go func() {
-		// Queries that begin during a long watch count too. If ctx ends, the survey is empty.
+		// Delay the survey so that it includes queries that start during a long watch. If ctx is done, the survey
+		// is empty.
 		_ = sleep(ctx, max(watch-ProbeTimeout, 0))
 		queries <- a.surveyQueries(ctx)
 	}()
 	began := time.Now()
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
-	now := before // all that can be known if the nodes cannot be listed
+	now := before // the only snapshot if the nodes cannot be listed
 	if err == nil && before.Nodes != nil {
-		// The second snapshot takes as long as the first to reach the nodes, so that time is part of watch.
+		// The second snapshot takes about as long as the first to reach the nodes, so subtract that time from
+		// watch.
 		if err = sleep(ctx, max(watch-time.Since(began), watch/4)); err == nil {
 			now, err = a.reportedSnapshot(ctx)
 		}
@@ -57,7 +61,7 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 		return nil, nil, err
 	}
 	a.findHotKeys(ctx, now)
-	if now.Nodes != nil { // otherwise the survey may be waiting for the meta servers
+	if now.Nodes != nil { // otherwise the survey may still be blocked on the meta servers
 		survey := <-queries
 		now.Queries, now.IndexUses = survey.costs, survey.uses
 		now.Unexamined = append(now.Unexamined, survey.omitted...)
@@ -65,8 +69,8 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 	return ops.Findings(before, now), now, nil
 }
 
-// findHotKeys adds the hash keys that overload their tables to now. Without the right to see keys it
-// adds nothing.
+// findHotKeys records in now the hash keys that are overloading their tables. It records none if the caller
+// lacks the right to see keys.
 func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
@@ -92,8 +96,8 @@ func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 	}
 }
 
-// reportedSnapshot is a fullSnapshot that waits until the meta leader can judge nodes and shards, as far as
-// ctx leaves time for that.
+// reportedSnapshot is like fullSnapshot, but retries until the meta leader has received the nodes' reports
+// and elections have finished, as far as the deadline of ctx allows.
 func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 	const pause = 500 * time.Millisecond
 	patience := 3 * a.probeTimeout(ctx)
@@ -113,8 +117,9 @@ func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 	}
 }
 
-// isElecting reports whether a shard lacks a leader although a majority of its replicas is at work. Stuck is read after
-// Shards, so a shard that lacks one only in Shards has elected it in between.
+// isElecting reports whether a shard has no leader even though a majority of its replicas are running. Stuck
+// is read after Shards, so a shard that is leaderless only in Shards has elected a leader between the two
+// reads.
 func isElecting(now *Snapshot) bool {
 	if len(now.Stuck) == 0 && now.StuckErr == nil {
 		return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool { return s.Leaderless() && isListed(now, s) })
@@ -122,13 +127,13 @@ func isElecting(now *Snapshot) bool {
 	return slices.ContainsFunc(now.Stuck, func(s ops.Stuck) bool { return now.CodeOf(s) == ops.TroubleElecting })
 }
 
-// isListed reports whether the table of a shard is available, unlike one that is being created or restored.
+// isListed reports whether a shard's table is available, rather than still being created or restored.
 func isListed(now *Snapshot, s ops.Shard) bool {
 	return slices.ContainsFunc(now.Tables, func(t ops.Table) bool { return s.Of(t.ID) })
 }
 
-// lacksLeaderDuringSplit reports whether a shard without a leader may only be the new shard of a split.
-// Stuck is read after Shards, so either may be the only one to show that shard.
+// lacksLeaderDuringSplit reports whether a leaderless shard may simply be the new shard of a split in
+// progress. Stuck is read after Shards, so the new shard may appear in only one of them.
 func lacksLeaderDuringSplit(now *Snapshot) bool {
 	return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool {
 		inSameTable := func(stuck ops.Stuck) bool { return s.Of(stuck.Table) }
@@ -136,23 +141,24 @@ func lacksLeaderDuringSplit(now *Snapshot) bool {
 	})
 }
 
-// Overview takes a snapshot of all that the caller may see, as the console shows it. It records failures
-// in the result. For a user who may not list the nodes it has only the tables on which that user has rights.
+// Overview takes a snapshot of everything that the caller is allowed to see, for display in the console.
+// Errors are recorded in the result. If the user is not allowed to list nodes, the snapshot contains only the
+// tables on which the user has rights.
 func (a *Admin) Overview(ctx context.Context) *Snapshot {
 	now, err := a.fullSnapshot(ctx)
 	if limited := (&Snapshot{At: time.Now(), Limited: true}); errors.Is(err, client.ErrDenied) && a.findTables(ctx, limited) == nil {
 		return limited
 	}
 	if now.Nodes != nil {
-		facts, _ := a.ClusterInfo(ctx) // what cannot be found out stays empty
+		facts, _ := a.ClusterInfo(ctx) // on error, the fields stay empty
 		now.MetaLeader = facts.Get("primary_meta_server")
 		now.Zones, _ = a.Zones(ctx)
 	}
 	return now
 }
 
-// fullSnapshot takes one snapshot with everything that ops.Findings examines. The result is never nil,
-// but after an error or without a meta quorum it may describe only the meta servers.
+// fullSnapshot takes one snapshot with everything that ops.Findings examines. The result is never nil, but
+// after an error, or if the meta servers have no quorum, it may describe only the meta servers.
 func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
 	now, err := a.snapshotWithMetas(ctx, Detail{Disks: true, Metrics: true, Settings: true, Shards: true})
 	if err != nil || now.Nodes == nil {
@@ -167,8 +173,9 @@ func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
 	return now, err
 }
 
-// snapshotWithMetas queries the meta servers and then the nodes. Even with an error, the result describes the
-// meta servers. If they have no quorum, further calls might hang and are limited to probeTimeout.
+// snapshotWithMetas queries the meta servers and then the nodes. The result describes the meta servers even
+// if there is an error. If the meta servers have no quorum, the remaining calls might hang, so they are
+// limited to probeTimeout.
 func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, error) {
 	metas := &Snapshot{At: time.Now(), Metas: a.askMetas(ctx)}
 	if metas.QuorumLost() {
@@ -182,20 +189,20 @@ func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, 
 		now.Metas = metas.Metas
 		return now, nil
 	case metas.QuorumLost() && answers(metas.Metas):
-		return metas, nil // nothing else can be known
+		return metas, nil // no other information is available
 	}
 	metas.Err = err
 	return metas, err
 }
 
-// answers reports whether any meta server was reached. If none was, the address or the caller's
-// network may be at fault, so that is an error and not a finding of a lost quorum.
+// answers reports whether any meta server responded. If none did, the cause may be a wrong address or the
+// caller's network, so Doctor returns an error instead of reporting a lost quorum.
 func answers(metas []*ops.Server) bool {
 	return slices.ContainsFunc(metas, func(m *ops.Server) bool { return m.Err == nil })
 }
 
-// askMetas asks each meta server by itself, so that the dead ones are known even when
-// they are the majority.
+// askMetas queries each meta server directly, so that dead servers are detected even if the group has lost
+// its quorum.
 func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 	short, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
@@ -214,7 +221,7 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 	})
 }
 
-// queryMeta describes a meta server that has answered.
+// queryMeta collects the metrics, settings and status of a meta server that has responded.
 func (a *Admin) queryMeta(ctx context.Context, addr, release string) *ops.Server {
 	s := &ops.Server{Addr: addr, Release: release}
 	var omitted omissions
@@ -229,7 +236,8 @@ func (a *Admin) queryMeta(ctx context.Context, addr, release string) *ops.Server
 	return s
 }
 
-// releaseOf returns the release in a meta server's answer to server-info, or nothing if it is not Arion's.
+// releaseOf extracts the release from a meta server's reply to server-info. It returns "" if the server is
+// not an Arion meta server.
 func releaseOf(info string) string {
 	rest, ok := strings.CutPrefix(info, "Arion meta ")
 	if !ok {
@@ -239,12 +247,14 @@ func releaseOf(info string) string {
 	return release
 }
 
-// askLeader adds what only the meta leader knows to now. A failure leaves a field empty, and is noted in
-// now.Unexamined. The questions are asked at once, because on a busy cluster each may take its time.
+// askLeader adds the information that only the meta leader has to the snapshot now. If a request fails, its
+// field stays empty and the failure is recorded in now.Unexamined. The requests run concurrently, because
+// each may be slow on a busy cluster.
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
 	var omitted omissions
-	omitted.note("table IDs", a.findRouteIDs(ctx, now.Tables)) // first, since the other questions read them
+	// must come first, because the other requests read the IDs
+	omitted.note("table IDs", a.findRouteIDs(ctx, now.Tables))
 	ask := func(what string, question func() error) {
 		calls.Go(func() { omitted.note(what, question()) })
 	}
@@ -281,18 +291,18 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	})
 	a.askPlacement(ctx, now, &omitted)
 	calls.Wait()
-	if now.Unreported == "" { // otherwise the leader refuses several questions, and one finding says so
+	if now.Unreported == "" { // otherwise the leader rejects several requests, which a single finding already explains
 		now.Unexamined = append(now.Unexamined, omitted.list...)
 	}
 }
 
-// askPlacement adds the zones, the repairs and the balance to now.
+// askPlacement adds the status of zones, repairs and balancing to the snapshot now.
 func (a *Admin) askPlacement(ctx context.Context, now *Snapshot, omitted *omissions) {
 	var err error
 	now.Topology, err = Call(ctx, a, metacmd.ZoneStatus)
 	omitted.note("zones", err)
-	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
-	// with advice is another matter: Command makes that one for an unknown command.
+	// A new leader rejects repair.status while it waits for the nodes' first reports. A Refusal with Try set
+	// means something else: Command returns it for an unknown command.
 	status, err := Call(ctx, a, metacmd.RepairStatus)
 	omitted.note("repairs", err)
 	now.Troubles, now.TroubleCodes = map[string]string{}, map[string]ops.TroubleCode{}
@@ -309,9 +319,9 @@ func (a *Admin) askPlacement(ctx context.Context, now *Snapshot, omitted *omissi
 	}
 }
 
-// idle returns why a running meta server is not serving its replica of the catalog. The text is
-// that of its /readyz page, or else the error of the replica. The result is empty if the server
-// takes part, or if its status cannot be had.
+// idle returns the reason why a running meta server is not serving its replica of the catalog. The reason is
+// the text of its /readyz page or, failing that, the replica's error. The result is empty if the server is
+// serving, or if its status is unavailable.
 func (a *Admin) idle(ctx context.Context, addr string) string {
 	state, err := a.NodeState(ctx, addr)
 	takesPart := func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_SERVING }
@@ -327,5 +337,5 @@ func (a *Admin) idle(ctx context.Context, addr string) string {
 	return cmp.Or(strings.TrimSpace(string(text)), state.Replicas[0].Error)
 }
 
-// maxReason bounds what a server says of itself.
+// maxReason is the maximum number of bytes that are read from a server's /readyz page.
 const maxReason = 4096

@@ -19,26 +19,29 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Duplication is asynchronous replication to another cluster, carried out by the shard leaders. A table's
-// destinations are a list in its setting duplicate.to, which the calls here edit by compare-and-set.
+// Duplication is asynchronous replication to another cluster, performed by the shard leaders. A table's
+// destinations are stored as a list in its setting duplicate.to, which the calls in this file update by
+// compare-and-set.
 
-// Destination is where a table is sent. Its field Table is the name there.
+// Destination describes where a table is duplicated to. Its Table field is the table's name in the
+// destination cluster.
 type Destination = setting.Duplication
 
-// Duplication is one destination of a table, as it was read by PlanDuplication or FindDuplication. A call
-// that changes it fails with ErrState if the table's destinations have changed since, and with
-// client.ErrTableReplaced if the table's name has passed to another.
+// Duplication is one destination of a table, as read by PlanDuplication or FindDuplication. A call that
+// modifies it fails with ErrState if the table's destinations have changed since it was read, and with
+// client.ErrTableReplaced if the table's name now refers to a different table.
 type Duplication struct {
 	Table Table
 	To    Destination
 
-	others []Destination // in the table's list
-	at     int           // the place of To among them
-	// planned or found is set by the call that has returned the value without an error.
+	others []Destination // the table's other destinations
+	at     int           // the position of To in the table's list
+	// planned is set by a successful PlanDuplication, and found by a successful FindDuplication.
 	planned, found bool
 }
 
-// within returns d as the table t has it, and fails if it is not among the destinations of t.
+// within looks up the destination of d in table t and returns its current state. It fails if t does not have
+// that destination.
 func (d Duplication) within(t Table) (Duplication, error) {
 	all, err := duplicationsOf(&t)
 	i := slices.IndexFunc(all, func(to Destination) bool { return to.ID == d.To.ID })
@@ -58,7 +61,8 @@ func sentToItself() error {
 		"specify another cluster with --to, or another table with --as")
 }
 
-// changeDuplication replaces the destination that FindDuplication has found by to, or removes it for none.
+// changeDuplication replaces the destination that FindDuplication returned with to, or removes it if to is
+// empty.
 func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Destination) error {
 	if !d.found {
 		return misuse("the duplication was not returned by FindDuplication", "")
@@ -66,13 +70,13 @@ func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Dest
 	return a.setDuplications(ctx, &d.Table, d.stored(to...))
 }
 
-// stored returns the table's list with to in the place of d.To, or without that for none.
+// stored returns the table's list of destinations with d.To replaced by to, or removed if to is empty.
 func (d Duplication) stored(to ...Destination) []Destination {
 	return slices.Insert(slices.Clone(d.others), d.at, to...)
 }
 
-// duplicationsOf returns the destinations of t in a new slice. A list that does not parse is an
-// error and not an empty list, since callers write the list back.
+// duplicationsOf returns the destinations of t in a new slice. A list that cannot be parsed is an error
+// rather than an empty result, because callers write the list back.
 func duplicationsOf(t *Table) ([]Destination, error) {
 	text := t.Envs[setting.DuplicateTo]
 	if text == "" {
@@ -85,8 +89,8 @@ func duplicationsOf(t *Table) ([]Destination, error) {
 	return all, nil
 }
 
-// setDuplications replaces the list of t by compare-and-set. It fails if the list has changed since
-// t was read, so that concurrent commands do not undo each other.
+// setDuplications replaces the destinations of t by compare-and-set. It fails if they have changed since t
+// was read, so that concurrent commands do not overwrite each other's changes.
 func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination) error {
 	text := ""
 	if len(all) > 0 {
@@ -95,10 +99,11 @@ func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination
 	return a.replaceEnvOf(ctx, t, setting.DuplicateTo, text)
 }
 
-// checkRightToSet fails if the caller lacks a right for a change of a setting. It sends the change under a condition
-// that never holds, and servers report a missing right first.
+// checkRightToSet returns an error if the caller lacks the right to change a setting. It sends the change
+// with a precondition that is never true. Nothing is changed, but the servers check rights before the
+// precondition.
 func (a *Admin) checkRightToSet(ctx context.Context, t *Table, key, value string) error {
-	who, _ := a.WhoAmI(ctx) // without an answer, the change itself will tell
+	who, _ := a.WhoAmI(ctx) // if this fails, the actual change will report a missing right
 	if !who.Checked || t.Envs[key] == value {
 		return nil
 	}
@@ -109,19 +114,19 @@ func (a *Admin) checkRightToSet(ctx context.Context, t *Table, key, value string
 	return nil
 }
 
-// PlanDuplication checks that a table can be sent to a destination, of which Metas must be set. It changes
-// nothing.
+// PlanDuplication checks that a table can be duplicated to a destination, whose Metas field must be set. It
+// makes no changes; pass the result to AddDuplication.
 func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destination) (d Duplication, err error) {
 	if err := cmp.Or(checkMetas(to.Metas), checkCerts(to.Certs)); err != nil {
 		return d, err
 	}
-	// The id is random and never zero: a new id is what makes the shards begin with a full copy.
+	// The ID is random and never zero. A new ID makes the shards start with a full copy.
 	to.ID, to.Table = rand.Uint64()|1, cmp.Or(to.Table, table)
 	if d.Table, err = a.GetTable(ctx, table); err == nil {
 		d.others, err = duplicationsOf(&d.Table)
 	}
 	d.To, d.at = to, len(d.others)
-	v, _ := setting.Parse(d.Table.Envs) // only the model counts here
+	v, _ := setting.Parse(d.Table.Envs) // only the model is needed here
 	switch unsupported := to.Supports(v.Model); {
 	case err != nil:
 		return d, err
@@ -142,7 +147,7 @@ func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destinatio
 	return d, nil
 }
 
-// checkMetas refuses addresses of meta servers to which nobody could connect.
+// checkMetas rejects an empty list of meta servers and malformed addresses.
 func checkMetas(metas []string) error {
 	if len(metas) == 0 {
 		return misuse("no meta server of the other cluster was specified", "")
@@ -155,7 +160,7 @@ func checkMetas(metas []string) error {
 	return nil
 }
 
-// checkCerts refuses a name of certificates that the sending servers could not use.
+// checkCerts rejects a certificate directory name that the sending servers could not use.
 func checkCerts(name string) error {
 	if name != "" && !filepath.IsLocal(name) {
 		return misuse("--certs must be the name of a directory under node.dir/certs on the servers, not a path", "")
@@ -163,12 +168,13 @@ func checkCerts(name string) error {
 	return nil
 }
 
-// AddDuplication carries out what PlanDuplication has returned. It connects to the other cluster with the
-// options there, and creates the table in it if necessary. If the second step fails, an empty table stays
-// there and the next attempt uses it.
+// AddDuplication starts a duplication that PlanDuplication returned. It connects to the destination cluster
+// with the client options in there, creates the table in that cluster if necessary, and then adds the
+// destination to the source table. If the last step fails, the empty table remains and is reused by the next
+// attempt.
 //
-// For a duplication without an initial copy it waits until every shard is sending changes, since a write
-// made before that might never reach the other cluster.
+// For a duplication without an initial copy, AddDuplication waits until every shard is sending changes,
+// because an earlier write might never reach the destination.
 func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...client.Option) error {
 	if !d.planned {
 		return misuse("the duplication was not returned by PlanDuplication", "")
@@ -197,7 +203,7 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	return nil
 }
 
-// openOther connects to another cluster, within one step. The caller closes the result.
+// openOther connects to another cluster within the timeout of one step. The caller must close the result.
 func (a *Admin) openOther(ctx context.Context, metas []string, options []client.Option) (other *Admin, err error) {
 	err = a.step(ctx, func(ctx context.Context) error {
 		if other, err = Open(ctx, metas, options...); err == nil {
@@ -208,9 +214,9 @@ func (a *Admin) openOther(ctx context.Context, metas []string, options []client.
 	return other, err
 }
 
-// makeThere ensures that the other cluster has a table of the same model. A new one gets the local
-// settings, except those that describe this site, and no more replicas than there are nodes. On Apache
-// Pegasus the table must exist already.
+// makeThere ensures that the destination cluster has a table with the same model. A new table gets the source
+// table's settings, except those that are specific to this site, and no more replicas than the destination
+// has nodes. On Apache Pegasus, the table must already exist.
 func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.Option) error {
 	other, err := a.openOther(ctx, d.To.Metas, options)
 	if err != nil {
@@ -228,7 +234,7 @@ func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.O
 	case err == nil && there.Model() != like.Model():
 		return misuse("the destination table is for clients of a different protocol; see its "+setting.ModelName, "")
 	case err == nil && there.ID == like.ID && sameServers(a.namedMetas(ctx), other.namedMetas(ctx)):
-		return sentToItself() // by an address that PlanDuplication did not know as one of this cluster
+		return sentToItself() // through an address that PlanDuplication did not recognise as this cluster's
 	case err == nil && olderThanRestored(&there, like):
 		a.say("%s", laterWritesNote)
 		return nil
@@ -247,8 +253,9 @@ func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.O
 	return err
 }
 
-// FindDuplication returns the duplication of a table to the cluster with one of these meta servers, and to
-// the table as there. Either may be left empty if that still selects exactly one.
+// FindDuplication looks up one of a table's duplications. metas selects the destination cluster by any of its
+// meta servers, and as selects the name of the destination table. Either may be empty, as long as exactly one
+// duplication matches.
 func (a *Admin) FindDuplication(ctx context.Context, table string, metas []string, as string) (d Duplication, err error) {
 	var all []Destination
 	if d.Table, err = a.GetTable(ctx, table); err == nil {
@@ -279,14 +286,16 @@ func (a *Admin) FindDuplication(ctx context.Context, table string, metas []strin
 	return d, nil
 }
 
-// PauseDuplication stops or resumes the sending. After a pause of half a day the table is copied anew.
+// PauseDuplication pauses or resumes a duplication. After a pause of half a day, the table is copied again in
+// full.
 func (a *Admin) PauseDuplication(ctx context.Context, d Duplication, paused bool) error {
 	d.To.Paused = paused
 	return a.changeDuplication(ctx, d, d.To)
 }
 
-// MoveDuplication names other meta servers of the destination's cluster. It keeps the id, and with it the
-// cursors. Should the addresses be those of another cluster after all, the senders copy anew.
+// MoveDuplication changes the meta server addresses of a destination cluster. The duplication keeps its ID,
+// and therefore its position. If the new addresses turn out to belong to a different cluster, the table is
+// copied again in full.
 func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []string) error {
 	if err := checkMetas(metas); err != nil {
 		return err
@@ -295,33 +304,35 @@ func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []stri
 	return a.changeDuplication(ctx, d, d.To)
 }
 
-// RemoveDuplication ends the sending. What the other cluster has stays there.
+// RemoveDuplication stops and removes a duplication. The data in the destination cluster is kept.
 func (a *Admin) RemoveDuplication(ctx context.Context, d Duplication) error {
 	return a.changeDuplication(ctx, d)
 }
 
-// DuplicationStatus is how far a duplication is. Its figures are those of the worst shard.
+// DuplicationStatus is the progress of a duplication. Its figures are those of the shard that is furthest
+// behind.
 type DuplicationStatus struct {
 	Table, As string
-	Metas     []string // of the setting, or those that the senders have found if all were replaced
-	State     string   // such as starts, copies, follows or paused
-	// Shards have reported. While there is none, Behind says nothing.
+	Metas     []string // the configured addresses or, if all were replaced, the ones that the senders have discovered
+	State     string   // for example starts, copies, follows or paused
+	// Shards is the number of shards that have reported. Behind is meaningless while it is 0.
 	Shards  int
 	Behind  time.Duration
 	Trouble string
-	// Name and Filter are as in the Destination.
+	// Name and Filter have the same meaning as in Destination.
 	Name   string
 	Filter []byte
-	// ClusterID identifies the cluster that receives the changes, as its Client.ClusterID does. It is 0 if no shard
+	// ClusterID is the ID of the destination cluster, as returned by its Client.ClusterID. It is 0 if no shard
 	// has reported it.
 	ClusterID int64
 }
 
-// Duplications joins the duplications of a table, or for "" of all, with what the shard leaders report.
+// Duplications returns the duplications of a table, with the progress that the shard leaders report. If table
+// is "", it returns the duplications of all tables.
 func (a *Admin) Duplications(ctx context.Context, table string) (all []DuplicationStatus, err error) {
 	tables, err := a.ListTables(ctx, StatusAvailable)
 	tables = slices.DeleteFunc(tables, func(t Table) bool { return table != "" && t.Name != table })
-	if err == nil && table != "" && len(tables) == 0 { // a misspelt name is not a table without duplications
+	if err == nil && table != "" && len(tables) == 0 { // do not report a misspelt name as a table without duplications
 		err = &Error{Op: "get-table", Target: table, Kind: client.ErrTableNotFound}
 	}
 	if err != nil {
@@ -367,14 +378,14 @@ func (a *Admin) duplicationReports(ctx context.Context) ([]ops.Duplication, erro
 	return gather[ops.Duplication](ctx, a, "replica.duplications", nil)
 }
 
-// withPresentMetas returns copies of duplications of this cluster with the meta servers added that
-// their senders have learnt of, as far as those answer. The copies are for finding and reaching a
-// destination, and not to be written back.
+// withPresentMetas returns copies of this cluster's destinations, extended with any meta servers that the
+// sending shards report having discovered. The copies are only for finding and connecting to a destination,
+// and must not be written back.
 func (a *Admin) withPresentMetas(ctx context.Context, all []Destination) []Destination {
 	if len(all) == 0 {
 		return nil
 	}
-	reports, _ := a.duplicationReports(ctx) // the addresses of the setting remain
+	reports, _ := a.duplicationReports(ctx) // on error, only the configured addresses are used
 	all = slices.Clone(all)
 	for i := range all {
 		all[i].Metas = presentMetas(&all[i], reports)
@@ -382,7 +393,7 @@ func (a *Admin) withPresentMetas(ctx context.Context, all []Destination) []Desti
 	return all
 }
 
-// presentMetas returns the meta servers of d, followed by those that only reports name.
+// presentMetas returns the configured meta servers of d, followed by any others that appear in reports.
 func presentMetas(d *Destination, reports []ops.Duplication) []string {
 	metas := slices.Clone(d.Metas)
 	for _, r := range reports {
@@ -395,13 +406,13 @@ func presentMetas(d *Destination, reports []ops.Duplication) []string {
 	return metas
 }
 
-// indexOfDestination finds the duplication that goes to the same cluster and table as d, or is -1.
+// indexOfDestination returns the index of the destination that has the same cluster and table as d, or -1.
 func indexOfDestination(all []Destination, d Destination) int {
 	return slices.IndexFunc(all, func(o Destination) bool { return o.Table == d.Table && sameServers(o.Metas, d.Metas) })
 }
 
-// sameServers reports whether two lists of meta servers have an address in common, which is taken
-// to mean that they name the same cluster.
+// sameServers reports whether two lists of meta servers have an address in common, in which case they are
+// assumed to belong to the same cluster.
 func sameServers(a, b []string) bool {
 	return slices.ContainsFunc(a, func(addr string) bool { return slices.Contains(b, addr) })
 }

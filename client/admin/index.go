@@ -17,17 +17,18 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Index declares a secondary index of a table of model records; see client.Query. Its fields are:
+// Index defines a secondary index on a table of model records; see client.Query. Its fields are:
 //
 //	Name          string
-//	Paths         []string // one to four; a record that lacks the first is not in the index
-//	SortKeyPrefix string   // confines the index to the records whose sort keys begin with it
+//	Paths         []string // one to four field paths; a record without the first field is not indexed
+//	SortKeyPrefix string   // index only the records whose sort keys have this prefix
 type Index = setting.RecordIndex
 
-// ErrIndexExists means that the table has an index of that name with another definition.
+// ErrIndexExists means that the table already has an index with that name but a different definition.
 var ErrIndexExists = errors.New("index exists")
 
-// Indexes lists the indexes of a table in the order of their creation. client.Table has IndexProgress and VerifyIndex.
+// Indexes lists the indexes of a table in order of creation. See also the methods IndexProgress and
+// VerifyIndex of client.Table.
 func (a *Admin) Indexes(ctx context.Context, table string) ([]Index, error) {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {
@@ -36,8 +37,8 @@ func (a *Admin) Indexes(ctx context.Context, table string) ([]Index, error) {
 	return t.Indexes()
 }
 
-// Indexes lists the indexes that the table had when it was read. Of those that only a later release understands, it
-// returns the fields that it knows.
+// Indexes lists the indexes that the table had when t was read. For an index that uses features of a later
+// release, only the fields that this client supports are filled in.
 func (t Table) Indexes() (declared []Index, _ error) {
 	all, err := readIndexList(t.Envs[setting.RecordIndexesName])
 	for _, x := range all {
@@ -46,7 +47,8 @@ func (t Table) Indexes() (declared []Index, _ error) {
 	return declared, err
 }
 
-// CreateIndex is StartIndex followed by WaitIndex. A program can call it at every start.
+// CreateIndex calls StartIndex and then WaitIndex. It is idempotent, so a program can call it every time it
+// starts.
 func (a *Admin) CreateIndex(ctx context.Context, table string, x Index) error {
 	if err := a.StartIndex(ctx, table, x); err != nil {
 		return err
@@ -54,8 +56,9 @@ func (a *Admin) CreateIndex(ctx context.Context, table string, x Index) error {
 	return afterJobStart(JobIndex, IndexJob(table, x.Name).Object, a.WaitIndex(ctx, table, x.Name))
 }
 
-// StartIndex declares an index, which the servers then build beside the table's traffic. It succeeds if the same index
-// exists, and fails with ErrIndexExists if another has the name.
+// StartIndex creates an index, which the servers then build in the background while the table stays in use.
+// It succeeds if an identical index already exists, and fails with ErrIndexExists if a different index has
+// the same name.
 func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	added, err := setting.ParseRecordIndex(x)
 	if err != nil {
@@ -80,25 +83,27 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	})
 	needed := expr.LevelOf(added.Fields.Paths)
 	if errors.Is(err, client.ErrInvalidArgument) && release.Arrays.In(needed) && a.isBelowLevel(ctx, table, needed) {
-		// An older meta server calls such paths malformed.
+		// An older meta server rejects such paths as malformed.
 		return failure(client.ErrNotSupported,
 			"an index with [*], size or nocase needs release level %d: upgrade all servers, then run cluster finalize", needed)
 	}
 	return err
 }
 
-// isBelowLevel reports whether the cluster is known to be below a release level. It takes only a right on the table.
+// isBelowLevel reports whether the cluster is known to be below the given release level. It requires only a
+// right on the table, not on the cluster.
 func (a *Admin) isBelowLevel(ctx context.Context, table string, level int32) bool {
 	routing, err := a.c.QueryRouting(ctx, table)
 	return err == nil && routing.ReleaseLevel != nil && *routing.ReleaseLevel < level
 }
 
-// WaitIndex waits until an index answers queries. Cancelling ctx stops the waiting but not the build.
+// WaitIndex waits until an index is ready to serve queries. Cancelling ctx stops the wait but not the build.
 func (a *Admin) WaitIndex(ctx context.Context, table, name string) error {
 	return a.WaitJob(ctx, JobIndex, IndexJob(table, name).Object)
 }
 
-// DropIndex removes an index, built or not. It fails with client.ErrNoIndex if there is none.
+// DropIndex removes an index, whether or not it has been fully built. It fails with client.ErrNoIndex if the
+// index does not exist.
 func (a *Admin) DropIndex(ctx context.Context, table, name string) error {
 	return a.editIndexes(ctx, table, name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		if i < 0 {
@@ -108,8 +113,8 @@ func (a *Admin) DropIndex(ctx context.Context, table, name string) error {
 	})
 }
 
-// editIndexes changes the list by compare-and-set, and tries again if somebody else has changed it. edit is told the place
-// of the named index, or -1.
+// editIndexes updates a table's list of indexes by compare-and-set, and retries if the list was changed
+// concurrently. edit receives the list and the position of the named index, or -1 if it is not in the list.
 func (a *Admin) editIndexes(ctx context.Context, table, name string,
 	edit func(all []listedIndex, i int) ([]listedIndex, error),
 ) error {
@@ -141,10 +146,11 @@ func (a *Admin) editIndexes(ctx context.Context, table, name string,
 	}
 }
 
-// IndexJob names the build of an index.
+// IndexJob returns the Job that identifies the build of an index.
 func IndexJob(table, name string) Job { return Job{Kind: JobIndex, Object: table + "/" + name} }
 
-// awaitIndexes waits for the indexes that a table builds again after a job of that kind.
+// awaitIndexes waits for a table's indexes to be rebuilt after a bulk load or a restore. For other kinds of
+// job it does nothing.
 func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
 	if kind != JobBulkLoad && kind != JobRestore {
 		return nil
@@ -156,7 +162,7 @@ func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
 	})
 	for i := 0; err == nil && i < len(all); i++ {
 		_, err = a.follow(ctx, JobIndex, IndexJob(table, all[i].Name).Object)
-		if errors.Is(err, client.ErrNoIndex) { // dropped meanwhile
+		if errors.Is(err, client.ErrNoIndex) { // the index was dropped in the meantime
 			err = nil
 		}
 	}
@@ -167,17 +173,17 @@ func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
 	return err
 }
 
-// indexJob returns the build of an index, or nil if the index is ready.
+// indexJob returns the job that is building an index, or nil if the index is ready.
 func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	table, name, _ := strings.Cut(object, "/")
 	if name == "" {
 		return nil, misuse(fmt.Sprintf("invalid index name %q: expected TABLE/INDEX", object), "")
 	}
 	percent, err := a.c.Table(table).IndexProgress(ctx, name)
-	if errors.Is(err, client.ErrBusy) { // which must not end a wait
+	if errors.Is(err, client.ErrBusy) { // a busy server must not abort a wait
 		return unknownIndexJob(object, err), nil
 	}
-	if errors.Is(err, client.ErrNoIndex) { // a server may not have heard of it yet
+	if errors.Is(err, client.ErrNoIndex) { // a replica server may not have received the new index yet
 		if all, listErr := a.Indexes(ctx, table); listErr != nil || slices.ContainsFunc(all, func(x Index) bool { return x.Name == name }) {
 			err = listErr
 		}
@@ -188,15 +194,16 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	return &Job{Kind: JobIndex, Object: object, State: "building", Percent: percent}, nil
 }
 
-// indexProbes bounds the indexes whose shards are asked at once.
+// indexProbes is the maximum number of indexes whose progress is queried concurrently.
 const indexProbes = 16
 
-// indexJobs returns the indexes of some tables that are being built, and those of which a shard does not say. It leaves out
-// the tables that the caller may not list, or such a caller's list would never become empty.
+// indexJobs returns jobs for the indexes of the given tables that are being built, or whose progress is
+// unknown. It omits tables on which the caller lacks the necessary right, because that caller's job list
+// would otherwise never become empty.
 func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
 	var objects []string
 	for i := range tables {
-		all, _ := tables[i].Indexes() // the meta server has checked it
+		all, _ := tables[i].Indexes() // the meta server has already validated the list
 		for _, x := range all {
 			objects = append(objects, IndexJob(tables[i].Name, x.Name).Object)
 		}
@@ -207,7 +214,7 @@ func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
 	for i, object := range objects {
 		probes.Go(func() error { found[i] = a.probeIndex(ctx, object); return nil })
 	}
-	_ = probes.Wait() // none fails
+	_ = probes.Wait() // the probes never return an error
 	for _, j := range found {
 		if j != nil {
 			jobs = append(jobs, *j)

@@ -8,14 +8,15 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A later release may declare indexes with functions or options that this client does not know. The client lists what
-// it can read of them, and keeps their text when it edits the list.
+// A later release may define indexes with functions or options that this client does not support. The client
+// lists the parts of such indexes that it can parse, and preserves their original text when it edits the
+// list.
 
 // listedIndex is one element of the setting that lists a table's indexes.
 type listedIndex struct {
 	Index
 	text   json.RawMessage
-	parsed *setting.Index // nil if this client does not understand it
+	parsed *setting.Index // nil if this client cannot parse the definition
 }
 
 func readIndexList(value string) ([]listedIndex, error) {
@@ -33,7 +34,7 @@ func readIndexList(value string) ([]listedIndex, error) {
 		if parsed, err := setting.ParseRecordIndexes("[" + string(text) + "]"); err == nil {
 			x.Index, x.parsed = setting.DeclarationOf(parsed[0]), &parsed[0]
 		} else {
-			_ = json.Unmarshal(text, &x.Index) // it fills in the members that have the expected types
+			_ = json.Unmarshal(text, &x.Index) // best effort: fills in the fields that have the expected types
 		}
 	}
 	return list, nil
@@ -41,11 +42,11 @@ func readIndexList(value string) ([]listedIndex, error) {
 
 func newListedIndex(x setting.Index) listedIndex {
 	declared := setting.DeclarationOf(x)
-	text, _ := json.Marshal(declared) // plain texts always encode
+	text, _ := json.Marshal(declared) // encoding plain strings cannot fail
 	return listedIndex{declared, text, &x}
 }
 
-// indexListText writes the setting, which is empty for no indexes.
+// indexListText formats the list as the value of the setting. The value is empty if there are no indexes.
 func indexListText(list []listedIndex) string {
 	if len(list) == 0 {
 		return ""

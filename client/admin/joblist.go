@@ -15,36 +15,37 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// The cluster has no registry of jobs. A job is a view of other state: a shard that is splitting, a
-// plan with a running backup, a node that is out of service. Most jobs simply vanish when they end,
-// whether they succeeded, failed or were cancelled. Waiting therefore has two parts: follow polls until
-// the job is gone, and WaitJob then looks for its effect.
+// The cluster has no registry of jobs. A job is derived from other state, such as a shard that is splitting,
+// a plan with a running backup, or a node that is out of service. Most jobs simply disappear when they
+// finish, whether they succeeded, failed or were cancelled. Waiting therefore has two phases: follow polls
+// until the job disappears, and WaitJob then checks for the job's effect.
 
-// Job is work that the cluster does in the background. There is one of a kind for an object at a time.
+// Job is work that the cluster does in the background. Each object has at most one job of each kind at a
+// time.
 type Job = ops.Job
 
-// The kinds of jobs, each with what its object is.
+// The kinds of job. The comment on each describes the job's object.
 const (
 	JobSplit    = "split"     // a shard
 	JobCompact  = "compact"   // a table
 	JobDrain    = "drain"     // a node
-	JobBackup   = "backup"    // a plan
+	JobBackup   = "backup"    // a backup plan
 	JobRestore  = "restore"   // the new table
 	JobBulkLoad = "bulk_load" // a table
 	JobIndex    = "index"     // TABLE/INDEX
 )
 
 var (
-	// ErrNoJob means that a job is not running, and there is no sign of its having run.
+	// ErrNoJob means that a job is not running, and there is no evidence that it has run.
 	ErrNoJob = errors.New("no such job")
-	// ErrJobFailed means that a job has failed or was cancelled.
+	// ErrJobFailed means that a job failed or was cancelled.
 	ErrJobFailed = errors.New("the job did not succeed")
-	// ErrStuck means that a job will not end unless somebody does something.
+	// ErrStuck means that a job cannot finish without intervention.
 	ErrStuck = errors.New("it cannot go on")
 )
 
-// Jobs lists all jobs in progress. Each kind is queried separately, and compactions once per table. An index
-// whose shards do not answer is listed in the state "unknown".
+// Jobs lists all jobs in progress. It makes a separate request for each kind of job, and one request per
+// table for compactions. An index whose shards do not respond is listed with the state "unknown".
 func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 	tables, err := a.ListTables(ctx, StatusAvailable)
 	if err != nil {
@@ -58,7 +59,8 @@ func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 	for _, t := range tables {
 		if j, err := a.compaction(ctx, t.Name); j != nil {
 			jobs = append(jobs, *j)
-		} else if err != nil && !errors.Is(err, client.ErrTableNotFound) { // dropped since it was listed
+			// ignore a table that was dropped after it was listed
+		} else if err != nil && !errors.Is(err, client.ErrTableNotFound) {
 			return nil, err
 		}
 	}
@@ -83,23 +85,26 @@ func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 	return slices.Concat(jobs, ops.Backups(plans), ops.Restores(restores), drains), err
 }
 
-// Job returns the running job of a kind, or nil. There are two exceptions: a finished drain is returned
-// until the node is resumed, and a bulk load that failed or never existed is an error.
+// Job returns the running job of the given kind for an object, or nil if there is none. There are two
+// exceptions: a finished drain is returned until the node is resumed, and a bulk load that failed or never
+// existed produces an error.
 func (a *Admin) Job(ctx context.Context, kind, object string) (*Job, error) {
 	return a.pollJob(ctx, kind, object, new(jobRun))
 }
 
-// jobRun identifies the job that a wait has seen first. Between two polls, somebody may cancel that job and start
-// another under its name, whose success must not count.
+// jobRun identifies the job that a wait observed first. Between two polls, that job may be cancelled and
+// another started under the same name. The success of the new job must not be mistaken for the success of the
+// original.
 type jobRun struct{ id string }
 
-// matches reports whether id equals the first one that it was given.
+// matches reports whether id equals the first ID that was passed to it.
 func (r *jobRun) matches(id string) bool {
 	r.id = cmp.Or(r.id, id)
 	return r.id == id
 }
 
-// pollJob is Job, and also fails if a bulk load or a restore is no longer the given run.
+// pollJob is like Job, but also fails if a bulk load or a restore has been replaced since run first observed
+// it.
 func (a *Admin) pollJob(ctx context.Context, kind, object string, run *jobRun) (*Job, error) {
 	switch kind {
 	case JobSplit:
@@ -136,8 +141,8 @@ func jobOf(jobs []ops.Job, object string) *ops.Job {
 	return nil
 }
 
-// restoreJob returns the running restore of a table, or nil. Restores are told apart by their source, which the
-// finished table keeps as a setting.
+// restoreJob returns the running restore of a table, or nil. A restore is identified by its source, which the
+// restored table keeps as a setting.
 func (a *Admin) restoreJob(ctx context.Context, table string, run *jobRun) (*Job, error) {
 	all, err := a.Restores(ctx)
 	if err != nil {
@@ -162,8 +167,8 @@ func (a *Admin) restoreJob(ctx context.Context, table string, run *jobRun) (*Job
 	return jobOf(ops.Restores(all), table), nil
 }
 
-// compaction returns the running manual compaction of a table, or nil. The meta servers answer ErrState
-// if none was requested, and go on answering 100 percent after it has ended.
+// compaction returns the running manual compaction of a table, or nil. The meta servers return ErrState if no
+// compaction was requested, and keep reporting 100 percent after one has finished.
 func (a *Admin) compaction(ctx context.Context, table string) (*Job, error) {
 	n, err := a.CompactionProgress(ctx, table)
 	switch {
@@ -179,8 +184,8 @@ func (a *Admin) compaction(ctx context.Context, table string) (*Job, error) {
 	return &job, nil
 }
 
-// CompactionWaits asks the nodes of a table whether a replica lacks the space to be compacted, and
-// describes the first. It is empty also if they do not say.
+// CompactionWaits checks whether any replica of a table lacks the disk space to be compacted, and returns a
+// description of the first such replica. It returns "" if there is none, or if the nodes do not respond.
 func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 	shards, _ := a.Shards(ctx, table)
 	var nodes []string
@@ -199,11 +204,11 @@ func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 	return ""
 }
 
-// WaitJob waits for a job, and fails unless it has succeeded. A short job may end before the first poll,
-// so one that is not running is looked for by what it left behind; without that the error is ErrNoJob.
-// A split leaves nothing, so one that has already ended is ErrNoJob too; WaitSplit accepts that.
-// A bulk load or a restore ends when the indexes of its table are ready.
-// Cancelling ctx stops the waiting but not the job.
+// WaitJob waits for a job to finish, and returns an error unless the job succeeded. A short job may finish
+// before the first poll. If the job is not running, WaitJob therefore looks for its result, and fails with
+// ErrNoJob if there is none. A split leaves no such result, so a split that has already finished also
+// produces ErrNoJob; use WaitSplit to accept that case. A bulk load or a restore is finished once the table's
+// indexes are ready. Cancelling ctx stops the wait but not the job.
 func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	if kind == JobSplit {
 		_, ran, err := a.WaitSplit(ctx, object)
@@ -222,8 +227,8 @@ func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	return a.awaitIndexes(ctx, kind, object)
 }
 
-// outcome checks the effect of a job that is not running. ran says that it was seen to run. A missing
-// table is an error, as it is when a restore is abandoned during the wait.
+// outcome checks the result of a job that is not running. ran reports whether the job was observed running. A
+// missing table is an error; this happens, for example, if a restore is abandoned during the wait.
 func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) error {
 	switch {
 	case kind == JobBackup:
@@ -239,7 +244,7 @@ func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) erro
 			return cmp.Or(err, errCalledOff)
 		}
 		return nil
-	case ran || kind == JobBulkLoad || kind == JobIndex: // Job has checked the result, and a compaction has none
+	case ran || kind == JobBulkLoad || kind == JobIndex: // Job has already checked the result, and a compaction has none
 		return nil
 	case kind == JobCompact:
 		if _, err := a.CompactionProgress(ctx, object); !errors.Is(err, ErrState) {
@@ -249,8 +254,8 @@ func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) erro
 	return ErrNoJob
 }
 
-// WaitStarted waits for a compaction or a bulk load that the caller has just started. If the cluster
-// stops answering, the error has the kind ErrUnfinished, since the job goes on.
+// WaitStarted waits for a compaction or a bulk load that the caller has just started. If the cluster stops
+// responding, the error matches ErrUnfinished, because the job continues to run.
 func (a *Admin) WaitStarted(ctx context.Context, kind, object string) error {
 	_, err := a.follow(ctx, kind, object)
 	if err == nil {
@@ -265,12 +270,13 @@ func afterJobStart(kind, object string, err error) error {
 		" to continue waiting")
 }
 
-// follow reports how far a job is until it runs no more. ran is false if there was none. A nil error
-// means that the job has ended, not that it has succeeded.
+// follow polls a job and reports its progress until the job is no longer running. ran is false if the job was
+// never observed. A nil error means that the job has finished, not that it succeeded.
 func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err error) {
 	var run jobRun
-	// said is the last progress that was reported, and moved the last time that the job was not
-	// stuck. Only a drain can come unstuck by itself, so only that is given time.
+	// said is the last progress message that was reported, and moved is the last time that the job was not
+	// stuck. Only a drain can recover from being stuck without intervention, so only a drain gets a grace
+	// period.
 	for said, moved := "", time.Now(); ; ran = true {
 		var j *Job
 		err := a.step(ctx, func(ctx context.Context) (err error) {
@@ -284,7 +290,7 @@ func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err 
 			if kind != JobDrain || time.Since(moved) > stuckAfter {
 				return true, fmt.Errorf("%w: %s", ErrStuck, j.Left)
 			}
-		case kind == JobDrain && j.State != "moving": // a drained node stays on the list
+		case kind == JobDrain && j.State != "moving": // a node stays in the list after it has been drained
 			return true, nil
 		default:
 			moved = time.Now()
@@ -299,8 +305,8 @@ func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err 
 	}
 }
 
-// DescribeState returns the state of a Shard, or of the Job that splits it, in words for people. It
-// leaves any other state as it is.
+// DescribeState returns a human-readable form of the state of a Shard, or of the Job that splits it. Any
+// other state is returned unchanged.
 func DescribeState(state string) string {
 	first, why, explained := strings.Cut(state, ", but ")
 	if first = cmp.Or(shardStates[first], first); explained {
@@ -311,8 +317,8 @@ func DescribeState(state string) string {
 
 var shardStates = map[string]string{"serves": "serving", "is to split": "waiting to split", "splits": "splitting", "begins": "starting after a split"}
 
-// CancelJob undoes the state behind a split, a drain, a restore or a backup, whose plan ends with it.
-// The meta servers decide whether it is too late. Bulk loads have ControlBulkLoad.
+// CancelJob cancels a split, a drain, a restore or a backup. Cancelling a backup also removes its plan. The
+// meta servers decide whether it is too late to cancel. Use ControlBulkLoad to cancel a bulk load.
 func (a *Admin) CancelJob(ctx context.Context, kind, object string) (report string, err error) {
 	switch kind {
 	case JobSplit:

@@ -11,18 +11,19 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Server is a replica server as the catalog has it.
+// Server describes a replica server as recorded in the catalog.
 type Server struct {
 	Addr  string
 	ID    string // in hexadecimal
 	Alive bool
-	// State is active, draining, relieved (of its leaders) or replaced (by a server at the same address).
+	// State is active, draining, relieved (its leaders were moved away) or replaced (by another server at the
+	// same address).
 	State             string
 	Zone              string
 	Replicas, Leaders int
 }
 
-// Servers lists the replica servers with their zones and what they carry.
+// Servers lists the replica servers with their zones and their numbers of replicas and leaders.
 func (a *Admin) Servers(ctx context.Context) ([]Server, error) {
 	reply, err := Call(ctx, a, metacmd.NodeList)
 	return converted(reply, func(n ops.NodeEntry) Server {
@@ -30,7 +31,8 @@ func (a *Admin) Servers(ctx context.Context) ([]Server, error) {
 	}), err
 }
 
-// Zones returns the zones of the replica servers that have one, by address.
+// Zones returns a map from the address of each replica server to its zone. Servers without a zone are
+// omitted.
 func (a *Admin) Zones(ctx context.Context) (map[string]string, error) {
 	servers, err := a.Servers(ctx)
 	zones := map[string]string{}
@@ -42,8 +44,9 @@ func (a *Admin) Zones(ctx context.Context) (map[string]string, error) {
 	return zones, err
 }
 
-// DrainNode takes a node out of service until ResumeNode, and does not wait for anything to move. With
-// leadersOnly it keeps its replicas, which is enough before a restart.
+// DrainNode takes a node out of service until ResumeNode is called. It does not wait for anything to move. If
+// leadersOnly is set, the node keeps its replicas and only gives up leadership, which is sufficient before a
+// restart.
 func (a *Admin) DrainNode(ctx context.Context, node string, leadersOnly bool) (report string, err error) {
 	if leadersOnly {
 		return Call(ctx, a, metacmd.NodeDrain, node, "leaders")
@@ -51,41 +54,42 @@ func (a *Admin) DrainNode(ctx context.Context, node string, leadersOnly bool) (r
 	return Call(ctx, a, metacmd.NodeDrain, node)
 }
 
-// ResumeNode takes a drained node back into service.
+// ResumeNode returns a drained node to service.
 func (a *Admin) ResumeNode(ctx context.Context, node string) (report string, err error) {
 	return Call(ctx, a, metacmd.NodeResume, node)
 }
 
-// ReplaceNode gives up the lost disk of a server that has started empty, so that what it held is rebuilt
-// now and not after the repair delay.
+// ReplaceNode declares that the data of a server that restarted with an empty disk is permanently lost. Its
+// replicas are then rebuilt immediately instead of after the repair delay.
 func (a *Admin) ReplaceNode(ctx context.Context, node string) (report string, err error) {
 	return Call(ctx, a, metacmd.NodeReplace, node)
 }
 
-// ForgetNode removes a node that is dead and holds nothing from the catalog.
+// ForgetNode removes a node from the catalog. The node must be dead and have no replicas.
 func (a *Admin) ForgetNode(ctx context.Context, node string) (report string, err error) {
 	return Call(ctx, a, metacmd.NodeForget, node)
 }
 
 // Drains lists the nodes that are out of service. The state of each job is one of:
 //
-//	moving    leaders or replicas are still leaving, or a shard cannot spare the relieved node yet
-//	stuck     no other node can take what is left
-//	relieved  it leads nothing, as was asked, and can be restarted
-//	drained   it holds nothing
+//	moving    leaders or replicas are still being moved, or a shard still needs the node for its quorum
+//	stuck     no other node can take the remaining leaders or replicas
+//	relieved  the node leads no shards, as requested, and can be restarted
+//	drained   the node has no replicas
 func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
 	drains, err := Call(ctx, a, metacmd.NodeDrainStatus)
 	return drains.Jobs(), err
 }
 
-// stuckAfter is how long a drain must be stuck to be believed: a node that has just come back gets
-// its first replicas a moment later.
+// stuckAfter is how long a drain must remain stuck before that is reported as an error. The delay is needed
+// because a node that has just restarted starts receiving replicas only a moment later.
 const stuckAfter = 5 * time.Second
 
 var errCalledOff = failure(ErrJobFailed, "the drain was cancelled: the node is back in service")
 
-// WaitDrained waits until a drain has finished, and returns its last status. The error is ErrStuck,
-// with the status, if no other node can take what is left, and ErrNoJob if the node is not being drained.
+// WaitDrained waits until a drain has finished, and returns its final status. If no other node can take the
+// remaining replicas, it returns the status and ErrStuck. It fails with ErrNoJob if the node is not being
+// drained.
 func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, err error) {
 	for moving, said := time.Now(), ""; ; {
 		drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
@@ -116,7 +120,8 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 	}
 }
 
-// stillNeeded reports whether a shard needs a relieved node because another node has only just ended.
+// stillNeeded reports whether a shard still needs a relieved node for its quorum because another node has
+// just stopped.
 func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
 	if !a.nodeHasEnded(ctx) {
 		return false
@@ -127,21 +132,24 @@ func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
 
 func isNeeded(d ops.Drain) bool { return d.Needed > 0 }
 
-// sayNeed explains a drain whose status counts shards that cannot spare the node.
+// sayNeed reports, through Options.Progress, which shards still need the node, if the drain's status shows
+// that there are any.
 func (a *Admin) sayNeed(ctx context.Context, node string, drains ops.DrainList) {
 	if !slices.ContainsFunc(drains, isNeeded) {
 		return
 	}
-	if needs, _ := a.shardNeeds(ctx, node); ops.Blocking(needs) != nil { // the wait goes on without a reason, too
+	if needs, _ := a.shardNeeds(ctx, node); ops.Blocking(needs) != nil { // on error, keep waiting without an explanation
 		a.say("%s", ops.Blocking(needs))
 	}
 }
 
-// RestartNode guides the restart of one node, as a step of a rolling restart. It waits until all shards
-// have all their replicas caught up, moves the leaders off the node and calls restart, which restarts the server
-// or asks a person to. It returns once the node is back and every shard is whole again.
+// RestartNode coordinates the restart of one node, as one step of a rolling restart. It waits until all
+// replicas of all shards have caught up, moves the leaders off the node, and calls restart, which must
+// restart the server or ask an operator to do so. It returns once the node is back and every shard is healthy
+// again.
 //
-// The restart is detected by the node's boot counter, which works even if no poll sees the node down.
+// The restart is detected through the node's boot counter, so it is noticed even if no poll finds the node
+// down.
 func (a *Admin) RestartNode(ctx context.Context, node string, restart func() error) error {
 	if restart == nil {
 		return misuse("the restart function is nil", "")
@@ -153,7 +161,7 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	if err != nil {
 		return err
 	}
-	node = found.Name // its IP address may change with the restart
+	node = found.Name // the node's IP address may change when it restarts
 	var before NodeState
 	if err := a.step(ctx, func(ctx context.Context) (err error) {
 		before, err = a.NodeState(ctx, node)
@@ -168,7 +176,7 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 		})
 	}
 	resume, err := a.relieve(ctx, node)
-	defer resume() // also after an error: the drain may have been carried out
+	defer resume() // even after an error, because the drain may have started
 	if err == nil {
 		err = await("moving leaders off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
 	}
@@ -190,9 +198,9 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	return a.WaitHealthy(ctx)
 }
 
-// relieve starts moving the leaders off a node. resume takes it back into service; it is never nil,
-// and works even after ctx is cancelled. A node that an operator had taken out of service before is
-// left as it is by both.
+// relieve starts moving the leaders off a node. The returned function resume puts the node back in service.
+// It is never nil, and works even after ctx is cancelled. If an operator has already taken the node out of
+// service, neither relieve nor resume changes anything.
 func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err error) {
 	drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
 	if err != nil || jobOf(drains.Jobs(), node) != nil {
@@ -206,7 +214,7 @@ func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err er
 	}, err
 }
 
-// WaitHealthy waits until every shard of every table has all its replicas caught up, for at most half an hour.
+// WaitHealthy waits for up to 30 minutes until all replicas of every shard of every table have caught up.
 func (a *Admin) WaitHealthy(ctx context.Context) error {
 	told := false
 	return a.until(ctx, "waiting until every shard is healthy", func(ctx context.Context) (bool, error) {

@@ -11,31 +11,32 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
-// Options adjust how an Admin works.
+// Options configure an Admin.
 type Options struct {
-	// Timeout bounds each text command, and each step of an operation that has many, such as a restore
-	// or a wait. The context bounds the whole. The default is 5 s.
+	// Timeout limits each text command, and each step of a multi-step operation such as a restore or a wait.
+	// The operation as a whole is limited only by its context. The default is 5 s.
 	Timeout time.Duration
-	// Progress is given a sentence whenever such an operation gets further. It may be nil.
+	// Progress, if not nil, is called with a message whenever a multi-step operation makes progress.
 	Progress func(text string)
-	// Metas are the meta servers to try first after the leader. The default is those of the client.
+	// Metas are the meta servers to try first after the leader. The default is the client's meta servers.
 	Metas []string
 }
 
 const (
 	defaultTimeout = 5 * time.Second
-	// pollInterval is how often a job is asked about.
+	// pollInterval is the interval at which the status of a job is polled.
 	pollInterval = 500 * time.Millisecond
-	// conditionWait bounds a wait for something that a person or another cluster has to do.
+	// conditionWait is the maximum time to wait for an action by an operator or another cluster.
 	conditionWait = 30 * time.Minute
 )
 
-// With returns an Admin on the same client with other options. Closing it does nothing.
+// With returns an Admin that shares the same client but uses different options. Closing the returned Admin
+// has no effect.
 func (a *Admin) With(o Options) *Admin { return &Admin{c: a.c, o: &o, pins: a.pins} }
 
 func (a *Admin) timeout() time.Duration { return cmp.Or(a.o.Timeout, defaultTimeout) }
 
-// step runs one step of a long operation.
+// step runs one step of a multi-step operation, with Options.Timeout applied.
 func (a *Admin) step(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout())
 	defer cancel()
@@ -48,13 +49,14 @@ func (a *Admin) say(format string, args ...any) {
 	}
 }
 
-// lastingRefusal is how long polls must be refused for a right to count as missing. A server that has just started
-// refuses everybody until it has the rules.
+// lastingRefusal is how long polls must keep being denied before the caller is assumed to lack a right. A
+// server that has just started denies all requests until it has received the access rules.
 const lastingRefusal = 5 * time.Second
 
-// until polls done until it returns true, for at most conditionWait. Each poll is one step. A poll
-// that fails counts as false, since servers restart during these waits, but a missing right ends the wait.
-// what is reported once, if there is any waiting, and begins the error.
+// until polls done until it returns true, for at most conditionWait. Each poll has the timeout of one step. A
+// failed poll counts as false, because servers restart during these waits, but a persistent lack of rights
+// stops the wait. The description what is reported as progress once if the first poll is false, and is also
+// the prefix of any error.
 func (a *Admin) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, conditionWait)
 	defer cancel()
@@ -83,7 +85,7 @@ func (a *Admin) until(ctx context.Context, what string, done func(context.Contex
 	}
 }
 
-// sleep waits for d, or returns the error of ctx if that ends first.
+// sleep waits for d. If ctx is done first, it returns the context's error.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -6,12 +6,14 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Pinned returns an Admin for one operation of several steps, which must not be closed. It remembers the table that
-// GetTable first finds under each name. If that name passes to another table, GetTable and changes of settings and
-// indexes fail with client.ErrTableNotFound. A table that it creates with FailIfExists takes the place of the first.
+// Pinned returns an Admin for a single multi-step operation. The result must not be closed. It pins each
+// table name to the table that GetTable first finds under that name. If the name is later reassigned to
+// another table, GetTable and changes to settings and indexes fail with client.ErrTableNotFound. If the
+// pinned Admin itself creates a table with FailIfExists, the name is pinned to the new table.
 func (a *Admin) Pinned() *Admin { return &Admin{c: a.c, o: a.o, pins: new(sync.Map)} }
 
-// pin returns the error for a table that has replaced the first table of its name.
+// pin pins the name of t to t if the name is not pinned yet. It returns an error if the name is pinned to a
+// different table.
 func (a *Admin) pin(t *Table) error {
 	if a.pins == nil {
 		return nil
@@ -23,14 +25,15 @@ func (a *Admin) pin(t *Table) error {
 	return nil
 }
 
-// pinCreated ties a name to the table that the operation has made itself, perhaps in place of one that it has dropped.
+// pinCreated pins a name to a table that the operation has just created, possibly to replace a table that it
+// dropped.
 func (a *Admin) pinCreated(name string, id int32) {
 	if a.pins != nil {
 		a.pins.Store(name, id)
 	}
 }
 
-// pinnedID returns the id of the table to which a name is pinned, or nil.
+// pinnedID returns the ID of the table to which a name is pinned, or nil.
 func (a *Admin) pinnedID(name string) *int32 {
 	if a.pins == nil {
 		return nil

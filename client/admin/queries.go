@@ -9,9 +9,9 @@ import (
 )
 
 type (
-	// QueryCost adds up the queries that differ only in the values of their filters.
+	// QueryCost is the total cost of all queries that differ only in the values in their filters.
 	QueryCost = ops.QueryCost
-	// IndexUse tells how much an index of records is read.
+	// IndexUse describes how much a secondary index is read.
 	IndexUse = ops.IndexUse
 )
 
@@ -20,14 +20,15 @@ const (
 	indexUseCommand   = "replica.index-use"
 )
 
-// HotQueries returns the kinds of query that the living replica servers have run since they started, the costliest
-// first. It fails if one of them does not answer.
+// HotQueries returns the kinds of query that the live replica servers have run since they started, most
+// expensive first. It fails if any live server does not respond.
 func (a *Admin) HotQueries(ctx context.Context) ([]QueryCost, error) {
 	reports, err := gather[QueryCost](ctx, a, hotQueriesCommand, nil)
 	return ops.RankQueries(reports, nil), err
 }
 
-// IndexUses returns the use of the indexes of all tables of model records. Like HotQueries, it asks all living servers.
+// IndexUses returns usage statistics for the indexes of all tables of model records. Like HotQueries, it
+// queries every live server.
 func (a *Admin) IndexUses(ctx context.Context) ([]IndexUse, error) {
 	reports, err := gather[IndexUse](ctx, a, indexUseCommand, nil)
 	if err != nil {
@@ -36,16 +37,17 @@ func (a *Admin) IndexUses(ctx context.Context) ([]IndexUse, error) {
 	return ops.SumIndexUses(reports), nil
 }
 
-// querySurvey is what the nodes have told Doctor about queries.
+// querySurvey holds the query statistics that Doctor collected from the nodes.
 type querySurvey struct {
-	costs []QueryCost // on the nodes that have answered
-	uses  []IndexUse  // nil unless all have, since any node may be the one that reads an index
+	costs []QueryCost // from the nodes that responded
+	uses  []IndexUse  // nil unless all nodes responded, because any node may be the only one that reads an index
 
 	omitted []ops.Unexamined
 }
 
-// surveyQueries runs beside the snapshots of Doctor, and waits as long as both do together. So a node that a costly
-// query keeps too busy for a snapshot can still name that query, and a silent node costs no further time.
+// surveyQueries collects query statistics from the nodes. It runs concurrently with Doctor's two snapshots,
+// and its timeout is as long as both of theirs together. A node that is too busy with an expensive query to
+// respond to a snapshot can therefore still report that query, and an unresponsive node adds no delay.
 func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
 	var omitted omissions
 	nodes, err := a.ListNodes(ctx)
@@ -73,7 +75,7 @@ func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
 	return found
 }
 
-// decodeOrNote decodes the answers that are JSON, and notes the nodes that have given none.
+// decodeOrNote decodes the JSON replies among answers, and records the nodes that returned none in omitted.
 func decodeOrNote[T any](answers []Answer, what string, omitted *omissions) (all []T) {
 	for _, answer := range answers {
 		decoded, err := decodeAvailable[T]([]Answer{answer})

@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// RedisDatabaseHolder returns the name of the table that has a Redis database number and is not dropped, or "".
+// RedisDatabaseHolder returns the name of the table that is assigned the given Redis database number,
+// ignoring dropped tables. It returns "" if there is none.
 func RedisDatabaseHolder(tables []Table, number string) string {
 	for _, t := range tables {
 		if number != "" && t.Status != StatusDropped && t.Envs[setting.RedisDatabase] == number {
@@ -16,7 +17,8 @@ func RedisDatabaseHolder(tables []Table, number string) string {
 	return ""
 }
 
-// noteRedisDatabase says so if a table is restored without its database number.
+// noteRedisDatabase adds a note to the plan if a table will be restored without its Redis database number,
+// because another table has that number.
 func (r *restore) noteRedisDatabase(ctx context.Context, p *pick) {
 	number := p.preview.Envs[setting.RedisDatabase]
 	if number == "" {

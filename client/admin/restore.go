@@ -17,34 +17,36 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// RestoreOptions say what to restore. Either Table or All is set.
+// RestoreOptions specify what to restore. Exactly one of Table and All must be set.
 type RestoreOptions struct {
 	From   string // the URL of the store
 	Table  string
-	As     string // the name of the new table, if it differs
+	As     string // the name of the new table, if different from Table
 	All    bool
-	Users  bool   // with All: users and roles as well, but for those whose names are taken
-	Backup string // the id of a backup; the default is the newest that has the table
-	// Until goes on with archived changes up to a moment, and Latest as far as the archive goes. Without
-	// either, tables are restored as in their backups.
+	Users  bool   // with All, also restore users and roles, except those whose names are in use
+	Backup string // the ID of a backup; the default is the newest backup that contains the table
+	// Until replays archived changes up to the given time, and Latest replays them to the end of the archive.
+	// If neither is set, tables are restored to their state in the backup.
 	Until    time.Time
 	Latest   bool
-	Replicas int // 0 = as in the backup
-	// DryRun reports a name that is taken in RestorePlan.Details and not as an error. Such a plan cannot
-	// be carried out.
+	Replicas int // 0 keeps the replica count of the backup
+	// DryRun reports a table name that is already in use in RestorePlan.Details instead of failing. A dry-run
+	// plan cannot be executed.
 	DryRun bool
 }
 
-// RestorePlan is a restore whose backups have been chosen and checked by the meta servers. A restore
-// always creates new tables, and never overwrites one. The fields are for reading: changing them does not
-// change the restore.
+// RestorePlan describes a restore whose backups have been selected, and checked by the meta servers. A
+// restore always creates new tables, and never overwrites an existing one. The fields are informational:
+// changing them does not affect the restore.
 type RestorePlan struct {
 	Tables []RestoredTable
-	// Notes name what is left out, and what has changed since the backups.
+	// Notes describe what will not be restored, and what has changed since the backups were made.
 	Notes []string
-	// Details has lines that tell how far each table is archived and when it lost records.
+	// Details contains lines that show how far each table's changes are archived, and when records were deleted
+	// in bulk.
 	Details []string
-	// NewUsers are the users and roles that will be made, and TakenUsers those that are left as they are.
+	// NewUsers are the users and roles that will be created. TakenUsers are those that already exist and will
+	// not be changed.
 	NewUsers, TakenUsers []string
 
 	r *restore
@@ -53,13 +55,13 @@ type RestorePlan struct {
 // RestoredTable is one table of a RestorePlan.
 type RestoredTable struct {
 	Name    string
-	SavedAs string    // its name in the backup
-	Backup  string    // the id
-	Until   time.Time // zero = the moment of the backup
-	Bytes   int64     // of one replica
+	SavedAs string    // the table's name in the backup
+	Backup  string    // the ID of the backup
+	Until   time.Time // the time to restore to; zero means the time of the backup
+	Bytes   int64     // the size of one replica
 }
 
-// Report returns a line for each table, with the moment that it is restored to, and then the notes.
+// Report returns one line for each table, with the time that the table is restored to, followed by the notes.
 func (p *RestorePlan) Report() (lines []string) {
 	if p == nil || p.r == nil {
 		return nil
@@ -70,24 +72,25 @@ func (p *RestorePlan) Report() (lines []string) {
 	return append(lines, p.r.notes...)
 }
 
-// restore is the state of PlanRestore.
+// restore holds the working state of PlanRestore.
 type restore struct {
 	RestoreOptions
 	a         *Admin
-	untilMS   int64     // 0 = the moment of the backup
+	untilMS   int64     // 0 means the time of the backup
 	scanUntil time.Time // see scanWait
 
 	all       []plan.Summary
 	place     plan.Place
 	picks     []pick
-	usersFrom string // the backup that has the users
-	// notes name what is left out, and short those of them that make Restore fail in the end.
+	usersFrom string // the backup from which users are restored
+	// notes describe what will not be restored. short contains those notes that make Restore return
+	// ErrIncomplete at the end.
 	notes, short []string
 }
 
-// PlanRestore chooses the backups and checks all tables before the first is created, so that a
-// foreseeable failure does not leave half of them restored. It changes nothing. Its messages name the
-// options as the shell's flags.
+// PlanRestore selects the backups for a restore and checks all tables before any is created, so that a
+// predictable failure does not leave the restore half done. It makes no changes. Its messages refer to the
+// options by the names of the shell's flags.
 func (a *Admin) PlanRestore(ctx context.Context, o RestoreOptions) (*RestorePlan, error) {
 	r := &restore{RestoreOptions: o, a: a, scanUntil: scanDeadline(ctx)}
 	if !o.Until.IsZero() {
@@ -154,11 +157,12 @@ func (r *restore) chooseTables(ctx context.Context) (err error) {
 	return r.chooseOne()
 }
 
-// momentText keeps the milliseconds, so that its result can be passed to --until.
+// momentText formats a time with millisecond precision, so that the result can be passed to --until.
 func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339Nano) }
 
-// readPlace reads what has become of the tables since their backups. Servers of the first release
-// cannot tell, and a damaged record must not stand in the way of the backups themselves.
+// readPlace reads the store's record of what happened to the tables after their backups. A missing record is
+// not an error, because servers of the first release cannot provide one, and a damaged record must not
+// prevent restoring the backups themselves.
 func (r *restore) readPlace(ctx context.Context) (err error) {
 	r.place, err = Call(ctx, r.a, metacmd.BackupPlace, r.From)
 	if err == nil && r.place.Owner.Cluster == "" && (r.All || r.timed()) {
@@ -177,7 +181,8 @@ func (r *restore) readPlace(ctx context.Context) (err error) {
 	return nil
 }
 
-// leavesUnknown reports whether a command has failed without saying anything about the content of a store.
+// leavesUnknown reports whether err is a failure that reveals nothing about the contents of the store, such
+// as an unreachable store.
 func leavesUnknown(err error) bool {
 	if refusal, refused := errors.AsType[*Refusal](err); refused {
 		return refusal.Code == fault.StoreFailed || refusal.Code == fault.Unavailable || IsUnknownOutcome(err)
@@ -185,9 +190,9 @@ func leavesUnknown(err error) bool {
 	return err != nil
 }
 
-// preview has each table checked and gives it its moment. Of all tables it leaves out those that
-// were dropped by then, and the older of two with one name. It returns lines that tell how far each
-// is archived and when it lost records.
+// preview checks each selected table and determines the time to restore it to. When restoring all tables, it
+// omits those that had been dropped by that time, and the older of two tables with the same name. It returns
+// lines that show how far each table's changes are archived and when records were deleted in bulk.
 func (r *restore) preview(ctx context.Context) (details string, _ error) {
 	picks := r.picks
 	r.picks = nil
@@ -221,11 +226,12 @@ func (r *restore) preview(ctx context.Context) (details string, _ error) {
 	return details, nil
 }
 
-// check sets the moment and the preview of a table, unless it is one of all and was dropped by then.
+// check sets the restore time and the preview of a table. When restoring all tables, it instead reports
+// whether the table had been dropped by that time.
 func (r *restore) check(ctx context.Context, p *pick) (dropped bool, err error) {
 	p.untilMS = r.untilMS
 	if err = r.ask(ctx, p); err != nil && r.All && p.untilMS > 0 {
-		p.untilMS = 0 // the archive of a dropped table does not go that far
+		p.untilMS = 0 // the archive of a dropped table stops before the requested time
 		if r.ask(ctx, p) == nil && r.dropped(p) {
 			return true, nil
 		}
@@ -236,8 +242,9 @@ func (r *restore) check(ctx context.Context, p *pick) (dropped bool, err error) 
 	return false, r.reachLatest(ctx, p)
 }
 
-// dropped reports whether a restore of all tables to a moment leaves one out. The archive's time of
-// the drop comes first, since that is what --dry-run offers a moment before.
+// dropped reports whether a point-in-time restore of all tables must omit a table because it had been dropped
+// by then. The drop time in the archive takes precedence, because --dry-run uses it to suggest the time just
+// before the drop.
 func (r *restore) dropped(p *pick) bool {
 	if !r.All || !r.timed() {
 		return false
@@ -249,8 +256,9 @@ func (r *restore) dropped(p *pick) bool {
 	return known != nil && known.DroppedBy(r.asOf())
 }
 
-// reachLatest gives a table the end of its own archive as its moment. If that lies within its
-// backup, the archive goes on from the backup before; without one, the backup is the latest there is.
+// reachLatest sets a table's restore time to the end of its archive. If the archive ends while the selected
+// backup was being made, the restore starts from the previous backup instead. If there is no previous backup,
+// the selected backup is the latest available state.
 func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 	switch {
 	case p.preview.Unread:
@@ -269,14 +277,15 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 			return err
 		}
 	}
-	if p.untilMS = p.preview.UntilMS; p.preview.Transactions { // which of them are left out depends on the moment
+	// which transactions are omitted depends on the restore time
+	if p.untilMS = p.preview.UntilMS; p.preview.Transactions {
 		return r.ask(ctx, p)
 	}
 	return nil
 }
 
-// stepBack replaces p by the table's previous backup, if the archive leads from there to a moment
-// after p's backup began.
+// stepBack replaces p with the table's previous backup, provided that the archive continues from that backup
+// to a time after the backup of p started.
 func (r *restore) stepBack(ctx context.Context, p *pick) (stepped bool, err error) {
 	if began, _ := plan.Began(p.backup.ID); began.IsZero() || r.Backup != "" || p.preview.UntilMS < began.UnixMilli() {
 		return false, nil
@@ -299,13 +308,13 @@ func (r *restore) stepBack(ctx context.Context, p *pick) (stepped bool, err erro
 	return stepped, nil
 }
 
-// unread is the error for a preview that could not read the archive.
+// unread returns the error for a preview that could not read the archive.
 func (p *pick) unread() error {
 	return &Refusal{Code: fault.StoreFailed, Text: "the archive of " + p.Name + " could not be read: " + p.preview.Gap}
 }
 
-// describeReach lists the end of a table's change archive and the mass deletions in it, each line
-// beginning with a newline. For each deletion it offers the millisecond before as --until.
+// describeReach describes where a table's change archive ends and which mass deletions it contains. Each line
+// starts with a newline. For each deletion, it suggests the preceding millisecond as a value for --until.
 func describeReach(table string, r plan.Reach) (lines string) {
 	if r.UntilMS == 0 {
 		return ""
@@ -320,18 +329,18 @@ func describeReach(table string, r plan.Reach) (lines string) {
 	return lines
 }
 
-// arguments are shared by the text commands backup.check and backup.restore, so that the check
-// covers the same request.
+// arguments returns the arguments for both backup.check and backup.restore, so that the check covers exactly
+// the request that is later executed.
 func (r *restore) arguments(p *pick) []string {
 	return []string{r.From, p.backup.ID, p.Name, p.name, orDash("until", p.untilMS), orDash("replicas", r.Replicas)}
 }
 
-// Restore carries a plan out. It restores the tables in order and stops at the first error; those that
-// were restored by then are kept. The replica servers fetch the files themselves.
+// Restore executes a plan. It restores the tables in order and stops at the first error, keeping the tables
+// that were already restored. The replica servers fetch the backup files themselves.
 //
-// With wait it waits for each table to serve, and abandons a restore that gets stuck. If ctx ends, the
-// restore under way continues on the servers. The error has the kind ErrIncomplete if all tables of the
-// plan were made, but some table or moment that was asked for is not among them.
+// If wait is set, Restore waits until each table is available, and abandons a restore that gets stuck. If ctx
+// is done, the restore in progress continues on the servers. The error matches ErrIncomplete if all tables in
+// the plan were created, but a requested table or restore time could not be included.
 func (a *Admin) Restore(ctx context.Context, p *RestorePlan, wait bool) error {
 	if p == nil || p.r == nil {
 		return misuse("the plan was not returned by PlanRestore", "")
@@ -387,8 +396,8 @@ func (r *restore) one(ctx context.Context, p *pick, wait bool) error {
 	return afterJobStart(JobRestore, p.name, r.a.step(ctx, func(ctx context.Context) error { return r.a.outcome(ctx, JobRestore, p.name, true) }))
 }
 
-// savedUsers divides the users and roles of the backup by whether their names are free in this
-// cluster. If do is "add" rather than "look", it also creates the free ones.
+// savedUsers divides the users and roles in the backup into those whose names are unused in this cluster and
+// those whose names are taken. If do is "add" rather than "look", it also creates the unused ones.
 func (r *restore) savedUsers(ctx context.Context, do string) (plan.Users, error) {
 	return Call(ctx, r.a, metacmd.BackupUsers, r.From, r.usersFrom, do)
 }
