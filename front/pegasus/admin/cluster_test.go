@@ -93,7 +93,7 @@ func TestCompaction(t *testing.T) {
 	require.Contains(t, post(`{"app_name":"b"}`), code.AppNotExist.String())
 	require.Contains(t, post(`{"app_name":"a","trigger_time":"soon"}`), code.InvalidParameters.String())
 	require.Contains(t, post(`{"app_name":"a","trigger_time":0}`), code.InvalidParameters.String())
-	require.Contains(t, post(`[]`), "no JSON object")
+	require.Contains(t, post(`[]`), "not a JSON object")
 	require.Contains(t, post(`{"app_name":"a","trigger_time":1800000100,"bottommost_level_compaction":"force"}`), code.OK.String())
 	envs := l.Catalog.Table(table.ID).Envs
 	require.Equal(t, "1800000100", envs[setting.CompactOnce])

@@ -313,7 +313,7 @@ func TestRestoreRefusesAnotherTableOfTheName(t *testing.T) {
 		BackupProviderName: localProvider, TimeStamp: l.Time.UnixMilli(), AppName: "a", AppID: 8, NewAppName_: "b",
 	})
 	require.NoError(t, err)
-	require.Contains(t, r.GetHintMessage(), "has the id 7")
+	require.Contains(t, r.GetHintMessage(), "has ID 7")
 	require.Empty(t, l.Proposed)
 }
 
