@@ -110,7 +110,8 @@ func (p *RowsReply) EncodedSize() int {
 }
 
 // errCodec answers other codecs, and the direction that nobody needs.
-var errCodec = errors.New("a binproto.Reader reads requests and a binproto.Writer writes replies, and nothing else does")
+var errCodec = errors.New(
+	"unsupported codec: requests must be read with a binproto.Reader, and replies written with a binproto.Writer")
 
 // Read implements frame.Message; replies are not read here.
 func (p *RowsReply) Read(context.Context, thrift.TProtocol) error { return errCodec }

@@ -100,7 +100,7 @@ func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, er
 		place := key.AppendPlaced(nil, start)
 		switch {
 		case len(place) == 0:
-			return s, fmt.Errorf("%w: the start key makes no sense", kv.ErrInvalid)
+			return s, fmt.Errorf("%w: the start key is malformed", kv.ErrInvalid)
 		case partition.Owns(place):
 			s.Lower = from(place, req.StartInclusive)
 		case !bytes.Equal(start, first):
