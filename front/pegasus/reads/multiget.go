@@ -13,14 +13,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// MultiGet is a pooled multi_get request. Its sort keys are decoded straight into a kv.Lookup and
-// alias the request's frame, which avoids the generated decoder's allocation per key.
+// MultiGet is a pooled multi_get request. Its sort keys are decoded directly into a kv.Lookup and alias the
+// request's frame. This avoids the generated decoder's allocation for each key.
 type MultiGet struct {
-	rrdb.MultiGetRequest // without SortKeys
+	rrdb.MultiGetRequest // its SortKeys field is unused; the keys are in lookup
 	lookup               kv.Lookup
 }
 
-// maxIdleKeys is the most sort keys that a request keeps room for.
+// maxIdleKeys is the largest sort key capacity that a request may have and still be returned to the pool.
 const maxIdleKeys = 4096
 
 var multiGets = sync.Pool{New: func() any { return new(MultiGet) }}
@@ -28,7 +28,8 @@ var multiGets = sync.Pool{New: func() any { return new(MultiGet) }}
 // NewMultiGet returns an empty request to decode into.
 func NewMultiGet() *MultiGet { return multiGets.Get().(*MultiGet) }
 
-// Release gives the request back. It must be the last use, also of its Query.
+// Release returns the request to the pool. Neither the request nor the result of its Query method may be used
+// afterwards.
 func (q *MultiGet) Release() {
 	if cap(q.lookup.Keys) > maxIdleKeys {
 		return
@@ -37,20 +38,20 @@ func (q *MultiGet) Release() {
 	multiGets.Put(q)
 }
 
-// NamesKeys reports whether the request lists sort keys, rather than a range.
+// NamesKeys reports whether the request lists individual sort keys instead of a range.
 func (q *MultiGet) NamesKeys() bool { return len(q.lookup.Keys) > 0 }
 
-// reset lets go of the frame that the request points to.
+// reset clears the request and drops its references to the frame.
 func (q *MultiGet) reset() {
 	clear(q.lookup.Keys)
 	*q = MultiGet{lookup: kv.Lookup{Keys: q.lookup.Keys[:0]}}
 }
 
-// Query translates the request into a lookup, if it lists sort keys, or else a range within the
-// hash key. It returns nil for an invalid filter or an oversized hash key.
+// Query translates the request to a lookup if it lists sort keys, and otherwise to a range within the hash
+// key. It returns nil if the filter is invalid or the hash key is too long.
 //
-// Clients keep paging as long as the status is Incomplete, so the reply must have that status
-// exactly when a limit left records unexamined.
+// Clients keep requesting pages as long as the status is Incomplete. The reply must therefore have that
+// status if, and only if, a limit left some records unexamined.
 func (q *MultiGet) Query(l Limits, partition key.Slots) kv.Query {
 	hashKey := q.HashKey.Bytes()
 	sortKeys, ok := filterOf(q.SortKeyFilterType, q.SortKeyFilterPattern)
@@ -72,13 +73,14 @@ func (q *MultiGet) Query(l Limits, partition key.Slots) kv.Query {
 	r := &kv.Range{
 		Span: q.span(hashKey), SortKeys: sortKeys, Reverse: q.Reverse, MaxExamined: l.Examined, KeyFrom: len(prefix), Want: want,
 	}
-	if sortKeys.Match == kv.MatchPrefix { // rows without the prefix are not even examined
+	if sortKeys.Match == kv.MatchPrefix { // narrow the range, so that rows without the prefix are never examined
 		r.Span, r.SortKeys = r.And(kv.SpanOf(hashKey, sortKeys.Pattern)), kv.Filter{}
 	}
 	return r
 }
 
-// span lies within the hash key always. An empty stop key is its end.
+// span returns the requested range of sort keys, which never extends beyond hashKey. An empty stop key means
+// the end of the hash key.
 func (q *MultiGet) span(hashKey []byte) kv.Span {
 	s := kv.SpanOf(hashKey, nil)
 	s.Lower = from(key.AppendStored(nil, hashKey, q.StartSortkey.Bytes()), q.StartInclusive)
@@ -109,7 +111,7 @@ func (q *MultiGet) unhashed(l Limits, want kv.Want, sortKeys kv.Filter, partitio
 	}
 }
 
-// multiGetFields are the fields beside the sort keys.
+// multiGetFields maps field IDs to decoders for all fields of a multi_get request except the sort keys.
 var multiGetFields = map[int16]struct {
 	tag  thrift.TType
 	read func(*rrdb.MultiGetRequest, context.Context, thrift.TProtocol) error
@@ -127,7 +129,7 @@ var multiGetFields = map[int16]struct {
 	12: {thrift.BOOL, (*rrdb.MultiGetRequest).ReadField12},
 }
 
-// Read replaces the generated one. It reads from a binproto.Reader, and nothing else.
+// Read decodes the request, replacing the generated decoder. p must be a *binproto.Reader.
 func (q *MultiGet) Read(ctx context.Context, p thrift.TProtocol) error {
 	r, ok := p.(*binproto.Reader)
 	if !ok {
@@ -153,10 +155,10 @@ func (q *MultiGet) Read(ctx context.Context, p thrift.TProtocol) error {
 	}
 }
 
-// readSortKeys decodes the list of sort keys. The declared count is checked against the remaining
-// bytes first, so that a forged one cannot cause a huge allocation.
+// readSortKeys decodes the list of sort keys. It first checks the declared count against the remaining bytes,
+// so that a forged count cannot cause a huge allocation.
 func (q *MultiGet) readSortKeys(ctx context.Context, r *binproto.Reader) error {
-	const least = 4 // bytes of a blob
+	const least = 4 // minimum size of an encoded blob
 	_, n, err := r.ReadListBegin(ctx)
 	if err != nil {
 		return err

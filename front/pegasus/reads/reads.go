@@ -1,5 +1,5 @@
-// Package reads translates Pegasus's reads of several records into queries, and their rows into replies. It knows no
-// gate, so that the servers and package fakekv share it.
+// Package reads translates Pegasus's multi-record read requests to kv queries, and the resulting rows to
+// Pegasus replies. It does not depend on the gate, so that both the servers and package fakekv can use it.
 package reads
 
 import (
@@ -9,15 +9,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Origin is who answers. Every reply says so.
+// Origin identifies the table, partition and server that answered a request. It is included in every reply.
 type Origin struct {
 	TableID, PartitionIndex int32
 	Server                  string // ip:port
 }
 
-// BatchGetQuery translates a batch_get. Records are returned in request order, and keys of other
-// partitions count as not found. Unlike Pegasus, it stops at Limits.Bytes with Incomplete, so that
-// the reply fits in a frame. It returns nil for an invalid request.
+// BatchGetQuery translates a batch_get request, or returns nil if the request is invalid. Records are
+// returned in request order, and keys that belong to other partitions are treated as not found. Unlike in
+// Pegasus, the query stops at Limits.Bytes with status Incomplete, so that the reply fits in a frame.
 func BatchGetQuery(req *rrdb.BatchGetRequest, l Limits, partition key.Slots) kv.Query {
 	if len(req.Keys) == 0 {
 		return nil
@@ -36,7 +36,8 @@ func BatchGetQuery(req *rrdb.BatchGetRequest, l Limits, partition key.Slots) kv.
 	return q
 }
 
-// SortKeyCountQuery is a sortkey_count: the live records of a hash key, however many.
+// SortKeyCountQuery returns the query for a sortkey_count request. It counts all live records with the given
+// hash key, without a row limit.
 func SortKeyCountQuery(hashKey []byte, partition key.Slots) kv.Query {
 	if len(hashKey) > key.MaxHashKeyLen {
 		return nil
@@ -48,13 +49,14 @@ func SortKeyCountQuery(hashKey []byte, partition key.Slots) kv.Query {
 	return q
 }
 
-// SpanOf is all records of a partition.
+// SpanOf returns the key span that covers all records of a partition.
 func SpanOf(partition key.Slots) (s kv.Span) {
 	s.Lower, s.Upper = partition.Bounds()
 	return s
 }
 
-// CountReply answers a sortkey_count; -1, with status 0, if the time limit struck first.
+// CountReply builds the reply to a sortkey_count request. If the count hit the time limit, the reply has a
+// count of -1 and status 0.
 func CountReply(o Origin, rows kv.Rows) *rrdb.CountResponse {
 	resp := &rrdb.CountResponse{
 		AppID: o.TableID, PartitionIndex: o.PartitionIndex, Server: o.Server, Count: int64(rows.Count),

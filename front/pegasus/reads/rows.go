@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// keyValue writes records as key_value of rrdb.thrift:
+// keyValue encodes records as the key_value struct of rrdb.thrift:
 //
 //	┌────────────┬─────────┬─────┬────────────┬─────────┬───────┬──────────────────┬──────┐
 //	│ 0c 00 01   │ u32 BE  │ key │ 0c 00 02   │ u32 BE  │ value │ 08 00 03, u32 BE │  00  │
@@ -21,10 +21,11 @@ import (
 //	└────────────┴─────────┴─────┴────────────┴─────────┴───────┴──────────────────┴──────┘
 type keyValue struct{ expiry bool }
 
-// fullData writes them as full_data: hash key, sort key and value in three such fields.
+// fullData encodes records as the full_data struct of rrdb.thrift, which has three blob fields: hash key,
+// sort key and value.
 type fullData struct{}
 
-// The encoders. They are pointers since calls by way of an interface cost less so.
+// The shared encoders. They are pointers because interface method calls are cheaper with a pointer receiver.
 var (
 	keyValues           = &keyValue{}
 	keyValuesWithExpiry = &keyValue{expiry: true}
@@ -34,7 +35,7 @@ var (
 const (
 	fieldLen = 3
 	blobHead = fieldLen + 4
-	// overhead is that of either form.
+	// overhead is the maximum number of framing bytes per record, for both key_value and full_data.
 	overhead = 3*blobHead + 1
 )
 
@@ -53,7 +54,7 @@ func (*keyValue) Overhead() int { return overhead }
 
 // AppendRecord implements kv.Encoder.
 func (*fullData) AppendRecord(dst, encoded []byte, r *kv.Record) []byte {
-	hashKey, sortKey, _ := key.Decode(encoded) // it was made by BatchGetQuery
+	hashKey, sortKey, _ := key.Decode(encoded) // cannot fail: BatchGetQuery encoded the key
 	dst = appendBlob(dst, 1, hashKey)
 	dst = appendBlob(dst, 2, sortKey)
 	dst = appendBlob(dst, 3, r.Value)
@@ -69,20 +70,20 @@ func appendBlob(dst []byte, id byte, b []byte) []byte {
 	return append(dst, b...)
 }
 
-// Context ids of scans with a meaning of their own.
+// Scan context IDs with special meanings.
 const (
 	scanFinished = -1
-	noContext    = 0 // in error replies
+	noContext    = 0 // used in error replies
 )
 
-// RowsReply is the reply to a read of several records: on the wire a
-// multi_get_response or a batch_get_response, which are alike, or a scan_response of
-// rrdb.thrift. Release the rows after the last use.
+// RowsReply is the reply to a multi-record read. It is encoded as one of these structs from rrdb.thrift:
+// multi_get_response or batch_get_response, which have the same layout, or scan_response. The rows must be
+// released after their last use.
 type RowsReply struct {
 	Origin
 	kv.Rows
-	Scan bool // a scan_response
-	// EndSlot, unless 0, is behind the slots that the scan goes through.
+	Scan bool // encode as a scan_response
+	// EndSlot, if not 0, is the exclusive upper bound of the slots that the scan covers.
 	EndSlot int32
 	Extent  string // an acl.Extent
 }
@@ -109,11 +110,11 @@ func (p *RowsReply) EncodedSize() int {
 	return size
 }
 
-// errCodec answers other codecs, and the direction that nobody needs.
+// errCodec is returned for any Thrift protocol other than binproto, and for attempts to decode a reply.
 var errCodec = errors.New(
 	"unsupported codec: requests must be read with a binproto.Reader, and replies written with a binproto.Writer")
 
-// Read implements frame.Message; replies are not read here.
+// Read implements frame.Message. It always fails, because servers never decode this reply.
 func (p *RowsReply) Read(context.Context, thrift.TProtocol) error { return errCodec }
 
 // Write implements frame.Message.

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// from returns the lower bound of a range that starts at k. Inclusive and exclusive
-// ends of requests become one form by key order: the smallest key above k is k‖00.
+// from returns the inclusive lower bound of a range that starts at k. An exclusive start is converted by
+// appending a zero byte, which gives the smallest key greater than k.
 func from(k []byte, inclusive bool) []byte {
 	if inclusive {
 		return k
@@ -21,10 +21,11 @@ func from(k []byte, inclusive bool) []byte {
 	return append(k[:len(k):len(k)], 0)
 }
 
-// UpTo returns the upper bound of a range that stops at k.
+// UpTo returns the exclusive upper bound of a range that ends at k. inclusive specifies whether the range
+// includes k.
 func UpTo(k []byte, inclusive bool) []byte { return from(k, !inclusive) }
 
-// filterOf is false for a type that nobody knows.
+// filterOf converts a Pegasus filter to a kv.Filter. It returns false if the filter type is unknown.
 func filterOf(t rrdb.FilterType, pattern *base.Blob) (kv.Filter, bool) {
 	if t < 0 || int(t) >= len(matches) {
 		return kv.Filter{}, false
@@ -39,14 +40,16 @@ var matches = [...]kv.Match{
 	rrdb.FilterType_FT_MATCH_POSTFIX:  kv.MatchSuffix,
 }
 
-// ScanEncoders are those that GetScannerQuery chooses from. Their order is sent between servers.
+// ScanEncoders lists the encoders that GetScannerQuery can choose. Servers exchange indexes into this list,
+// so its order must not change.
 var ScanEncoders = []kv.Encoder{nil, keyValues, keyValuesWithExpiry}
 
-// GetScannerQuery is a get_scanner: it opens a scan and returns the first batch. It
-// refuses unknown filters and a start key that claims a hash key it does not hold.
+// GetScannerQuery returns the query for a get_scanner request, which opens a scan and returns its first
+// batch. It rejects unknown filter types, and a start key that is shorter than the hash key length it
+// declares.
 //
-// The protocol uses this one call both for scans within a hash key and for scans of a partition,
-// and clients mark the difference in different ways. ConfinedTo decides which is meant.
+// The protocol uses the same call to scan one hash key and to scan a whole partition, and each client
+// indicates the difference in its own way. ConfinedTo determines which is intended.
 func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots) (kv.Query, error) {
 	hashKeys, ok1 := filterOf(req.HashKeyFilterType, req.HashKeyFilterPattern)
 	sortKeys, ok2 := filterOf(req.SortKeyFilterType, req.SortKeyFilterPattern)
@@ -75,13 +78,13 @@ func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots)
 	return q, nil
 }
 
-// withinHashKey returns the span of stored keys that the request's bounds select within one hash
-// key. Clients send keys without the slot that storage puts in front. All records of a hash key
-// share that slot, so prefixing both bounds with it keeps their order.
+// withinHashKey returns the span of stored keys that the request's bounds select within one hash key. Stored
+// keys begin with a slot, which the client's keys lack. All records of a hash key have the same slot, so
+// adding it to both bounds preserves their order.
 func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 	s := kv.Span{Lower: from(req.StartKey.Bytes(), req.StartInclusive), Upper: key.Successor(key.Append(nil, hashKey, nil))}
-	// python ends a scan of one hash key by a stop key that lacks the length
-	// prefix. Such a stop says nothing about key order: the hash key ends the scan.
+	// When scanning one hash key, the Python client sends a stop key without a length prefix. Such a key is not
+	// a valid bound, so it is ignored and the scan runs to the end of the hash key.
 	stop := req.StopKey.Bytes()
 	if _, _, malformed := key.Decode(stop); malformed == nil {
 		s = s.And(kv.Span{Upper: UpTo(stop, req.StopInclusive)})
@@ -90,10 +93,10 @@ func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 	return kv.Span{Lower: slices.Concat(slot, s.Lower), Upper: slices.Concat(slot, s.Upper)}
 }
 
-// overHashKeys returns the span of a partition scan. A start key of 00 00 or less means the
-// beginning, and a stop key that is not a valid key, such as ff ff, the end. Other keys are
-// positions in storage order, as when a client resumes a scan. A start key in another partition
-// gives kv.ErrForeign, since the client's partition count must be outdated.
+// overHashKeys returns the span of a partition scan. A start key of 00 00 or less means the start of the
+// partition, and a stop key that is not a valid key, such as ff ff, means its end. Any other key is a
+// position in storage order, which clients send when they resume a scan. A start key in another partition
+// returns kv.ErrForeign, because the client's partition count must be out of date.
 func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, error) {
 	s := SpanOf(partition)
 	if start := req.StartKey.Bytes(); len(start) >= 2 {
@@ -113,11 +116,12 @@ func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, er
 	return s, nil
 }
 
-// first is the least encoded key.
+// first is the smallest possible encoded key.
 var first = []byte{0, 0}
 
-// ConfinedTo returns the hash key that the scan stays within: that of the start key,
-// whatever the stop key says; nil if the scan goes over hash keys.
+// ConfinedTo returns the hash key that a scan is limited to, or nil if the scan covers multiple hash keys.
+// The hash key is taken from the start key, even if the stop key has a different one. ok is false if the
+// start key is malformed.
 func ConfinedTo(req *rrdb.GetScannerRequest, start, stop []byte) (hashKey []byte, ok bool) {
 	if req.GetFullScan() || len(start) < 2 {
 		return nil, true
@@ -129,10 +133,10 @@ func ConfinedTo(req *rrdb.GetScannerRequest, start, stop []byte) (hashKey []byte
 	return hashKey, true
 }
 
-// resumesFullScan recognises how go and java go on with a broken scan of a
-// partition: from the last key, exclusive, to ff ff, and without full_scan. Only
-// a python scan of the hash key whose successor is ff ff looks alike, and that
-// one starts inclusive.
+// resumesFullScan reports whether req is the request with which the Go and Java clients resume an interrupted
+// partition scan. That request runs from the last key (exclusive) to ff ff, and does not set full_scan. The
+// only similar request is the Python client's scan of a hash key whose successor is ff ff, but that has an
+// inclusive start.
 func resumesFullScan(req *rrdb.GetScannerRequest, hashKey, stop []byte) bool {
 	if !bytes.Equal(stop, key.End) {
 		return false
