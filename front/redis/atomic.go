@@ -24,13 +24,15 @@ func (e limitError) Error() string { return string(e) }
 
 var (
 	errManyKeys   = limitError(fmt.Sprintf("an atomic command, a transaction or a script may use at most %d keys", kv.MaxBatchKeys))
-	errBatchLevel = limitError(fmt.Sprintf("to be atomic for more than %d keys, the cluster needs release level %d: upgrade all servers, then run `cluster finalize`",
+	errBatchLevel = limitError(fmt.Sprintf(
+		"atomic operations on more than %d keys need release level %d: upgrade all servers, then run `cluster finalize`",
 		kv.MaxTransactionKeys, release.Batches.Level()))
-	errLevel = limitError(fmt.Sprintf("to be atomic for several keys, the cluster needs release level %d: upgrade all servers, then run `cluster finalize`",
+	errLevel = limitError(fmt.Sprintf(
+		"atomic operations on several keys need release level %d: upgrade all servers, then run `cluster finalize`",
 		release.Transactions.Level()))
 )
 
-const errTooMuch limitError = "the commands read or change too much to be one transaction"
+const errTooMuch limitError = "the commands read or change too much data for one transaction"
 
 var errLocked = replyError("ERR " + kv.ErrContended.Error())
 

@@ -18,13 +18,13 @@ const (
 	errFloat        = "ERR value is not a valid float"
 	errWrongType    = "WRONGTYPE Operation against a key holding the wrong kind of value"
 	errCursor       = "ERR invalid cursor"
-	errStarting     = "ERR the server is starting and does not know the access rules yet; try again"
-	errReplyMemory  = "OOM the server has no memory for the reply now"
+	errStarting     = "ERR the server is starting and has not loaded the access rules yet; try again"
+	errReplyMemory  = "OOM the server currently has no memory for the reply"
 	errLargeRequest = "ERR the command is larger than the table's " + setting.MaxValueSize + " allows"
 	errUnknown      = "UNKNOWN the write may or may not have been applied"
 )
 
-var errLongKey = fmt.Sprintf("ERR a key may have %d bytes", key.MaxHashKeyLen)
+var errLongKey = fmt.Sprintf("ERR a key may be at most %d bytes long", key.MaxHashKeyLen)
 
 func errArity(name string) string { return "ERR wrong number of arguments for '" + name + "' command" }
 
@@ -54,11 +54,11 @@ func faultText(f object.Fault) string {
 	case object.TooLarge:
 		return "ERR string exceeds maximum allowed size (" + setting.MaxValueSize + ")"
 	case object.TooMuch:
-		return "ERR the key is too large for one command, and is unchanged; work on parts of it with HSCAN and HDEL"
+		return "ERR the key is too large for one command and was not changed; process it in parts with HSCAN and HDEL"
 	case object.Unnamed:
 		return "ERR a hash with an empty key or field name is not supported by Arion"
 	}
-	return "ERR the leader's answer is malformed"
+	return "ERR the leader's reply is malformed"
 }
 
 // callError is the reply for a call that has no result.
@@ -104,7 +104,7 @@ func (s *session) errorText(err error) string {
 			return errLargeRequest
 		}
 	case kv.ErrNotLeader:
-		return "ERR the key's shard has no leader that can be reached; nothing was applied"
+		return "ERR the key's shard has no reachable leader; nothing was applied"
 	}
 	return "ERR " + err.Error()
 }

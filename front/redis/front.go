@@ -85,9 +85,11 @@ func (c *callCounter) Inc() {
 func New(o Options) *Front {
 	f := &Front{
 		o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(10 * time.Second), started: time.Now(),
-		closed: obs.Counters(o.Registerer, "arion_redis_connections_closed_total", "Connections of Redis's clients that the server has closed, by reason.", "reason"),
+		closed: obs.Counters(o.Registerer, "arion_redis_connections_closed_total",
+			"Redis client connections closed by the server, by reason.", "reason"),
 	}
-	calls := obs.Counters(o.Registerer, "arion_redis_commands_total", "Commands received from Redis's clients, by name.", "command")
+	calls := obs.Counters(o.Registerer, "arion_redis_commands_total", "Commands received from Redis clients, by name.",
+		"command")
 	f.calls = make([]callCounter, len(commands))
 	for i, c := range commands {
 		f.calls[i].metric = calls.WithLabelValues(c.name)

@@ -16,8 +16,8 @@ import (
 type incident struct{ kind, message string }
 
 var (
-	rejectedTransaction = incident{"transaction", "transaction of a Redis client rejected"}
-	endedScript         = incident{"script", "script of a Redis client ended by a limit"}
+	rejectedTransaction = incident{"transaction", "rejected a Redis client's transaction"}
+	endedScript         = incident{"script", "aborted a Redis client's script because it exceeded a limit"}
 )
 
 // incidentLife is for how long after the last incident of its kind a table is reported.
@@ -32,17 +32,19 @@ type incidents struct {
 }
 
 func (n *incidents) init(reg prometheus.Registerer) {
-	n.total = obs.Counters(reg, "arion_redis_limit_failures_total", "Requests of Redis's clients that have failed at a limit, by kind: transaction or script.", "kind")
+	n.total = obs.Counters(reg, "arion_redis_limit_failures_total",
+		"Requests from Redis clients that failed because of a limit, by kind: transaction or script.", "kind")
 	n.recent.init(reg, prometheus.GaugeOpts{
-		Name: "arion_redis_recent_limit_failures", Help: "Transactions and scripts of Redis's clients that have failed at a limit, since the table's last hour without any.",
+		Name: "arion_redis_recent_limit_failures", Help: "Transactions and scripts from Redis clients that failed " +
+			"because of a limit. Resets after an hour without failures on the table.",
 	}, "kind")
 	n.totalUnknown = obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "arion_redis_unknown_commands_total",
-		Help: "Unsupported commands from Redis's clients and their scripts, without the probes of handshakes.",
+		Help: "Unsupported commands from Redis clients and their scripts, excluding feature probes during connection setup.",
 	}))
 	n.unknown.init(reg, prometheus.GaugeOpts{
 		Name: "arion_redis_recent_unknown_commands",
-		Help: "Unsupported commands from Redis's clients, by name. A series ends after an hour without that command.",
+		Help: "Unsupported commands from Redis clients, by name. A series is removed after an hour without that command.",
 	}, "command")
 }
 
