@@ -6,10 +6,11 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// maxWord is longer than the name of any command or option.
+// maxWord is an upper bound on the length of any command or option name.
 const maxWord = 24
 
-// lower returns a word in lower case, in buf, or nothing if it is too long to mean anything.
+// lower converts word to lower case, using buf for the result. It returns nil if word is too long to be a
+// command or option name.
 func lower(buf *[maxWord]byte, word []byte) []byte {
 	if len(word) > maxWord {
 		return nil
@@ -23,22 +24,22 @@ func lower(buf *[maxWord]byte, word []byte) []byte {
 	return buf[:len(word)]
 }
 
-// is reports whether an argument is a word, which is given in lower case.
+// is reports whether arg equals word, ignoring case. word must be in lower case.
 func is(arg []byte, word string) bool {
 	var buf [maxWord]byte
 	return string(lower(&buf, arg)) == word
 }
 
-// option looks an argument up in a table of words in lower case.
+// option looks up arg in table, ignoring case. The table's keys must be in lower case.
 func option[T any](table map[string]T, arg []byte) (T, bool) {
 	var buf [maxWord]byte
 	v, ok := table[string(lower(&buf, arg))]
 	return v, ok
 }
 
-// timeUnit says how a command gives or wants a time.
+// timeUnit describes the unit of a time in a command or reply, and whether the time is relative or absolute.
 type timeUnit struct {
-	ms    int64 // in one unit
+	ms    int64 // milliseconds per unit
 	flags object.Flags
 }
 
@@ -52,17 +53,18 @@ var (
 	conditions  = map[string]object.Flags{"nx": object.IfAbsent, "xx": object.IfPresent, "gt": object.IfLater, "lt": object.IfEarlier}
 )
 
-// toMS converts a time, and reports whether the moment that it names is at most limitMS.
+// toMS converts n to milliseconds. ok is false if the conversion overflows, or if the resulting point in time
+// is later than limitMS.
 func (u timeUnit) toMS(q *request, n, limitMS int64) (ms int64, ok bool) {
 	if n > limitMS/u.ms || n < math.MinInt64/u.ms {
 		return 0, false
 	}
 	ms = n * u.ms
-	const surelyFits = 1 << 40 // saves a look at the clock
+	const surelyFits = 1 << 40 // avoids reading the clock in the common case
 	return ms, u.flags&object.Absolute != 0 || ms < surelyFits || ms <= limitMS-q.nowMS()
 }
 
-// lifetime reads the time of SET and its relatives, which must be positive.
+// lifetime parses the expiry argument of SET and similar commands, which must be positive.
 func (u timeUnit) lifetime(q *request, arg []byte) (ms int64, err string) {
 	n, ok := object.ParseInteger(arg)
 	if !ok {

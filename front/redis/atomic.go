@@ -15,9 +15,10 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// This file runs the units of a batch at one instant, as a kv.Transaction.
+// This file runs the units of a batch atomically, as a kv.Transaction.
 
-// limitError says why commands cannot be a transaction. Nothing has been applied.
+// A limitError means that commands exceed a limit and cannot run as one transaction. Nothing has been
+// applied.
 type limitError string
 
 func (e limitError) Error() string { return string(e) }
@@ -36,7 +37,7 @@ const errTooMuch limitError = "the commands read or change too much data for one
 
 var errLocked = replyError("ERR " + kv.ErrContended.Error())
 
-// checkKeyCount returns the limitError for a transaction on that many keys, or nil.
+// checkKeyCount returns a limitError if a transaction cannot use the given number of keys, and nil otherwise.
 func (s *session) checkKeyCount(keys int) error {
 	switch {
 	case keys > kv.MaxBatchKeys:
@@ -53,8 +54,8 @@ func (s *session) asClient() route.Client {
 	return route.Client{Who: s.who, Peer: s.peer, Table: s.table(), OnlyTable: s.pinned, Riders: &s.riders}
 }
 
-// failureOf returns why a transaction is not known to be done, or nil. That is errConflict for a guard, a limitError
-// or a replyError.
+// failureOf converts the result of a transaction to an error. It returns nil if the transaction definitely
+// committed, and errConflict if a guard failed. Other failures are returned as a limitError or a replyError.
 func (s *session) failureOf(v kv.Verdict, err error) error {
 	switch {
 	case errors.Is(err, kv.ErrIDTaken):
@@ -80,7 +81,7 @@ func isLimit(err error) bool {
 
 func isUnknown(err error) bool { return strings.HasPrefix(err.Error(), errUnknown) }
 
-// transact returns the results of a transaction, or an error as failureOf does.
+// transact runs transaction t and returns its results. See failureOf for the errors.
 func (s *session) transact(t *kv.Transaction) ([]kv.PartResult, error) {
 	return s.transactAs(s.asClient(), t)
 }
@@ -91,21 +92,22 @@ func (s *session) transactAs(client route.Client, t *kv.Transaction) ([]kv.PartR
 	return v.Results, s.failureOf(v, err)
 }
 
-// purpose is that of a transaction.
+// purpose specifies why a transaction is run, which determines how it handles lock contention.
 type purpose uint8
 
 const (
 	unconditional     purpose = iota
-	alone                     // it has guards or a large hash, and so joins no convoy
-	sharedByPipeline          // it fails with errLocked rather than wait
-	contendedPipeline         // it waits for its keys, in a convoy
+	alone                     // has guards or uses a large hash, so it is never merged into a convoy
+	sharedByPipeline          // fails with errLocked instead of waiting for a lock
+	contendedPipeline         // waits for its keys, and may be merged into a convoy
 )
 
-// transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
+// transact is like run, but applies all units of the batch atomically in one transaction. On error, the units
+// are left unchanged.
 func (b *batch) transact(p purpose) error {
 	resultBytes, err := b.transactOn(b.units, p)
 	if resultBytes > idleBuffer {
-		b.onAfford(resultBytes) // it is too late to refuse, but others are to make room
+		b.onAfford(resultBytes) // too late to reject, but reserving makes other connections free memory
 	}
 	return err
 }
@@ -137,7 +139,7 @@ func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error
 	return resultBytes, nil
 }
 
-// fail gives all units the error of their transaction.
+// fail sets the transaction's error on all units of the batch.
 func (b *batch) fail(err error) {
 	for _, u := range b.units {
 		u.fail(err)
@@ -151,13 +153,15 @@ func (u *unit) fail(err error) {
 	}
 }
 
-// atomicAcrossKeys reports whether a command on several keys is to be atomic, if it is within the limits.
+// atomicAcrossKeys reports whether multi-key commands on the selected table should run atomically, provided
+// that they fit the transaction limits.
 func (s *session) atomicAcrossKeys() bool {
 	t, err := s.selectedTable()
 	return err == nil && t.Settings.Redis.Transactions != setting.KeyByKey && s.front.o.Router.Transacts()
 }
 
-// runAtomically is run for the units of one command. Beyond the limits of a transaction it works key by key.
+// runAtomically runs the units of a single multi-key command atomically. If the command exceeds the
+// transaction limits, it runs key by key instead.
 func (b *batch) runAtomically(writes bool) {
 	if n := len(b.units); n == 1 || b.s.checkKeyCount(n) != nil {
 		b.run()
@@ -175,10 +179,11 @@ func (b *batch) runAtomically(writes bool) {
 	}
 }
 
-// readUndisturbed reads the units by plain calls, which need no log entry. It reports false if they may have seen
-// a part of a transaction. That takes one which has changed a key since the first call began.
+// readUndisturbed tries to read the units consistently with plain reads, which need no log entry. It returns
+// false if the reads may have seen only part of a transaction. That is possible only if a transaction has
+// changed one of the keys since the first read started.
 func (b *batch) readUndisturbed() bool {
-	const tries = 2 // the first often meets the connection's own last transaction
+	const tries = 2 // the first try often overlaps the connection's own previous transaction
 	planned := b.replyBytes.Load()
 	for range tries {
 		began := time.Now()
@@ -188,7 +193,7 @@ func (b *batch) readUndisturbed() bool {
 			!slices.ContainsFunc(b.units, func(u *unit) bool { return u.call.Quiet() <= took }) {
 			return true
 		}
-		b.s.memory.release(int(b.replyBytes.Swap(planned) - planned)) // the next results replace these
+		b.s.memory.release(int(b.replyBytes.Swap(planned) - planned)) // release the memory of the discarded results
 	}
 	return false
 }

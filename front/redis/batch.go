@@ -17,43 +17,44 @@ import (
 )
 
 const (
-	// maxInFlight bounds the calls that a connection has at the router, and the commands in a batch.
+	// maxInFlight is the maximum number of concurrent router calls per connection, and also the maximum number
+	// of commands in a batch.
 	maxInFlight = 256
-	// maxJoined bounds the operations of commands that share a log entry, in bytes. It is below the
-	// size of a request that every table takes.
+	// maxJoined is the maximum total size, in bytes, of the operations that are merged into one write. It is
+	// below the smallest request size limit that a table can have.
 	maxJoined = 64 << 10
 	// maxIdle is the number of requests and units that a batch keeps for reuse.
 	maxIdle = 32
-	// fewUnits are searched one by one, which is faster than making a map.
+	// fewUnits is the number of units up to which a linear search is faster than building a map.
 	fewUnits = 16
-	// unitCost is about the memory that a key of a command takes until the command is answered.
+	// unitCost is the approximate memory that each key of a command uses until the command has been answered.
 	unitCost = 1 << 10
 )
 
-// batch is the commands that run at the same time, grouped by key. Calls at the router have no order, so a
-// command joins a batch only if that cannot be noticed, or if the table allows it; see admits. A batch can
-// also run as a transaction (atomic.go).
+// A batch is a set of commands that run concurrently, grouped into one unit per key. The router does not
+// order concurrent calls, so a command joins a batch only if the client cannot observe any reordering, or if
+// the table allows it; see admits. A batch can also run as a transaction (see atomic.go).
 type batch struct {
 	s        *session
 	requests []*request
 	units    []*unit
-	byKey    map[string]*unit // all units, if there are more than fewUnits
-	reads    []*request       // the commands behind the requests; see reads.go
-	pipeline pipeline         // the commands behind those
+	byKey    map[string]*unit // index of units; built only if there are more than fewUnits
+	reads    []*request       // commands queued after requests; see reads.go
+	pipeline pipeline         // commands queued after reads
 
 	borrowed   *spares
 	calls      []*route.Call
-	running    atomic.Int32 // calls at the router, and one more until await
+	running    atomic.Int32 // router calls in flight, plus one until await is called
 	finished   chan struct{}
-	replyBytes atomic.Int64 // taken from the session's memory until the batch is answered
+	replyBytes atomic.Int64 // bytes reserved from the session's memory until the replies are written
 
-	// Bound once, since a method value would allocate for each call.
+	// These callbacks are created once, because creating a method value for each call would allocate.
 	onDone   func(*route.Call)
 	onAfford func(int) bool
 	nowMS    func() int64
 }
 
-// unit is the operations of a batch on one key. They are applied atomically.
+// A unit holds all of a batch's operations on one key. They are applied atomically.
 type unit struct {
 	call    route.Call
 	edit    kv.Edit
@@ -61,14 +62,14 @@ type unit struct {
 
 	key     []byte
 	ops     []byte
-	started bool  // by startEarly
-	joins   bool  // further writes of the same kind may be added
+	started bool  // already started by startEarly
+	joins   bool  // more writes of the same kind may be merged into this unit
 	large   bool  // see findLarge
-	table   int32 // the id of the table that has answered its call; 0 after a transaction
+	table   int32 // ID of the table that served the call; 0 after a transaction
 	results object.Results
-	err     string // the reply if there are no results
-	limit   error  // the limitError behind err, if there is one
-	unknown bool   // they may have been applied nevertheless
+	err     string // the error reply, if there are no results
+	limit   error  // the limitError that caused err, if any
+	unknown bool   // the operations may have been applied despite err
 }
 
 func (b *batch) init(s *session) {
@@ -91,7 +92,7 @@ func (b *batch) init(s *session) {
 
 var errPlanMemory = "OOM " + errNoMemory.Error()
 
-// plan translates a command.
+// plan translates a command and its arguments to a request.
 func (b *batch) plan(c *command, args [][]byte) *request {
 	q := reuse(&b.spare().requests)
 	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, session: b.s}
@@ -109,7 +110,8 @@ func (b *batch) plan(c *command, args [][]byte) *request {
 	return q
 }
 
-// place adds a request behind those of the batch, and first finishes these if it has to.
+// place adds request q to the end of the batch. If q cannot run concurrently with the pending requests, place
+// finishes those first.
 func (b *batch) place(q *request) {
 	if q.maxAge = b.s.maxAgeOf(q); b.holdRead(q) {
 		return
@@ -131,8 +133,9 @@ func (b *batch) place(q *request) {
 	}
 }
 
-// startEarly starts a read that is first in its batch, and finishes the batch if the answer comes at once, as it
-// does from memory. A pipeline of such reads thus keeps using one unit, which stays in the processor's cache.
+// startEarly immediately starts a read that is the first request in its batch. If the result is available at
+// once, as it is for data in memory, the batch is finished. A pipeline of such reads then keeps reusing one
+// unit, which stays in the CPU cache.
 func (b *batch) startEarly(u *unit) {
 	u.started, u.joins = true, false
 	b.running.Add(1)
@@ -141,7 +144,7 @@ func (b *batch) startEarly(u *unit) {
 	}
 }
 
-// await returns when all calls that were started are done.
+// await blocks until all started calls have completed.
 func (b *batch) await() {
 	if b.running.Add(-1) > 0 {
 		<-b.finished
@@ -149,8 +152,8 @@ func (b *batch) await() {
 	b.running.Store(1)
 }
 
-// admits reports whether q may run together with the commands before it. It may if it follows writes
-// of its kind to the same key, since they are then applied in order as one.
+// admits reports whether q can run concurrently with the commands that are already in the batch. A write can
+// always follow writes of the same kind to the same key, because they are merged and applied in order.
 func (b *batch) admits(q *request) bool {
 	if len(b.requests) >= maxInFlight || len(b.reads) > 0 {
 		return false
@@ -170,30 +173,34 @@ func (b *batch) admits(q *request) bool {
 	return true
 }
 
-// pipelinesKeyByKey is false after an error, which is left to the call.
+// pipelinesKeyByKey reports whether the selected table allows pipelined commands on different keys to run
+// independently. It returns false if the table lookup fails; the call itself then reports the error.
 func (s *session) pipelinesKeyByKey() bool {
 	t, err := s.selectedTable()
 	return err == nil && t.Settings.Redis.Pipelines == setting.KeyByKey
 }
 
-// joins reports whether q is a write whose work and result are small, so that many fit into the limits
-// of one object.Run.
+// joins reports whether q can be merged with other writes. This requires that it does little work and has a
+// small result, so that many such writes fit within the limits of one object.Run.
 func (q *request) joins() bool { return q.cmd.is(light) && q.op == q.cmd.op }
 
-// takes reports whether a pipelined command on the unit's key may be added to it.
+// takes reports whether q, a pipelined command on the unit's key, can be merged into the unit.
 func (u *unit) takes(q *request) bool {
 	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined &&
 		!q.session.keepsOldValues() && !q.session.indexesArrays()
 }
 
-// keepsOldValues reports whether the table's feed has old values. They are limited for each write, so commands then
-// share only a transaction, which is rejected at that limit.
+// keepsOldValues reports whether the table's change feed records old values. Their total size is limited per
+// write, so commands on such a table are not merged into one write. They can still share a transaction, which
+// is rejected if it reaches the limit.
 func (s *session) keepsOldValues() bool {
 	t, err := s.selectedTable()
 	return err == nil && t.Settings.Changes.Keep > 0 && t.Settings.Changes.OldValues
 }
 
-// indexesArrays is like keepsOldValues for the limit on index entries, which short commands reach only with arrays.
+// indexesArrays reports whether the table has an index on array elements. Commands on such a table are not
+// merged into one write, because even short commands could then reach the per-write limit on index entries;
+// see also keepsOldValues.
 func (s *session) indexesArrays() bool {
 	t, err := s.selectedTable()
 	return err == nil && slices.ContainsFunc(t.Settings.RecordIndexes, func(x setting.Index) bool {
@@ -213,7 +220,7 @@ func (b *batch) unitOf(key []byte) *unit {
 	return nil
 }
 
-// add appends the steps of q to the units of their keys.
+// add adds q to the batch, appending each of its steps to the unit for that step's key.
 func (b *batch) add(q *request) {
 	b.requests = append(b.requests, q)
 	for i := range q.steps {
@@ -254,12 +261,13 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	return u
 }
 
-// finishUnits runs the batch, writes its replies and leaves it empty.
+// finishUnits runs the batch, writes its replies and clears it.
 func (b *batch) finishUnits() {
 	if len(b.requests) == 0 {
 		return
 	}
-	if len(b.requests) == 1 && len(b.reads) > 0 && b.units[0].started { // that read joins their first round
+	// the read that was started early joins the first round of queued reads
+	if len(b.requests) == 1 && len(b.reads) > 0 && b.units[0].started {
 		b.reads, b.requests = slices.Insert(b.reads, 0, b.requests[0]), b.requests[:0]
 		b.finishReads()
 		return
@@ -276,14 +284,15 @@ func (b *batch) finishUnits() {
 	}
 }
 
-// runPipelined runs the units of several commands, each of which counts against limits.
+// runPipelined runs the units of a batch that contains several commands. Each command is counted separately
+// against rate limits.
 func (b *batch) runPipelined() {
 	run := func() { b.runGroups(b.units, (*batch).runAtOnce) }
 	if !slices.ContainsFunc(b.requests, func(q *request) bool { return len(q.steps) > 1 }) {
 		run()
 		return
 	}
-	if b.units[0].started { // this read has no pin, so it is sent again
+	if b.units[0].started { // this read was not pinned to a table, so send it again
 		b.await()
 		b.units[0].started = false
 	}
@@ -297,11 +306,12 @@ func (b *batch) answer() {
 	}
 }
 
-// run sends all units to the gate, and waits for them. It sends no more once their results have used up
-// the connection's memory.
+// run sends all units to the gate and waits for their results. It stops sending units once the results have
+// used up the connection's memory budget.
 func (b *batch) run() { b.runWith((*batch).runAtOnce) }
 
-// runGroups gives units to runSome in groups, for as long as there is memory for their results.
+// runGroups passes the units to runSome in groups of at most maxInFlight. When there is no memory left for
+// results, the remaining units fail.
 func (b *batch) runGroups(all []*unit, runSome func(*batch, []*unit) (resultBytes int)) {
 	resultBytes, exhausted := 0, false
 	for units := range slices.Chunk(all, maxInFlight) {
@@ -354,7 +364,8 @@ func (b *batch) conclude(u *unit) {
 	}
 	switch c := &u.call; {
 	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge) && b.s.front.o.Router.Transacts():
-		// The table's limit on a request does not apply to a transaction, so one key takes what several take.
+		// Retry as a transaction, to which the table's request size limit does not apply. A single-key write is
+		// then allowed to be as large as a multi-key one.
 		if _, err := b.transactOn([]*unit{u}, alone); err != nil {
 			u.fail(err)
 		}
@@ -365,7 +376,7 @@ func (b *batch) conclude(u *unit) {
 	case len(c.Rows) == 1:
 		u.results = c.Rows[0].Value
 	default:
-		u.results = nil // which reads as object.Malformed
+		u.results = nil // decodes as object.Malformed
 	}
 }
 
@@ -392,7 +403,7 @@ func (b *batch) clear() {
 	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
 }
 
-// small reports whether the call holds little memory.
+// small reports whether the unit's result buffers are small enough to keep for reuse.
 func (u *unit) small() bool {
 	return len(u.call.Outcome.Results) <= idleBuffer && (len(u.call.Rows) == 0 || len(u.call.Rows[0].Value) <= idleBuffer)
 }

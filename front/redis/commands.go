@@ -5,40 +5,42 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// command is one of Redis's commands that Arion serves. It has either plan or serve, or compose with or without plan.
+// command describes a Redis command that Arion supports. It is implemented by plan, by serve, or by compose
+// with an optional plan.
 type command struct {
 	name  string // in lower case
-	arity int    // number of arguments with the name; if negative, the least number
-	// The keys are every step-th argument from the first to last, which is -1 for the last of all.
-	// Both are 0 without keys.
+	arity int    // argument count, including the name; a negative value -n means at least n
+	// The command's keys are every step-th argument, from the first argument up to position last. A last of -1
+	// means the final argument. Both fields are 0 if the command has no keys.
 	last, step int
-	op         load.Op // under which it is counted; 0 for a command that reads no records
+	op         load.Op // operation type for accounting; 0 if the command accesses no records
 	traits     traits
 
 	plan        planner
 	compose     composer
 	serve       func(s *session, args [][]byte)
 	subcommands subcommands
-	faults      map[object.Fault]string // errors that are worded differently for this command
-	index       int                     // in commands
+	faults      map[object.Fault]string // overrides the default error messages for this command
+	index       int                     // position in commands
 }
 
 type traits uint8
 
 const (
-	noAuth    traits = 1 << iota // may be sent before a login
-	immediate                    // is not queued by MULTI
-	noMulti                      // may not be
+	noAuth    traits = 1 << iota // allowed before authentication
+	immediate                    // executed immediately, not queued, inside MULTI
+	noMulti                      // not allowed inside MULTI
 	light                        // see request.joins
-	scripted                     // runs a script; its keys are counted by its second argument
-	byDigest                     // names the script by its digest
-	noWrites                     // lets the script only read
+	scripted                     // runs a script; the second argument is the number of keys
+	byDigest                     // identifies the script by its digest
+	noWrites                     // the script is read-only
 )
 
 func (c *command) is(t traits) bool    { return c.traits&t != 0 }
 func (c *command) takes(args int) bool { return fitsArity(c.arity, args) }
 
-// keys returns the keys among the arguments, which c must take. It returns none if a script's count is wrong.
+// keys returns the arguments that are keys. args must match the command's arity. For a script with an invalid
+// key count, it returns nil.
 func (c *command) keys(args [][]byte) (keys [][]byte) {
 	if c.is(scripted) {
 		keys, _, _ = scriptArguments(args)
@@ -56,7 +58,7 @@ var (
 	commands []*command
 	byName   = map[string]*command{}
 
-	// fingerprintCommand is the read behind WATCH.
+	// fingerprintCommand is the internal read that implements WATCH.
 	fingerprintCommand = command{name: "watch", last: -1, step: 1, op: load.MultiGet, plan: planEach(object.Fingerprint)}
 )
 
@@ -65,7 +67,8 @@ func findCommand(name []byte) *command {
 	return c
 }
 
-// init fills the table, to which COMMAND refers.
+// init builds the command table. A variable initialiser would cause an initialisation cycle, because the
+// COMMAND handler refers to the table.
 func init() {
 	for _, group := range [][]*command{stringCommands(), hashCommands(), keyCommands(), sessionCommands(), scriptCommands()} {
 		for _, c := range group {
@@ -98,10 +101,10 @@ func (c *command) wording(f object.Fault, text string) *command {
 	return c
 }
 
-// The classes of commands on keys.
+// Operation types for the commands on keys.
 const (
 	reads   = load.MultiGet
-	swaps   = load.CheckAndSet // a write that reveals a value
+	swaps   = load.CheckAndSet // a write that also returns a stored value
 	expires = load.MultiPut
 )
 
@@ -187,7 +190,8 @@ func keyCommands() []*command {
 		onKey("expiretime", 2, reads, planTTL(unixSeconds)),
 		onKey("pexpiretime", 2, reads, planTTL(unixMillis)),
 		onKey("restore", -4, load.MultiPut, planRestore).with(noMulti).wording(object.Changed, errBusyKey),
-		onKey("restore-asking", -4, load.MultiPut, planRestore).with(noMulti).wording(object.Changed, errBusyKey), // what a cluster's MIGRATE sends
+		// sent by MIGRATE on a Redis Cluster
+		onKey("restore-asking", -4, load.MultiPut, planRestore).with(noMulti).wording(object.Changed, errBusyKey),
 		(&command{name: "memory", arity: -2, traits: noMulti}).withSubcommands(memoryCommands),
 		{name: "scan", arity: -2, op: load.Scan, traits: noMulti, serve: serveScan},
 		{name: "keys", arity: 2, op: load.Scan, traits: noMulti, serve: serveKeys},

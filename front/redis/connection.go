@@ -17,15 +17,17 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// compatibleVersion is what clients are told. They decide by it which commands they may send.
+// compatibleVersion is the Redis version that is reported to clients. They use it to decide which commands
+// they can send.
 const compatibleVersion = "8.0.0"
 
 const (
-	// defaultUser is the name that clients send with a password alone, which is a token here.
+	// defaultUser is the user name that clients send when they have only a password. Arion treats that password
+	// as a token.
 	defaultUser  = "default"
 	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
 	errName      = "ERR Client names cannot contain spaces, newlines or special characters."
-	// maxLabel bounds what a client says about itself.
+	// maxLabel is the maximum length of a client's name, library name or library version.
 	maxLabel = 1 << 10
 )
 
@@ -42,10 +44,11 @@ func servePing(s *session, args [][]byte) {
 
 func serveEcho(s *session, args [][]byte) { s.out.Bytes(args[1]) }
 
-// servePublish answers that no client has received the message, which is true because none can subscribe.
+// servePublish handles PUBLISH. It always reports zero receivers, which is accurate because subscribing is
+// not supported.
 func servePublish(s *session, _ [][]byte) { s.out.Int(0) }
 
-// serveRole answers as a master without replicas, since every server accepts writes.
+// serveRole handles ROLE. It reports a master without replicas, because every server accepts writes.
 func serveRole(s *session, _ [][]byte) {
 	s.out.Array(3)
 	s.out.String("master")
@@ -65,7 +68,7 @@ func serveReset(s *session, _ [][]byte) {
 	s.out.Status("RESET")
 }
 
-// serveReadsAt serves READONLY and READWRITE.
+// serveReadsAt returns the handler for READONLY (anyReplica is true) or READWRITE.
 func serveReadsAt(anyReplica bool) func(*session, [][]byte) {
 	return func(s *session, _ [][]byte) {
 		s.anyReplica = anyReplica
@@ -73,13 +76,14 @@ func serveReadsAt(anyReplica bool) func(*session, [][]byte) {
 	}
 }
 
-// maxAgeOf returns the greatest age of a command outside of a transaction or a script.
+// maxAgeOf returns the maximum staleness allowed for q, a command outside any transaction or script. It is 0
+// unless q is a read and the client has sent READONLY.
 func (s *session) maxAgeOf(q *request) time.Duration {
 	if !s.anyReplica || q.op.Write() {
 		return 0
 	}
 	t, err := s.selectedTable()
-	if err != nil { // which is left to the call
+	if err != nil { // the call itself reports the error
 		return 0
 	}
 	return t.Settings.Redis.MaxAge
@@ -130,7 +134,8 @@ func serveAuth(s *session, args [][]byte) {
 	}
 }
 
-// login changes the identity of the connection. After a failure it stays what it was.
+// login authenticates the connection as user, and returns "" or an error reply. On failure, the connection
+// keeps its previous identity.
 func (s *session) login(user, secret string) (failure string) {
 	switch {
 	case !s.guard.On() && user == defaultUser:
@@ -142,7 +147,7 @@ func (s *session) login(user, secret string) (failure string) {
 	case !cert.Encrypted(s.nc):
 		return "ERR passwords and tokens are accepted only over TLS"
 	}
-	// Authorize remembers successes, so a pool of connections pays for one check of the password.
+	// Authorize caches successful logins, so a connection pool pays for only one password check.
 	who, err := (*auth.Caller)(nil), secrets.ErrUnproven
 	if user == defaultUser || user == "" {
 		who, err = s.guard.Authorize(secrets.Bearer(secret), s.nc.RemoteAddr())
@@ -181,7 +186,7 @@ func serveHello(s *session, args [][]byte) {
 	w.Array(0)
 }
 
-// hello carries out the arguments of HELLO.
+// hello applies the arguments of HELLO, and returns "" or an error reply.
 func (s *session) hello(args [][]byte) (err string) {
 	protocol := s.protocol()
 	if len(args) > 0 {

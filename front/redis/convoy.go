@@ -10,35 +10,39 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// Transactions on a busy key, such as a counter that each of them increments, would take its lock one after the
-// other, for about three writes each. So one that names a key of a transaction under way at this server waits here,
-// and all that have waited go on as a single transaction: a convoy. If that is rejected, each runs by itself.
+// convoys batches contended transactions. Transactions on a hot key, such as a shared counter, would
+// otherwise take the key's lock one at a time, at a cost of about three writes each. Instead, a transaction
+// waits if it shares a key with one that is in progress on this server. All waiting transactions are then
+// merged and run as a single transaction, called a convoy. If the convoy is rejected, each member is retried
+// on its own.
 //
-// Only the transactions of one user without guards travel together, and those that only read not with others.
+// Transactions are merged only if they belong to the same user and have no guards. Read-only transactions are
+// not merged with transactions that write.
 type convoys struct{ queues[*passenger] }
 
-// convoy is the transactions that run as one.
+// A convoy is a batch of transactions that are merged and committed as one.
 type convoy struct {
 	parts   []kv.Part
-	places  map[string]int // of the hash keys in parts
+	places  map[string]int // index in parts of each hash key
 	bytes   int
 	members []*passenger
 }
 
-// passenger is the transaction of one connection.
+// A passenger is one connection's transaction, waiting to run as part of a convoy.
 type passenger struct {
 	parts    []kv.Part
-	deadline time.Time // for its turn
+	deadline time.Time // latest time at which it may start
 
 	results []kv.PartResult
 	err     error
-	alone   bool // it has neither, and has to run by itself
+	alone   bool // neither results nor err is final; the transaction must be retried on its own
 }
 
-// transact runs a transaction that has no guards. The error is as for session.transact.
+// transact runs a transaction without guards, merging it with other transactions if its keys are contended.
+// It returns the same errors as session.transact.
 func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, error) {
 	if !s.hasRightsFor(t.Parts) {
-		return s.transact(t) // which is refused, and audited, at a leader
+		return s.transact(t) // a leader rejects it and writes the audit log entry
 	}
 	p := &passenger{parts: t.Parts, deadline: s.front.jobDeadline()}
 	class := fmt.Sprintf("%s %d %q %t", s.database, s.pinned, s.guard.Name(s.who), t.Writes())
@@ -51,7 +55,8 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 	return p.results, p.err
 }
 
-// travel returns once p has its outcome. If p comes to lead a convoy, run carries it out.
+// travel queues p and blocks until p has an outcome. If p reaches the front of the queue, travel builds a
+// convoy from the waiting transactions and executes it with run.
 func (cs *convoys) travel(class string, p *passenger, run func(*convoy) ([]kv.PartResult, error)) {
 	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*passenger]) int {
 		if time.Now().After(p.deadline) {
@@ -81,8 +86,9 @@ func queueNames(class string, parts []kv.Part) []queueName {
 	return names
 }
 
-// hasRightsFor reports whether the connection may run parts. A convoy runs with the credentials of its first member,
-// and those of one user may differ in their rights.
+// hasRightsFor reports whether the connection is allowed to run parts. This must be checked before joining a
+// convoy, because a convoy runs with its first member's credentials, and different credentials of the same
+// user may have different rights.
 func (s *session) hasRightsFor(parts []kv.Part) bool {
 	t, err := s.selectedTable()
 	return err == nil && !slices.ContainsFunc(parts, func(p kv.Part) bool {
@@ -91,7 +97,8 @@ func (s *session) hasRightsFor(parts []kv.Part) bool {
 	})
 }
 
-// take adds the operations of a passenger behind those that the convoy has. The first may be of any size.
+// take appends the operations of p to the convoy. It returns false if that would make the convoy too large.
+// The first member is always accepted, whatever its size.
 func (c *convoy) take(p *passenger) bool {
 	keys, bytes := len(c.parts), c.bytes
 	for _, part := range p.parts {
@@ -107,7 +114,7 @@ func (c *convoy) take(p *passenger) bool {
 		if i, known := c.places[string(part.HashKey)]; known {
 			c.parts[i].Ops, c.parts[i].Blind = append(c.parts[i].Ops, part.Ops...), c.parts[i].Blind && part.Blind
 		} else {
-			part.Ops = slices.Clip(part.Ops) // so that it is copied when more are added
+			part.Ops = slices.Clip(part.Ops) // make a later append copy the slice
 			c.places[string(part.HashKey)], c.parts = len(c.parts), append(c.parts, part)
 		}
 	}
@@ -115,7 +122,7 @@ func (c *convoy) take(p *passenger) bool {
 	return true
 }
 
-// distribute gives the members their outcomes.
+// distribute splits the convoy's results, or its error, among its members.
 func (c *convoy) distribute(results []kv.PartResult, err error) {
 	for _, p := range c.members {
 		p.err, p.alone = err, err != nil && !isUnknown(err) && len(c.members) > 1
@@ -127,7 +134,7 @@ func (c *convoy) distribute(results []kv.PartResult, err error) {
 	}
 }
 
-// skipResults returns the results behind those of some operations.
+// skipResults returns what remains of results after skipping one result for each operation in ops.
 func skipResults(results object.Results, ops []byte) object.Results {
 	traits, _ := object.Check(ops)
 	for range traits.Ops {

@@ -12,52 +12,55 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A cursor of HSCAN must be a number, and the name of a field does not fit into one. So the server that
-// gives a cursor remembers the name, and the others ask that server for it. If it no longer knows, the scan
-// begins again: fields may be repeated, as Redis allows, but none is missed.
+// An HSCAN cursor must be a number, which is too small to hold a field name. The server that issues a cursor
+// therefore stores the field name, and other servers ask that server for it. If the name is no longer
+// available, the scan restarts from the beginning. Fields may then be returned twice, which Redis allows, but
+// no field is missed.
 //
-//	cursor:   tableTag, or 0 │ 29 bits of a serial number, not all 0 │ 10 bits of the hash of the server's address
-//	question: cursor u64 │ hash of the key u64
+//	cursor:  tableTag, or 0 │ 29 bits of a serial number, not all 0 │ 10 bits of the hash of the server's address
+//	request: cursor u64 │ hash of the key u64
 //
-// With 53 bits, a cursor is exact as a number of JavaScript.
+// A cursor has 53 bits, so that a JavaScript number can represent it exactly.
 const (
 	cursorBits, serverBits = 53, 10
 	tagShift               = cursorBits - tableTagBits
 
 	cursorTopic = "redis find cursor"
-	// askTimeout bounds the wait for the server that has given a cursor.
+	// askTimeout is the timeout for looking up a cursor on the server that issued it.
 	askTimeout = 2 * time.Second
-	// maxCursorBytes bounds each of the two generations of cursors.
+	// maxCursorBytes is the size limit for each of the two generations of stored cursors.
 	maxCursorBytes = 16 << 20
 )
 
-// cursors remembers where the scans of large hashes go on.
+// cursors maps HSCAN cursors to the field names at which the scans continue.
 type cursors struct {
 	o      *Options
 	serial atomic.Uint64
 
 	mu            sync.Mutex
 	recent, older map[cursorID][]byte
-	bytes         int // of recent
+	bytes         int // size of recent
 }
 
-// cursorID keeps the cursor of one key from being used with another.
+// cursorID identifies a stored cursor. It includes a hash of the key, so that a cursor for one key cannot be
+// used with another.
 type cursorID struct{ cursor, keyHash uint64 }
 
 func (c *cursors) init(o *Options) {
 	c.o = o
-	c.serial.Store(uint64(rand.Uint32())) // apart from the cursors of other servers and earlier runs
+	c.serial.Store(uint64(rand.Uint32())) // avoid collisions with the cursors of other servers and earlier runs
 }
 
 func serverOf(address string) uint64 { return xxhash.Sum64String(address) % (1 << serverBits) }
 
-// cursorFits reports whether a cursor may be from a table. The table of a scan within MULTI is not known, and is 0.
+// cursorFits reports whether cursor could have been issued for the given table. The table is 0, meaning
+// unknown, for a scan inside MULTI.
 func cursorFits(cursor uint64, table int32) bool {
 	tag := cursor >> tagShift
 	return table == 0 || tag == 0 || tag == tableTag(table)
 }
 
-// add returns the cursor for going on at a name.
+// add stores the field name at which a scan of key continues, and returns a new cursor for it.
 func (c *cursors) add(table int32, key, name []byte) uint64 {
 	const overhead = 64
 	serial := 1 + c.serial.Add(1)%(1<<(tagShift-serverBits)-1)
@@ -72,7 +75,8 @@ func (c *cursors) add(table int32, key, name []byte) uint64 {
 	return cursor
 }
 
-// find returns the name at which a scan goes on, or nothing for the beginning. It may wait for another server.
+// find returns the field name at which a scan continues, or nil to start from the beginning. It may block
+// while it asks another server.
 func (c *cursors) find(key []byte, cursor uint64) []byte {
 	if cursor == 0 {
 		return nil
@@ -93,7 +97,8 @@ func (c *cursors) remembered(id cursorID) []byte {
 	return c.older[id]
 }
 
-// ask asks the servers that may have given a cursor. That is seldom more than one.
+// ask looks up a cursor on the other servers whose address hash matches the cursor. There is rarely more than
+// one.
 func (c *cursors) ask(id cursorID) []byte {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
@@ -109,7 +114,7 @@ func (c *cursors) ask(id cursorID) []byte {
 	return nil
 }
 
-// answer is the other side of ask.
+// answer handles a cursor lookup that another server sent with ask.
 func (c *cursors) answer(question []byte) []byte {
 	if len(question) != 16 {
 		return nil

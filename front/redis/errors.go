@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Clients match the texts of errors, so those that Redis has too are worded as there.
+// Error replies. Clients match on the text, so errors that also exist in Redis use Redis's exact wording.
 const (
 	errSyntax       = "ERR syntax error"
 	errInteger      = "ERR value is not an integer or out of range"
@@ -30,10 +30,10 @@ func errArity(name string) string { return "ERR wrong number of arguments for '"
 
 func errExpireTime(c *command) string { return "ERR invalid expire time in '" + c.name + "' command" }
 
-// quoted cuts what an error repeats of a command.
+// quoted truncates a command argument for inclusion in an error message.
 func quoted(arg []byte) []byte { return arg[:min(len(arg), 128)] }
 
-// faultText is the error for an operation of c that has failed.
+// faultText returns the error reply for an operation of c that failed with fault f.
 func (c *command) faultText(f object.Fault) string {
 	if text, ok := c.faults[f]; ok {
 		return text
@@ -61,7 +61,7 @@ func faultText(f object.Fault) string {
 	return "ERR the leader's reply is malformed"
 }
 
-// callError is the reply for a call that has no result.
+// callError returns the error reply for a router call that produced no result.
 func (s *session) callError(c *route.Call) string {
 	switch {
 	case c.Err != nil:
@@ -72,18 +72,19 @@ func (s *session) callError(c *route.Call) string {
 	return "ERR the records cannot be read: " + c.Status.String()
 }
 
-// noTableText explains why a database cannot be used.
+// noTableText returns the message for a Redis database number that maps to no accessible table.
 func (s *session) noTableText(database string) string {
-	if s.guard.On() { // the gate does not reveal tables on which the user has no right
+	if s.guard.On() { // the gate hides tables on which the user has no rights
 		return fmt.Sprintf("no table that this user may use has the setting %s=%s", setting.RedisDatabase, database)
 	}
 	return fmt.Sprintf("no table has the setting %s=%s", setting.RedisDatabase, database)
 }
 
-// errorText is the reply for an error of the gate. Only UNKNOWN leaves open what has happened.
+// errorText converts an error from the gate to a Redis error reply. Only the code UNKNOWN means that a write
+// may or may not have been applied.
 //
-// The codes TRYAGAIN, LOADING and READONLY are not used. Clients answer them by sending a whole
-// pipeline again, including the increments in it that have succeeded.
+// The codes TRYAGAIN, LOADING and READONLY are deliberately not used. Clients react to them by resending the
+// whole pipeline, including increments that have already succeeded.
 func (s *session) errorText(err error) string {
 	if errors.Is(err, route.ErrNoTable) {
 		return "ERR " + s.noTableText(s.database)
@@ -100,7 +101,7 @@ func (s *session) errorText(err error) string {
 	case kv.ErrNoSpace:
 		return "OOM " + err.Error()
 	case kv.ErrTooLarge:
-		if err.Error() == kv.ErrTooLarge.Error() { // the gate's refusal names no cause
+		if err.Error() == kv.ErrTooLarge.Error() { // the gate's error has no details
 			return errLargeRequest
 		}
 	case kv.ErrNotLeader:

@@ -8,16 +8,18 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// This file has the commands that name their fields behind the word FIELDS and a count.
+// This file implements the hash commands that take their fields after the keyword FIELDS and a count, such as
+// HEXPIRE.
 
-// maxFieldExpiryMS is the latest expiry that Redis allows a field.
+// maxFieldExpiryMS is the latest expiry time that Redis allows for a hash field, in Unix milliseconds.
 const maxFieldExpiryMS = 1<<46 - 1
 
 const errFieldsTwice = "ERR FIELDS keyword specified multiple times"
 
 func errArgument(arg []byte) string { return fmt.Sprintf("ERR unknown argument: %s", quoted(arg)) }
 
-// onFields adds the step of a command, or if its arguments are wrong the one that looks at the key's type first.
+// onFields adds the step for a command on hash fields. If the arguments are invalid (err is not empty), it
+// adds a type check instead, so that a wrong key type is reported before err.
 func (q *request) onFields(key []byte, err string, code object.Code, flags object.Flags, ms int64, names [][]byte) string {
 	if err != "" {
 		q.failAfterLookup(key, object.GetFields, err, nil)
@@ -27,7 +29,7 @@ func (q *request) onFields(key []byte, err string, code object.Code, flags objec
 	return ""
 }
 
-// onlyFields reads the arguments of a command that has no options.
+// onlyFields parses the FIELDS clause of a command that has no other options.
 func onlyFields(args [][]byte) (names [][]byte, err string) {
 	switch n, _ := object.ParseInteger(args[3]); {
 	case !is(args[2], "fields"):
@@ -40,8 +42,8 @@ func onlyFields(args [][]byte) (names [][]byte, err string) {
 	return args[4:], ""
 }
 
-// cutFields takes a count and that many groups of size arguments off args. errCount is the error for a
-// count that is not positive.
+// cutFields parses a count from the start of args, followed by that many groups of size arguments. It returns
+// the groups and the remaining arguments. errCount is the error reply to use if the count is not positive.
 func cutFields(args [][]byte, size int, errCount string) (fields, rest [][]byte, err string) {
 	var n int64
 	if len(args) > 0 {
@@ -57,7 +59,7 @@ func cutFields(args [][]byte, size int, errCount string) (fields, rest [][]byte,
 	return args[1:end], args[end:], ""
 }
 
-// fieldExpiry reads the time of a field's expiry, which may be 0.
+// fieldExpiry parses the expiry argument for a hash field. Unlike for SET, 0 is allowed.
 func (u timeUnit) fieldExpiry(q *request, arg []byte) (ms int64, err string) {
 	n, ok := object.ParseInteger(arg)
 	switch {
@@ -72,7 +74,8 @@ func (u timeUnit) fieldExpiry(q *request, arg []byte) (ms int64, err string) {
 	return ms, ""
 }
 
-// planHTTL plans a command that asks for the expiries of fields, which are rounded up.
+// planHTTL returns the planner for HTTL and similar commands, which read the expiry times of fields. The
+// times are rounded up to the given unit.
 func planHTTL(unit timeUnit) planner {
 	reply := func(w *resp.Writer, _ *request, r result) {
 		w.Array(int(r.Int))
@@ -128,7 +131,7 @@ func planHExpire(unit timeUnit) planner {
 
 const errNoFields = "ERR missing FIELDS argument"
 
-// fieldOptions are the arguments of HGETEX and HSETEX.
+// fieldOptions holds the parsed arguments of HGETEX and HSETEX.
 type fieldOptions struct {
 	flags  object.Flags
 	ms     int64
@@ -140,8 +143,9 @@ var (
 	hSetExOptions = map[string]object.Flags{"keepttl": object.KeepExpiry, "fnx": object.IfAbsent, "fxx": object.IfPresent}
 )
 
-// parse reads fields of size arguments each, options with a time, and those of a table. untimed names the
-// one of them that excludes a time.
+// parse parses the FIELDS clause, in which each field has size arguments, the expiry options, and the flag
+// options in table. untimed is the name of the flag that cannot be combined with an expiry, for use in an
+// error message.
 func (o *fieldOptions) parse(q *request, args [][]byte, size int, table map[string]object.Flags, untimed string) (err string) {
 	for err == "" && len(args) > 0 {
 		flag, known := option(table, args[0])

@@ -1,15 +1,14 @@
-// Package redis serves tables of model records to Redis's clients. A key is a hash key, a string is
-// the record with the empty sort key, and the fields of a hash are the other records.
+// Package redis serves tables of the records model over the Redis protocol. A Redis key maps to a hash key. A
+// string is the record with the empty sort key, and the fields of a hash are the other records.
 //
 //	link ─► session ─► command ─► request ─► batch ─► gate
 //	bytes   parses     checks     is steps   has one kv.Edit or kv.Inspect for each key
 //
-// One goroutine serves a connection. The commands on keys (strings.go, hashes.go, keys.go) only
-// translate arguments into operations of package kv/object, and their results into replies; what the
-// operations do is decided at the shard's leader. batch.go says which commands run together. Those on
-// several keys, EXEC (multi.go) and pipelines (pipeline.go) run as a kv.Transaction (atomic.go). Scripts
-// (scripts.go) and commands like RENAME (rename.go) run on copies of their keys (view.go).
-// The other commands are answered by the session itself.
+// Each connection is served by one goroutine. The commands on keys (strings.go, hashes.go, keys.go) only
+// translate arguments to operations of package kv/object, and the results to replies. The shard's leader
+// executes the operations. batch.go decides which commands run together. Multi-key commands, EXEC (multi.go)
+// and pipelines (pipeline.go) run as a kv.Transaction (atomic.go). Scripts (scripts.go) and commands such as
+// RENAME (rename.go) run on copies of their keys (view.go). The session answers all other commands itself.
 package redis
 
 import (
@@ -33,29 +32,30 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Options of a Front.
+// Options configures a Front.
 type Options struct {
 	Gate   *gate.Gate
 	Router *route.Router
-	// Self is the address of this server, and Peers returns those of the other replica servers that seem alive.
-	// Without them, a cursor of HSCAN goes on at this server only, and a script is known only where it was loaded.
+	// Self is this server's address, and Peers returns the addresses of the other replica servers that appear
+	// to be alive. If they are not set, an HSCAN cursor can only be continued on this server, and a script is
+	// only available on the server that loaded it.
 	Self  string
 	Peers func() []string
-	// MaxBytes bounds the memory that the commands and replies of all connections take.
+	// MaxBytes limits the total memory used by the commands and replies of all connections.
 	MaxBytes   int64
-	Now        func() time.Time // the cluster's time
+	Now        func() time.Time // returns the cluster time
 	Log        *logrus.Entry
-	Registerer prometheus.Registerer // nil keeps metrics unregistered
+	Registerer prometheus.Registerer // if nil, metrics are not registered
 }
 
-// Front is the listen.Front for Redis's clients. It should be the last of a port, so that the methods
-// of HTTP are not taken for inline commands.
+// Front is the listen.Front for Redis clients. It should be the last front on a port, so that HTTP methods
+// such as GET are not mistaken for inline commands.
 type Front struct {
 	o         Options
 	budget    *admission.Budget
 	throttle  *obs.Throttle
 	spinners  socket.Spinners
-	spares    sync.Pool // of *spares
+	spares    sync.Pool // pool of *spares
 	cursors   cursors
 	scripts   scriptCache
 	queues    jobQueues
@@ -66,7 +66,7 @@ type Front struct {
 	started   time.Time
 
 	lastID, connected atomic.Int64
-	calls             []callCounter // by command.index
+	calls             []callCounter // indexed by command.index
 	closed            *prometheus.CounterVec
 }
 
@@ -81,7 +81,7 @@ func (c *callCounter) Inc() {
 	c.total.Add(1)
 }
 
-// New makes the front.
+// New returns a Front with the given options.
 func New(o Options) *Front {
 	f := &Front{
 		o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(10 * time.Second), started: time.Now(),
@@ -104,7 +104,8 @@ func New(o Options) *Front {
 	return f
 }
 
-// Match implements listen.Front. An inline command is recognised by the beginning of its name.
+// Match implements listen.Front. It accepts a RESP array, or an inline command whose first bytes match a
+// known command name.
 func (f *Front) Match(first []byte) bool {
 	if first[0] == '*' {
 		return true
@@ -124,7 +125,8 @@ func (f *Front) Match(first []byte) bool {
 // Open implements listen.Front.
 func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSession(f, nc, first) }
 
-// Close implements listen.Front. An estimate of the keyspace ends by itself, once the gate is closed.
+// Close implements listen.Front. It does not wait for a running keyspace estimate, which stops on its own
+// when the gate is closed.
 func (f *Front) Close(context.Context) error {
 	f.queues.interpreters.close()
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// planHSet plans a command that takes names and values.
+// planHSet returns the planner for a command that takes pairs of field names and values.
 func planHSet(reply func(*resp.Writer, *request, result)) planner {
 	plan := simple(object.SetFields, 0, reply)
 	return func(q *request, args [][]byte) string {
@@ -19,12 +19,12 @@ func planHSet(reply func(*resp.Writer, *request, result)) planner {
 	}
 }
 
-// replyMet tells whether the condition of object.SetFields has held.
+// replyMet replies with 1 if the condition of object.SetFields was met, and 0 otherwise.
 func replyMet(w *resp.Writer, _ *request, r result) { writeBool(w, r.Int >= 0) }
 
 func replyOnly(w *resp.Writer, _ *request, r result) { writeResult(w, r.only()) }
 
-// replyFound counts the elements that are not nil.
+// replyFound replies with the number of result elements that are not nil.
 func replyFound(w *resp.Writer, _ *request, r result) {
 	found := int64(0)
 	for range r.Int {
@@ -62,7 +62,8 @@ func planHIncrByFloat(q *request, args [][]byte) string {
 	return ""
 }
 
-// planHRandField reads the whole hash, and chooses here. The leader has no random source to offer.
+// planHRandField plans HRANDFIELD. It reads the whole hash and picks the random fields in the front, because
+// operations on the leader have no source of randomness.
 func planHRandField(q *request, args [][]byte) string {
 	q.flags, q.reply = object.NoValues, replyRandomField
 	if len(args) > 2 {
@@ -85,7 +86,8 @@ func planHRandField(q *request, args [][]byte) string {
 	return ""
 }
 
-// fields returns the names and values in n elements of an array, which has no values if flags say so.
+// fields reads n elements from an array result and returns them as name-value pairs. If flags includes
+// object.NoValues, the array contains only names.
 func (r *result) fields(n int64, flags object.Flags) (pairs [][2][]byte) {
 	for ; n > 0; n-- {
 		pair := [2][]byte{r.items.Next().Text}
@@ -105,7 +107,8 @@ func replyRandomField(w *resp.Writer, q *request, r result) {
 	}
 }
 
-// replyRandomFields chooses distinct fields, or with a negative count any.
+// replyRandomFields replies with randomly chosen fields. The fields are distinct if the count is positive,
+// and may repeat if it is negative.
 func replyRandomFields(w *resp.Writer, q *request, r result) {
 	all, count := r.fields(r.Int, q.flags), q.numbers[0]
 	repeats := count < 0 && len(all) > 0

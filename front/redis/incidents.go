@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 )
 
-// incident is a kind of failure that Redis would not have had. Libraries often hide these, so the operator is told
-// by the log, by metrics and by doctor.
+// incident is a type of failure that is caused by one of Arion's limits and would not occur in Redis. Client
+// libraries often hide these errors, so they are reported to the operator through the log, metrics and
+// doctor.
 type incident struct{ kind, message string }
 
 var (
@@ -20,10 +21,10 @@ var (
 	endedScript         = incident{"script", "aborted a Redis client's script because it exceeded a limit"}
 )
 
-// incidentLife is for how long after the last incident of its kind a table is reported.
+// incidentLife is how long a table continues to be reported after its last incident of a given kind.
 const incidentLife = time.Hour
 
-// incidents counts those of a server.
+// incidents counts the incidents and unsupported commands on this server.
 type incidents struct {
 	total        *prometheus.CounterVec
 	recent       recentCounts // by table and kind
@@ -53,7 +54,8 @@ func (n *incidents) count(table, kind string) {
 	n.recent.add(table, kind, math.MaxInt)
 }
 
-// countUnknown returns the name under which it has counted the command.
+// countUnknown counts an unsupported command, and returns the label that it used. The label is otherCommands
+// if too many distinct names are already being tracked.
 func (n *incidents) countUnknown(table, name string) string {
 	n.totalUnknown.Inc()
 	counted := n.unknown.add(table, name, maxUnknownNames)
@@ -64,7 +66,8 @@ func (n *incidents) countUnknown(table, name string) string {
 	return otherCommands
 }
 
-// recentCounts is a gauge by table and one more label, whose series end incidentLife after their last increment.
+// recentCounts is a gauge with a table label and one other label. Each series is deleted incidentLife after
+// its last increment.
 type recentCounts struct {
 	*prometheus.GaugeVec
 
@@ -77,7 +80,8 @@ func (r *recentCounts) init(reg prometheus.Registerer, opts prometheus.GaugeOpts
 	r.timers = map[[2]string]*time.Timer{}
 }
 
-// add increments a series, unless it would be a new one beyond maxSeries.
+// add increments a series and reports whether it did. It does not create a new series if there are already
+// maxSeries.
 func (r *recentCounts) add(table, label string, maxSeries int) (counted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,7 +103,7 @@ func (r *recentCounts) add(table, label string, maxSeries int) (counted bool) {
 	return true
 }
 
-// noteLimit counts and logs an incident of the session.
+// noteLimit counts and logs an incident on this session.
 func (s *session) noteLimit(i incident, reason string) {
 	if t, err := s.selectedTable(); err == nil {
 		s.front.incidents.count(t.Name, i.kind)

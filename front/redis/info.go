@@ -14,7 +14,8 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// serveInfo tells what clients, health checks and monitors look for. Figures that Arion does not have are left out.
+// serveInfo handles INFO. It reports the fields that clients, health checks and monitoring tools use, and
+// omits statistics that Arion does not have.
 func serveInfo(s *session, args [][]byte) {
 	named := func(name string) bool {
 		return slices.ContainsFunc(args[1:], func(a []byte) bool { return is(a, strings.ToLower(name)) })
@@ -33,7 +34,8 @@ func serveInfo(s *session, args [][]byte) {
 	s.out.Text(strings.Join(texts, "\r\n"))
 }
 
-// sections are those of INFO that describe this server. Each is its name and its lines.
+// sections returns the INFO sections that describe this server. Each section is a slice with the section name
+// followed by its lines.
 func (f *Front) sections() [][]string {
 	var processed int64
 	for i := range f.calls {
@@ -54,7 +56,8 @@ func (f *Front) sections() [][]string {
 	}
 }
 
-// usedMemory gives the resident memory of the process, most of which is the caches of all its tables.
+// usedMemory returns the INFO lines for the resident memory of the process. Most of that memory is caches,
+// which cover all tables on the server.
 func usedMemory() (lines []string) {
 	text, _ := os.ReadFile("/proc/self/statm")
 	var virtual, resident int
@@ -68,8 +71,8 @@ func usedMemory() (lines []string) {
 	return lines
 }
 
-// parameters are what CONFIG GET shows: those of Redis's settings that tools ask for, with the values
-// that come closest to what Arion does.
+// parameters lists the settings that CONFIG GET returns. They are the Redis settings that tools commonly
+// request, with the values that best describe Arion's behaviour.
 var parameters = [][2]string{
 	{"appendonly", "yes"}, {"databases", ""}, {"maxmemory", "0"},
 	{"maxmemory-policy", "noeviction"}, {"save", ""}, {"timeout", "0"},
@@ -108,7 +111,7 @@ func serveCommandInfo(s *session, args [][]byte) {
 		describeAll(s, nil)
 		return
 	}
-	const maxNames = 10_000 // the reply is far longer than the command
+	const maxNames = 10_000 // each name adds far more to the reply than to the command
 	if len(args) > maxNames {
 		s.out.Error("ERR too many names for one reply")
 		return
@@ -144,8 +147,8 @@ func serveGetKeys(s *session, args [][]byte) {
 	}
 }
 
-// describe writes the entry of COMMAND: name, arity, flags, and first key, last key and step. The
-// categories, tips, key specifications and subcommands that follow are empty.
+// describe writes the command's entry in a COMMAND reply: name, arity, flags, first key, last key and step.
+// The remaining fields (categories, tips, key specifications and subcommands) are empty.
 func (c *command) describe(w *resp.Writer) {
 	var flags []string
 	switch {
