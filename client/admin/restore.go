@@ -212,7 +212,7 @@ func (r *restore) preview(ctx context.Context) (details string, _ error) {
 		case p.preview.NameTaken && !r.DryRun:
 			return "", failure(ErrTableExists, "%s", taken)
 		case p.preview.NameTaken:
-			details += "\nthe restore would be rejected: " + taken
+			details += "\nthe restore would be refused: " + taken
 		}
 		if err := r.account(&p); err != nil {
 			return "", err

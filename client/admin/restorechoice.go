@@ -47,7 +47,7 @@ func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Sum
 		switch {
 		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
 		case b.Trouble != "":
-			return failure(ErrState, "backup %s: %s; --backup names another one", b.ID, b.Trouble)
+			return failure(ErrState, "backup %s: %s; use --backup to select another backup", b.ID, b.Trouble)
 		case !visit(&b):
 			return nil
 		}
@@ -86,9 +86,9 @@ func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	if !r.All {
 		what += " with table " + strconv.Quote(r.Table)
 	}
-	try := "backup list " + r.From + " shows what is there, and backup plans where backups go"
+	try := "run backup list " + r.From + " to see its backups, or backup plans to see where backups are stored"
 	if len(r.all) == 0 && strings.HasPrefix(r.From, "file:") {
-		try += "; if there were backups, check that backup.dir is mounted on the meta servers"
+		try += "; if backups should be there, check that backup.dir is mounted on the meta servers"
 	}
 	return nil, misuse("there is no "+what+" in "+r.From, try)
 }
@@ -116,14 +116,16 @@ func (r *restore) chooseOne() error {
 	if r.picks = []pick{p}; holder == nil || holder.Number == p.Number {
 		return nil
 	}
-	return r.fallShort(&p, "the name %s has gone to another table, whose records are not in backup %s", strconv.Quote(r.Table), b.ID)
+	return r.fallShort(&p, "the name %s was given to another table, whose records are not in backup %s",
+		strconv.Quote(r.Table), b.ID)
 }
 
 // noteNamesake points to the backup of another table that once had the wanted name.
 func (r *restore) noteNamesake(number int64) {
 	other, err := r.newest(r.all, "", func(t plan.TableSummary) bool { return r.wants(t) && t.Number != number })
 	if err == nil && other.backup != nil {
-		r.note("another table had the name %s in backup %s; --backup %s restores that one", strconv.Quote(r.Table), other.backup.ID, other.backup.ID)
+		r.note("a different table had the name %s in backup %s; use --backup %s to restore that table",
+			strconv.Quote(r.Table), other.backup.ID, other.backup.ID)
 	}
 }
 
@@ -149,7 +151,7 @@ func (r *restore) chooseAll() error {
 			switch {
 			case taken[identity]:
 			case superseded && (known == nil || known.DroppedBy(r.asOf())):
-				r.note("table %s is not restored: it is only in older backups, last in %s", t.Name, b.ID)
+				r.note("table %s is not restored: it appears only in older backups, most recently in %s", t.Name, b.ID)
 			case known != nil && r.Backup == "" && r.timed():
 				r.picks = append(r.picks, pick{savedTable: savedTable{b, t}, name: cmp.Or(known.LastName(r.asOf()), t.Name)})
 			default:

@@ -28,7 +28,7 @@ func (r *restore) fallShort(p *pick, format string, args ...any) error {
 	switch {
 	case r.Backup != "" || !r.timed():
 	case !r.All:
-		return failure(ErrState, "%s; --backup %s restores what there is", text, p.backup.ID)
+		return failure(ErrState, "%s; use --backup %s to restore the data that is available", text, p.backup.ID)
 	default:
 		r.short = append(r.short, text)
 	}
@@ -46,7 +46,7 @@ func (p *pick) reached() string {
 		return fmt.Sprintf("%s: as of %s, from %s and its archive", p.name, momentText(p.untilMS), from)
 	}
 	if began, err := plan.Began(p.backup.ID); err == nil {
-		from += ", which began at " + momentText(began.UnixMilli())
+		from += ", which started at " + momentText(began.UnixMilli())
 	}
 	return p.name + ": as in " + from
 }
@@ -54,7 +54,7 @@ func (p *pick) reached() string {
 // account compares a table with what has become of it since its backup.
 func (r *restore) account(p *pick) error {
 	if p.preview.Duplicated {
-		r.note("the duplications of %s are not restored; dup add sets them up again", p.name)
+		r.note("the duplications of %s are not restored; run dup add to set them up again", p.name)
 	}
 	r.noteTransactions(p)
 	r.noteArchive(p)
@@ -62,7 +62,8 @@ func (r *restore) account(p *pick) error {
 		r.noteChanges(p, known)
 		archive := known.Envs[setting.ArchiveChanges]
 		if r.Latest && known.Name() != "" && !known.ArchivedHere && (archive != "" || p.preview.UntilMS > 0) {
-			return r.fallShort(p, "the latest changes of %s are not in %s: its changes.archive is %s now", p.name, r.From, cmp.Or(archive, "unset"))
+			return r.fallShort(p, "the latest changes of %s are not in %s: its changes.archive is now %s", p.name, r.From,
+				cmp.Or(archive, "unset"))
 		}
 		if now, _ := setting.Parse(known.Envs); r.Latest && archive != "" && now.Changes.Keep == 0 { // as the servers read it
 			return r.fallShort(p, "the latest changes of %s are not in %s: nothing is archived while its changes.keep is unset or 0", p.name, r.From)
@@ -85,17 +86,19 @@ func (r *restore) account(p *pick) error {
 func (r *restore) noteTransactions(p *pick) {
 	switch left := p.preview.Incomplete; {
 	case p.preview.MayTear:
-		r.note("%s may get parts of transactions: its backup, or this cluster, is from before release level 1", p.name)
+		r.note("%s may contain partial transactions: its backup or this cluster predates release level 1", p.name)
 	case left == nil:
 	case left.Unknown:
-		r.note("transactions of %s that were under way at that moment are left out; the replica servers log their records", p.name)
+		r.note("transactions of %s that were in progress at that time are omitted; the replica servers log the affected "+
+			"records", p.name)
 	default:
 		digests := strings.Join(left.Digests, ", ")
 		if left.Records > len(left.Digests) {
 			digests += ", and others that the replica servers log"
 		}
-		r.note("some transactions of %s are left out (%d): they had not reached all their shards at that moment, or depend on one that had not. "+
-			"A restore to a later moment may include them. These records lack their writes since %s (%d): %s",
+		r.note("some transactions of %s are omitted (%d): they had not reached all their shards at that time, or depend "+
+			"on a transaction that had not. Restoring to a later time may include them. These records are missing their "+
+			"writes since %s (%d): %s",
 			p.name, left.Transactions, momentText(left.SinceMS), left.Records, digests)
 	}
 }
@@ -120,7 +123,8 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	maps.Insert(both, maps.All(p.preview.Envs))
 	for _, name := range slices.Sorted(maps.Keys(both)) {
 		if value := known.Envs[name]; value != p.preview.Envs[name] && !passingSetting(name) {
-			r.note("setting %s of %s is restored as in the backup (%s); it has since become %s", name, p.name, cmp.Or(p.preview.Envs[name], "unset"), cmp.Or(value, "unset"))
+			r.note("setting %s of %s is restored to its value in the backup (%s); it was later changed to %s", name, p.name,
+				cmp.Or(p.preview.Envs[name], "unset"), cmp.Or(value, "unset"))
 		}
 	}
 	if archive := known.Envs[setting.ArchiveChanges]; archive != "" && now.Changes.Keep > 0 && (p.preview.Envs[setting.ArchiveChanges] == "" || then.Changes.Keep == 0) {
@@ -141,19 +145,19 @@ func (r *restore) accountForTheRest() (err error) {
 		switch {
 		case name == "" || k.DroppedBy(r.asOf()) || slices.ContainsFunc(r.picks, func(p pick) bool { return p.Number == k.Number }):
 		case k.ArchivedHere || r.savedName(name):
-			err = errors.Join(err, r.fallShort(nil, "table %s is not restored: the chosen backups do not have it", name))
+			err = errors.Join(err, r.fallShort(nil, "table %s is not restored: the selected backups do not contain it", name))
 		default:
-			r.note("table %s is not restored: the chosen backups do not have it", name)
+			r.note("table %s is not restored: the selected backups do not contain it", name)
 		}
 	}
 	if r.place.Foreign {
 		for _, p := range r.place.Owner.Plans {
-			r.note("plan %s is not restored; to make it again: backup create %s --to NEW_PLACE --name %s --every %s --keep %d",
+			r.note("plan %s is not restored; to recreate it, run backup create %s --to NEW_PLACE --name %s --every %s --keep %d",
 				p.Name, cmp.Or(strings.Join(p.Tables, ","), "all"), p.Name, time.Duration(p.Every)*time.Second, p.Keep)
 		}
 	}
 	if !r.Users && slices.ContainsFunc(r.all, func(b plan.Summary) bool { return b.ID == r.usersFrom && b.Users }) {
-		r.note("users and roles are not restored; --users adds them")
+		r.note("users and roles are not restored; use --users to restore them")
 	}
 	return err
 }
@@ -174,7 +178,8 @@ func (r *restore) noteForeignPlace() {
 		}
 	}
 	if r.place.Foreign && len(archived) > 0 {
-		r.note("%s belongs to another cluster, so this one has no backups there: set changes.archive of %s to a new place, and back up to that",
+		r.note("%s belongs to another cluster, so this cluster has no backups there: set changes.archive of %s to a new "+
+			"location, and back up to that location",
 			r.From, strings.Join(archived, ", "))
 	}
 }

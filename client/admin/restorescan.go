@@ -34,7 +34,7 @@ func (r *restore) ask(ctx context.Context, p *pick) (err error) {
 			return err
 		}
 		if scan.Unscanned && time.Now().Before(r.scanUntil) {
-			r.a.say("%s: %d %% of the archive is checked for gaps", p.Name, scan.ScannedPercent)
+			r.a.say("%s: %d %% of the archive has been checked for gaps", p.Name, scan.ScannedPercent)
 			continue
 		}
 		if scan.Gap != "" && scan.UntilMS < p.untilMS {
@@ -55,9 +55,10 @@ func (r *restore) needsArchive() bool { return r.timed() || r.DryRun }
 func (r *restore) noteArchive(p *pick) {
 	switch {
 	case p.preview.Unread:
-		r.note("it is not known how far the changes of %s are archived: %s", p.Name, p.preview.Gap)
+		r.note("cannot determine how far the changes of %s are archived: %s", p.Name, p.preview.Gap)
 	case p.preview.Unscanned && r.needsArchive():
-		r.note("only %d %% of the archive of %s is checked for gaps so far, and a restore fails if it meets one; a later --dry-run shows more",
+		r.note("only %d %% of the archive of %s has been checked for gaps so far, and the restore fails if there is a "+
+			"gap; repeat with --dry-run later to check more",
 			p.preview.ScannedPercent, p.Name)
 	}
 }

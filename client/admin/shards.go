@@ -34,13 +34,15 @@ func (a *Admin) Shards(ctx context.Context, table string) ([]Shard, error) {
 func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
 	at := strings.LastIndexByte(name, '.')
 	if at <= 0 {
-		return Shard{}, misuse(strconv.Quote(name)+" is no shard", "it is written table.shard or table_id.shard, such as temp.0 or 2.0")
+		return Shard{}, misuse(strconv.Quote(name)+" is not a valid shard name",
+			"use the form table.shard or table_id.shard, such as temp.0 or 2.0")
 	}
 	shards, err := a.Shards(ctx, name[:at])
 	if i := slices.IndexFunc(shards, func(s Shard) bool { return strconv.Itoa(s.Number()) == name[at+1:] }); i >= 0 {
 		return shards[i], nil
 	}
-	return Shard{}, cmp.Or(err, misuse(fmt.Sprintf("table %q has no shard %s", name[:at], name[at+1:]), "shard list "+name[:at]+" shows them"))
+	return Shard{}, cmp.Or(err, misuse(fmt.Sprintf("table %q has no shard %s", name[:at], name[at+1:]), "run shard list "+
+		name[:at]+" to see its shards"))
 }
 
 // SplitShard asks for the slots of a shard from at on, or for 0 its upper half, to go to a new shard.
@@ -161,9 +163,11 @@ func (p Placement) has(node string) bool {
 func (p Placement) MoveLeader(node string) ([]Step, error) {
 	switch {
 	case p.Leader == node:
-		return nil, misuse(node+" leads it already", "")
+		return nil, misuse(node+" is already the shard's leader", "")
 	case !slices.Contains(p.Followers, node):
-		return nil, misuse(node+" has no replica of it to lead with, or one that has not caught up", "followers are "+strings.Join(p.Followers, ", "))
+		return nil, misuse(node+
+			" cannot become the leader: it has no replica of the shard, or its replica has not caught up", "the followers are "+
+			strings.Join(p.Followers, ", "))
 	}
 	return []Step{{Kind: StepUnlead, Target: p.Leader, Node: p.Leader}, {Kind: StepLead, Target: node, Node: node}}, nil
 }
@@ -171,7 +175,7 @@ func (p Placement) MoveLeader(node string) ([]Step, error) {
 // AddReplica returns the step that adds a replica on node.
 func (p Placement) AddReplica(node string) ([]Step, error) {
 	if p.has(node) {
-		return nil, misuse(node+" has a replica of it already", "")
+		return nil, misuse(node+" already has a replica of the shard", "")
 	}
 	return []Step{{Kind: StepAdd, Target: p.Leader, Node: node}}, nil
 }
@@ -181,10 +185,10 @@ func (p Placement) AddReplica(node string) ([]Step, error) {
 func (p Placement) RemoveReplica(node string) ([]Step, error) {
 	switch {
 	case p.Leader == node && len(p.Followers) == 0:
-		return nil, misuse("this is the only replica that works", "it would be lost")
+		return nil, misuse("this is the shard's only working replica", "removing it would lose the shard's data")
 	case !p.has(node):
-		return nil, misuse(node+" has no replica of it, or one that has failed or is behind",
-			"shard list shows those that work; doctor says when repair replaces the others")
+		return nil, misuse(node+" has no replica of the shard, or its replica has failed or is lagging",
+			"run shard list to see the working replicas, or doctor to see when repair will replace the others")
 	}
 	return []Step{{Kind: StepRemove, Target: p.Leader, Node: node}}, nil
 }

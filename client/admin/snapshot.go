@@ -80,7 +80,7 @@ func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 	shards, err := a.Shards(ctx, "")
 	now.Shards = shards
 	var omitted omissions
-	omitted.note("states of the shards", err)
+	omitted.note("shard states", err)
 	now.Unexamined = append(now.Unexamined, omitted.list...)
 	for i := range now.Tables {
 		t := &now.Tables[i]
@@ -170,7 +170,7 @@ func fetchSettings(ctx context.Context, c *client.Client, addr string) (map[stri
 		return nil, client.ErrNotSupported
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("/configs answers %s", resp.Status)
+		return nil, fmt.Errorf("/configs returned %s", resp.Status)
 	}
 	var rows map[string]struct{ Value string }
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxMetrics)).Decode(&rows); err != nil {
@@ -195,7 +195,7 @@ func fetchMetrics(ctx context.Context, c *client.Client, addr string) (metrics.S
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return metrics.Set{}, fmt.Errorf("metrics: %s answers %s", addr, resp.Status)
+		return metrics.Set{}, fmt.Errorf("metrics: %s returned %s", addr, resp.Status)
 	}
 	return metrics.Parse(time.Now(), io.LimitReader(resp.Body, maxMetrics))
 }

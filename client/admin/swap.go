@@ -61,11 +61,11 @@ func (a *Admin) indexNotes(ctx context.Context, table string) (notes []string) {
 		return nil
 	}
 	if err != nil {
-		return []string{fmt.Sprintf("it is not known whether the indexes of %s are ready: %v", table, err)}
+		return []string{fmt.Sprintf("cannot determine whether the indexes of %s are ready: %v", table, err)}
 	}
 	for _, j := range a.indexJobs(ctx, []Table{t}) {
 		state := cmp.Or(j.Left, fmt.Sprintf("%d %% built", j.Percent))
-		notes = append(notes, fmt.Sprintf("queries that need the index %s fail until it is ready (%s)", j.Object, state))
+		notes = append(notes, fmt.Sprintf("queries that need the index %s will fail until it is ready (%s)", j.Object, state))
 	}
 	return notes
 }
@@ -84,7 +84,7 @@ func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (no
 			return x.Name == y.Name && x.SortKeyPrefix == y.SortKeyPrefix && slices.Equal(x.Paths, y.Paths)
 		}
 		if !slices.ContainsFunc(after, same) {
-			notes = append(notes, fmt.Sprintf("%s loses the index %s, so queries that need it fail", table, x.Name))
+			notes = append(notes, fmt.Sprintf("%s will lose the index %s, so queries that need it will fail", table, x.Name))
 		}
 	}
 	return notes
@@ -93,14 +93,16 @@ func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (no
 // incomingNotes warns of duplications into a table. The catalog does not know them, so it asks the shards. A table
 // that is swapped because it is broken may not answer, which must not stop the swap.
 func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
-	const effect = "a sender copies itself over the new records, but deletes none that it lacks, so the two sides will differ; end it with dup rm there"
+	const effect = "the source cluster will copy its table over the new records without deleting any extra ones, so " +
+		"the two tables will differ; run dup rm on the source cluster to stop the duplication"
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()/4)
 	defer cancel()
 	notes := arrivalNotes{table: a.c.Table(table)}
 	from, to := txn.ProgressNotes()
 	switch err := notes.read(ctx, from, to); {
 	case err != nil:
-		return []string{fmt.Sprintf("it is not known whether %s receives a duplication (%v): %s", table, err, effect)}
+		return []string{fmt.Sprintf("cannot determine whether %s receives a duplication (%v); if it does, %s", table, err,
+			effect)}
 	case notes.HasSenders():
 		return []string{fmt.Sprintf("%s has received a duplication within the last week: %s", table, effect)}
 	}
@@ -124,14 +126,14 @@ func (a *Admin) ApplySwap(ctx context.Context, plan Swap) (Swap, error) {
 			return swap, nil
 		case err == nil:
 			plan = swap
-			pending = failure(ErrUnfinished, "the tables are swapped, but these servers have not confirmed it, and may serve them "+
-				"under their former names if they are running: %s", strings.Join(swap.Unconfirmed, ", "))
+			pending = failure(ErrUnfinished, "the tables were swapped, but these servers have not confirmed the swap, and "+
+				"may still serve the tables under their former names if they are running: %s", strings.Join(swap.Unconfirmed, ", "))
 		case pending == nil && !IsUnknownOutcome(err):
 			return plan, err
 		case pending == nil:
 			pending = err
 		case refusesSwap(err):
-			return plan, fmt.Errorf("%w; a further attempt was refused: %s", pending, err.Error())
+			return plan, fmt.Errorf("%w; a retry was rejected: %s", pending, err.Error())
 		}
 		if sleep(ctx, swapPause) != nil {
 			return plan, pending

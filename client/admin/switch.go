@@ -45,24 +45,28 @@ func (o SwitchOptions) Check() error { return checkCerts(o.Certs) }
 func (d Duplication) CheckSwitch() error {
 	t := d.Table
 	if d.To.Paused {
-		return misuse("it is paused", "dup resume goes on")
+		return misuse("the duplication is paused", "run dup resume to resume it")
 	}
 	if len(d.To.Filter) > 0 {
 		return filtered()
 	}
 	if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
-		return &Failure{Kind: ErrBusy, What: "a bulk load is running, and would overwrite what clients write there", Advice: "bulk_load status shows how far it is"}
+		return &Failure{Kind: ErrBusy, What: "a bulk load is running, and would overwrite clients' writes in the other " +
+			"cluster", Advice: "run bulk_load status to see its progress"}
 	}
 	// A table has one rule of denial. Replacing an operator's could let clients read again.
 	if rule := t.Envs[setting.DenyClients]; rule != "" && rule != denyWrites {
-		return &Failure{Kind: ErrDenialSet, What: "the table denies clients by the rule " + rule + ", which a switch would replace",
-			Advice: "envs set " + setting.DenyClients + " " + denyWrites + " --table " + word(t.Name) + ", then dup switch again"}
+		return &Failure{Kind: ErrDenialSet, What: "the table denies client requests with the rule " + rule +
+			", which a switch would replace",
+			Advice: "run envs set " + setting.DenyClients + " " + denyWrites + " --table " + word(t.Name) +
+				", then run dup switch again"}
 	}
 	return nil
 }
 
 func filtered() error {
-	return &Failure{Kind: ErrState, What: "the duplication has a filter, so the other cluster lacks records", Advice: "remove the filter with set_xdr_filter, which sends them"}
+	return &Failure{Kind: ErrState, What: "the duplication has a filter, so the other cluster is missing records",
+		Advice: "remove the filter with set_xdr_filter, which also sends the missing records"}
 }
 
 // Switch performs a planned failover: the destination of d takes over, with every write that this cluster
@@ -75,7 +79,7 @@ func filtered() error {
 // The checks are made on the table and the duplication as they are now, not as d has them.
 func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (metas []string, err error) {
 	if !d.planned && !d.found {
-		return nil, misuse("the duplication is not one that FindDuplication has returned", "")
+		return nil, misuse("the duplication was not returned by FindDuplication", "")
 	}
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -92,20 +96,23 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 	h := &handover{SwitchOptions: o, here: a, from: d.Table, to: d.To, mayDeny: d.Table.Envs[setting.DenyClients] == denyWrites}
 	if err := h.reachOther(ctx); errors.Is(err, errLaterWrites) {
 		return nil, &Failure{Kind: ErrRestored, What: "nothing was changed: " + err.Error(),
-			Advice: "to roll back there too: dup rm on both clusters, drop or rename the table there, dup add; to accept those writes: --keep_later_writes"}
+			Advice: "to roll back the other cluster too, run dup rm on both clusters, drop or rename the other cluster's " +
+				"table, and run dup add; to accept those writes, use --keep_later_writes"}
 	} else if err != nil {
 		return nil, &Failure{Kind: ErrCannotTakeOver, What: "the other cluster cannot take over, and nothing was changed: " + err.Error(), Cause: err,
-			Advice: "dup ls shows how far it is behind"}
+			Advice: "run dup ls to see how far it is behind"}
 	}
 	defer h.there.c.Close()
 	if err := h.switchOver(ctx); err != nil {
 		return nil, h.stopped(err)
 	}
 	if err := a.step(ctx, h.confirmDenial); err != nil {
-		a.say("the switch is finished, but you may still be able to lift its denial without the right control: %v", err)
+		a.say("the switch is complete, but you may still be able to re-enable writes to this table without the control "+
+			"right: %v", err)
 	}
 	if h.unproven {
-		a.say("servers of an earlier release do not tell which table they have sent to: if %q was renamed or replaced there, compare the two", d.To.Table)
+		a.say("servers of an earlier release do not report which table they sent to: if %q was renamed or replaced in "+
+			"the other cluster, compare the two tables", d.To.Table)
 	}
 	return h.metas, nil
 }
@@ -134,15 +141,18 @@ func (h *handover) stopped(err error) error {
 	case errors.Is(err, ErrTablesDiffer), errors.Is(err, ErrNotCompared), described && !h.mayDeny:
 		return err
 	case !h.mayDeny:
-		return &Failure{Kind: ErrCannotTakeOver, What: "the switch has stopped, and nothing was changed: " + err.Error(), Cause: err,
-			Advice: "dup ls shows how far the other cluster is behind"}
+		return &Failure{Kind: ErrCannotTakeOver, What: "the switch stopped, and nothing was changed: " + err.Error(),
+			Cause:  err,
+			Advice: "run dup ls to see how far the other cluster is behind"}
 	}
-	giveUp := "envs del " + setting.DenyClients + " --table " + word(h.from.Name) + " gives it up"
+	giveUp := "to abandon the switch, run envs del " + setting.DenyClients + " --table " + word(h.from.Name) +
+		" gives it up"
 	if errors.Is(err, client.ErrDenied) {
-		giveUp += "; both may need a user who has the missing right"
+		giveUp += "; both may have to be run by a user who has the missing right"
 	}
-	return &Failure{Kind: ErrHalfSwitched, What: fmt.Sprintf("the switch is not finished, and table %q may deny writes: %v", h.from.Name, err), Cause: err,
-		Advice: "dup switch again goes on; " + giveUp}
+	return &Failure{Kind: ErrHalfSwitched,
+		What: fmt.Sprintf("the switch is not finished, and table %q may be denying writes: %v", h.from.Name, err), Cause: err,
+		Advice: "run dup switch again to continue; " + giveUp}
 }
 
 // checkSending fails if the duplication has been removed from t, paused or filtered, so that not all writes would arrive.
@@ -152,7 +162,7 @@ func (h *handover) checkSending(t Table) error {
 		return filtered()
 	}
 	if err == nil && d.To.Paused {
-		return &Failure{Kind: ErrState, What: "the duplication has been paused", Advice: "dup resume goes on"}
+		return &Failure{Kind: ErrState, What: "the duplication has been paused", Advice: "run dup resume to resume it"}
 	}
 	return err
 }
@@ -201,7 +211,8 @@ func (h *handover) sayMissingIndexes(there *Table) {
 	other, _ := setting.Parse(there.Envs)
 	for _, x := range own.IndexesInForce() {
 		if !slices.ContainsFunc(other.IndexesInForce(), x.Same) {
-			h.here.say("the table there lacks the index %q as it is defined here: queries that need it fail until you create it there", x.Name)
+			h.here.say("the other cluster's table lacks the index %q as it is defined here: queries that need the index "+
+				"will fail until you create it there", x.Name)
 		}
 	}
 }
@@ -230,8 +241,8 @@ func tableNumber(ctx context.Context, conn *client.Client, name string) (uint64,
 	return uint64(*routing.TableNumber), nil
 }
 
-const laterWritesNote = "this table was restored from a backup and the one there is older: it keeps what was written to it after that backup, " +
-	"since the later write wins, and a switch would bring that back here"
+const laterWritesNote = "this table was restored from a backup, and the other cluster's table is older: it keeps " +
+	"the writes made after that backup, because the later write wins, and a switch would bring those writes back here"
 
 var errLaterWrites = errors.New(laterWritesNote)
 
@@ -306,14 +317,14 @@ func (h *handover) switchOver(ctx context.Context) error {
 func (h *handover) sameTables(ctx context.Context) (Table, error) {
 	t, err := h.here.reread(ctx, &h.from)
 	if errors.Is(err, client.ErrTableReplaced) {
-		return t, fmt.Errorf("table %s here: %w", strconv.Quote(t.Name), client.ErrTableReplaced)
+		return t, fmt.Errorf("table %s in this cluster: %w", strconv.Quote(t.Name), client.ErrTableReplaced)
 	}
 	if err != nil || h.number == 0 {
 		return t, err
 	}
 	number, err := tableNumber(ctx, h.there.c, h.to.Table)
 	if err == nil && number != h.number {
-		err = fmt.Errorf("table %s there: %w", strconv.Quote(h.to.Table), client.ErrTableReplaced)
+		err = fmt.Errorf("table %s in the other cluster: %w", strconv.Quote(h.to.Table), client.ErrTableReplaced)
 	}
 	return t, err
 }
@@ -335,8 +346,8 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 		}
 		reports, err := h.here.duplicationReports(ctx)
 		if errors.Is(err, client.ErrDenied) { // the servers do not say which right it is
-			err = &Failure{Kind: client.ErrDenied, Cause: err, Advice: "grant USER viewer '*' gives it",
-				What: "the switch has stopped: it needs the right list on this cluster to follow the shards"}
+			err = &Failure{Kind: client.ErrDenied, Cause: err, Advice: "run grant USER viewer '*' to grant that right",
+				What: "the switch stopped: monitoring the shards requires the right list on this cluster"}
 		}
 		reports = slices.DeleteFunc(reports, func(r ops.Duplication) bool { return r.ID != h.to.ID })
 		sum := ops.SumDuplications(reports)[h.to.ID]
@@ -357,16 +368,17 @@ const closeBehind = 5 * time.Second
 // waitCaughtUp waits until every shard has finished its copy, sends without an error and lags by
 // less than closeBehind. Nothing has been changed yet, so it is safe to interrupt.
 func (h *handover) waitCaughtUp(ctx context.Context) error {
-	return h.await(ctx, "waiting until the other cluster is close behind; writes go on", func(sum ops.DuplicationSummary, whole bool) bool {
-		return whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds()
-	})
+	return h.await(ctx, "waiting until the other cluster has nearly caught up; writes are still allowed",
+		func(sum ops.DuplicationSummary, whole bool) bool {
+			return whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds()
+		})
 }
 
 // waitDrained waits until all shards have reported for sureAfter that their last write is sent.
 // Any poll that fails or misses a shard starts that period anew.
 func (h *handover) waitDrained(ctx context.Context) error {
 	var since time.Time
-	return h.await(ctx, "waiting until the last write is sent", func(sum ops.DuplicationSummary, whole bool) bool {
+	return h.await(ctx, "waiting until the last write has been sent", func(sum ops.DuplicationSummary, whole bool) bool {
 		if !whole || !sum.Drained {
 			since = time.Time{}
 			return false // a node may be restarting
@@ -389,7 +401,9 @@ func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination
 		return t, nil, err
 	}
 	if v, _ := setting.Parse(t.Envs); (v.Deny.Writes || v.Deny.Reads) && t.Envs[setting.DenyClients] != denyWrites {
-		return t, nil, fmt.Errorf("the table there denies clients by the rule %s; run envs del %s there", t.Envs[setting.DenyClients], setting.DenyClients)
+		return t, nil, fmt.Errorf(
+			"the other cluster's table denies client requests with the rule %s; run envs del %s on that cluster",
+			t.Envs[setting.DenyClients], setting.DenyClients)
 	}
 	back := Destination{ID: rand.Uint64() | 1, Metas: h.here.MetaServers(ctx), Table: h.from.Name, Certs: h.Certs}
 	i := indexOfDestination(all, back)
@@ -400,7 +414,7 @@ func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination
 	case i < 0:
 		all = append(all, back)
 	case all[i].Paused:
-		err = errors.New("the duplication back to this cluster is paused; run dup resume there")
+		err = errors.New("the duplication back to this cluster is paused; run dup resume on the other cluster")
 	}
 	return t, all, err
 }

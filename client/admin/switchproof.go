@@ -33,21 +33,23 @@ func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 	if err != nil || !oneWay {
 		return err
 	}
-	h.here.say("comparing the two tables, while writes are denied")
+	h.here.say("comparing the two tables while writes are denied")
 	if err = h.compare(ctx, there); err == nil || ctx.Err() != nil {
 		return err
 	}
-	state := "denies writes as before (envs del " + setting.DenyClients + " ends that)"
+	state := "still denies writes (run envs del " + setting.DenyClients + " to allow them)"
 	if !deniedBefore {
 		if undoErr := h.here.step(ctx, h.allowWrites); undoErr != nil {
 			return errors.Join(errors.New(err.Error()), undoErr) // not of its kind, which would say that writes are taken
 		}
-		state = "takes writes again"
+		state = "accepts writes again"
 	}
 	f := &Failure{Kind: ErrTablesDiffer, What: fmt.Sprintf("nothing was switched, and table %q %s: %v", h.from.Name, state, err), Cause: err,
-		Advice: "to make them equal: dup rm, drop or rename the table there, dup add; to bring its writes and deletes here: --keep_later_writes"}
+		Advice: "to make the tables equal, run dup rm, drop or rename the other cluster's table, and run dup add; to " +
+			"copy its writes and deletes to this cluster, use --keep_later_writes"}
 	if !errors.Is(err, ErrTablesDiffer) {
-		f.Kind, f.Advice = ErrNotCompared, "the comparison has to scan both tables; --keep_later_writes switches without it"
+		f.Kind, f.Advice = ErrNotCompared,
+			"the comparison has to scan both tables; use --keep_later_writes to switch without it"
 	}
 	return f
 }
@@ -63,9 +65,10 @@ func (h *handover) compare(ctx context.Context, there Table) error {
 	case err != nil || c.Equal:
 		return err
 	case c.Records != c.OtherRecords:
-		return fmt.Errorf("%w: %d records here and %d there", ErrTablesDiffer, c.Records, c.OtherRecords)
+		return fmt.Errorf("%w: %d records in this cluster and %d in the other", ErrTablesDiffer, c.Records, c.OtherRecords)
 	}
-	return fmt.Errorf("%w: %d records on both sides, but some keys, values or expiry times are not the same", ErrTablesDiffer, c.Records)
+	return fmt.Errorf("%w: both tables have %d records, but some keys, values or expiry times differ", ErrTablesDiffer,
+		c.Records)
 }
 
 // allowWrites removes the denial of the switch, and leaves one that an operator has set meanwhile.

@@ -60,8 +60,9 @@ func digestsOf(storedKeys []string) (digests [][]byte) {
 }
 
 func cannotTellTorn(cause string) error {
-	return &Failure{Kind: ErrCannotTell, What: "it is not known which transactions have arrived whole", Why: cause,
-		Advice: "while the sender runs, repeat this once dup ls there says follows; otherwise check all records, or restore a backup"}
+	return &Failure{Kind: ErrCannotTell, What: "cannot determine which transactions arrived completely", Why: cause,
+		Advice: "if the source cluster is still running, retry once dup ls on that cluster shows the state follows; " +
+			"otherwise check all records, or restore a backup"}
 }
 
 // arrivalNotes collects the notes of all shards of a table.
@@ -82,7 +83,7 @@ func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
 		case err != nil:
 			return err
 		case !d.Tracks && !n.hashKeys:
-			return cannotTellTorn("this cluster keeps track of transactions only from release level 1 on, see cluster finalize")
+			return cannotTellTorn("this cluster tracks transactions only at release level 1 or later; see cluster finalize")
 		case n.number != 0 && n.number != d.Table:
 			return client.ErrTableReplaced
 		}

@@ -71,7 +71,7 @@ func (a *Admin) CreateToken(ctx context.Context, user string) (string, error) {
 // mean all tokens to the servers, and is an error.
 func (a *Admin) DropToken(ctx context.Context, user, id string) error {
 	if id == "" {
-		return misuse("the id is empty", "token list shows the ids")
+		return misuse("the id is empty", "run token list to see the ids")
 	}
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropTokens, User: user, Token: id})
 }
