@@ -168,7 +168,8 @@ func TestRenamedTableIsNeitherDroppedNorCompared(t *testing.T) {
 
 func TestDuplicationToItselfIsNotPlanned(t *testing.T) {
 	onTwoClusters(t, func(t *testing.T, s twoClusters) {
-		require.ErrorContains(t, errOf(s.PlanDuplication(t.Context(), "temp", admin.Destination{Metas: s.near.Metas()})), "this very table")
+		require.ErrorContains(t, errOf(s.PlanDuplication(t.Context(), "temp", admin.Destination{Metas: s.near.Metas()})),
+			"duplicated to itself")
 		require.NoError(t, errOf(s.PlanDuplication(t.Context(), "temp", admin.Destination{Metas: s.near.Metas(), Table: "second"})))
 	})
 }
@@ -180,6 +181,6 @@ func TestRestartSaysWhatItWaitedFor(t *testing.T) {
 		defer cancel()
 		err := s.RestartNode(ctx, s.near.Node(0).Addr(), func() error { return nil })
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorContains(t, err, "until every shard is whole")
+		require.ErrorContains(t, err, "until every shard is healthy")
 	})
 }

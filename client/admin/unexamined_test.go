@@ -16,7 +16,7 @@ import (
 func TestDoctorSaysWhatItCouldNotExamine(t *testing.T) {
 	for command, what := range map[string]string{
 		"backup.plans": "backup plans", "node.refused": "refused nodes", "node.drain-status": "drains",
-		hotQueriesCommand: "queries", indexUseCommand: "use of indexes",
+		hotQueriesCommand: "queries", indexUseCommand: "index usage",
 	} {
 		onFake(t, command, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerEach(fake, map[string]string{command: "error: out of order"})
