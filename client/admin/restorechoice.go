@@ -10,9 +10,9 @@ import (
 	"github.com/arionkv/arion/backup/plan"
 )
 
-// This file chooses what a restore begins with. People ask for a table by name, but backups and
-// archives belong to its number, and the name may have gone to another table since. The catalog in
-// the place tells which.
+// This file selects the backups from which a restore starts. Users ask for a table by name, but backups and
+// archives are tied to the table's number, and the name may since have been given to another table. The copy
+// of the catalog in the backup store records which table had the name at which time.
 
 // savedTable is a table in a backup.
 type savedTable struct {
@@ -20,29 +20,29 @@ type savedTable struct {
 	plan.TableSummary
 }
 
-// pick is one table of a restore.
+// pick is a table that has been selected for a restore.
 type pick struct {
 	savedTable
-	name    string // of the new table
-	untilMS int64  // 0 = the moment of the backup
+	name    string // the name of the new table
+	untilMS int64  // the time to restore to; 0 means the time of the backup
 	preview plan.Preview
 }
 
-// timed reports whether the restore goes on with archived changes.
+// timed reports whether this is a point-in-time restore, which replays archived changes.
 func (r *restore) timed() bool { return r.Latest || r.untilMS > 0 }
 
-// asOf is the moment by which names and drops are judged.
+// asOf returns the time at which table names and drops are evaluated.
 func (r *restore) asOf() int64 { return cmp.Or(r.untilMS, math.MaxInt64) }
 
 func (r *restore) wants(t plan.TableSummary) bool { return r.All || t.Name == r.Table }
 
-// eachBackup visits the backup named by id, or else those that are not later than --until, the
-// newest first, until visit returns false. A damaged one is an error and is not skipped, so that
-// older data is never restored without the user's knowledge.
+// eachBackup calls visit for the backup with the given id or, if id is empty, for each backup that finished
+// no later than --until. It goes from newest to oldest, and stops when visit returns false. A damaged backup
+// is an error rather than being skipped, so that older data is never restored without the user's knowledge.
 func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Summary) (more bool)) error {
 	for _, b := range slices.Backward(all) {
 		if b.Trouble != "" {
-			b.Ended, _ = plan.Began(b.ID) // the zero time if that is not known either
+			b.Ended, _ = plan.Began(b.ID) // the zero time if the start time is unknown too
 		}
 		switch {
 		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
@@ -55,8 +55,8 @@ func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Sum
 	return nil
 }
 
-// newest returns the first table that matches among those of eachBackup. Its backup is nil if there
-// is none.
+// newest returns the matching table from the newest backup that eachBackup visits. The result's backup field
+// is nil if no table matches.
 func (r *restore) newest(all []plan.Summary, id string, matches func(plan.TableSummary) bool) (found savedTable, err error) {
 	err = r.eachBackup(all, id, func(b *plan.Summary) bool {
 		if i := slices.IndexFunc(b.Tables, matches); i >= 0 {
@@ -71,7 +71,8 @@ func numbered(number int64) func(plan.TableSummary) bool {
 	return func(t plan.TableSummary) bool { return t.Number == number }
 }
 
-// choose returns the backup named by id, or else the newest that has a table of the wanted name.
+// choose returns the backup with the given id or, if id is empty, the newest backup that contains a table
+// with the requested name.
 func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	found, err := r.newest(all, id, r.wants)
 	if err != nil || found.backup != nil {
@@ -93,8 +94,9 @@ func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	return nil, misuse("there is no "+what+" in "+r.From, try)
 }
 
-// chooseOne follows the name to the table that had it at the moment of the restore. If that has no
-// backup, a restore with --until is refused, since the archive of another table is no substitute.
+// chooseOne selects the backup of the table that had the requested name at the time being restored. If that
+// table has no backup, a restore with --until is rejected, because the archive of a different table cannot be
+// used instead.
 func (r *restore) chooseOne() error {
 	holder := r.place.Owner.Holder(r.Table, r.asOf())
 	if r.Backup == "" && holder != nil && (r.timed() || holder.Name() == r.Table) {
@@ -120,7 +122,7 @@ func (r *restore) chooseOne() error {
 		strconv.Quote(r.Table), b.ID)
 }
 
-// noteNamesake points to the backup of another table that once had the wanted name.
+// noteNamesake adds a note if a backup contains a different table that once had the requested name.
 func (r *restore) noteNamesake(number int64) {
 	other, err := r.newest(r.all, "", func(t plan.TableSummary) bool { return r.wants(t) && t.Number != number })
 	if err == nil && other.backup != nil {
@@ -129,9 +131,9 @@ func (r *restore) noteNamesake(number int64) {
 	}
 }
 
-// chooseAll takes each table from its newest backup, going back as far as the newest backup of all
-// tables. Backups of the first release do not say whether they are such. Among them, the newest of
-// a named plan stands for the plan.
+// chooseAll selects the newest backup of each table. It searches back only as far as the newest backup that
+// covers all tables. Backups from the first release do not record whether they cover all tables. Among those,
+// the newest backup of a named plan is taken to supersede the plan's older backups.
 func (r *restore) chooseAll() error {
 	newest, err := r.choose(r.all, r.Backup)
 	if err != nil {
@@ -143,7 +145,7 @@ func (r *restore) chooseAll() error {
 		superseded := plans[b.Plan] && b.Plan != DefaultPlan && !b.All
 		plans[b.Plan] = true
 		for _, t := range b.Tables {
-			identity := t.Name // in a backup of Apache Pegasus
+			identity := t.Name // tables in an Apache Pegasus backup have no number
 			if t.Number != 0 {
 				identity = strconv.FormatInt(t.Number, 16)
 			}

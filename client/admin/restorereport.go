@@ -13,16 +13,18 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// This file says which moment a restore reaches, and names what it leaves out.
+// This file builds the report of a restore: the time to which each table is restored, and what is not
+// restored.
 
-// note records something that the restore leaves out, or that its user has to know.
+// note records something that will not be restored, or that the user needs to know for another reason.
 func (r *restore) note(format string, args ...any) {
 	r.notes = append(r.notes, fmt.Sprintf(format, args...))
 }
 
-// fallShort records that a table does not get to the moment that --until asks for. For one table
-// that is a refusal. With all, the others are restored first and the command fails at the end. It is
-// only a note if the user has chosen the backup, or asked for no moment.
+// fallShort records that a table cannot be restored to the time requested with --until. When restoring a
+// single table, it returns an error. When restoring all tables, the other tables are restored first and the
+// command fails at the end. It only adds a note if the user selected the backup explicitly or did not request
+// a time.
 func (r *restore) fallShort(p *pick, format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	switch {
@@ -36,7 +38,7 @@ func (r *restore) fallShort(p *pick, format string, args ...any) error {
 	return nil
 }
 
-// reached says which moment a table is restored to.
+// reached describes the time to which a table is restored, and from which backup.
 func (p *pick) reached() string {
 	from := "backup " + p.backup.ID
 	if p.Name != p.name {
@@ -51,7 +53,8 @@ func (p *pick) reached() string {
 	return p.name + ": as in " + from
 }
 
-// account compares a table with what has become of it since its backup.
+// account adds notes on how the restored table will differ from the original's later state. It returns an
+// error if the table cannot be restored to the requested time.
 func (r *restore) account(p *pick) error {
 	if p.preview.Duplicated {
 		r.note("the duplications of %s are not restored; run dup add to set them up again", p.name)
@@ -65,7 +68,8 @@ func (r *restore) account(p *pick) error {
 			return r.fallShort(p, "the latest changes of %s are not in %s: its changes.archive is now %s", p.name, r.From,
 				cmp.Or(archive, "unset"))
 		}
-		if now, _ := setting.Parse(known.Envs); r.Latest && archive != "" && now.Changes.Keep == 0 { // as the servers read it
+		// parse the settings as the servers do
+		if now, _ := setting.Parse(known.Envs); r.Latest && archive != "" && now.Changes.Keep == 0 {
 			return r.fallShort(p, "the latest changes of %s are not in %s: nothing is archived while its changes.keep is unset or 0", p.name, r.From)
 		}
 	}
@@ -73,7 +77,7 @@ func (r *restore) account(p *pick) error {
 		return nil
 	}
 	for _, guest := range r.place.Guests {
-		// A table that began while this one was still archived is a copy beside it, not its successor.
+		// A table that was created while this one was still being archived is a parallel copy, not its successor.
 		k := guest.Holder(p.Name, r.asOf())
 		if k != nil && k.Name() == p.Name && k.Names[0].UnixMS+time.Second.Milliseconds() > p.preview.UntilMS {
 			return r.fallShort(p, "cluster %q has had its own table %s since %s, whose writes are not in backup %s",
@@ -103,7 +107,7 @@ func (r *restore) noteTransactions(p *pick) {
 	}
 }
 
-// noteChanges names what has happened to a table's name, indexes and settings since its backup.
+// noteChanges adds notes on the changes to a table's name, indexes and settings since its backup.
 func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	switch now := known.Name(); {
 	case now == "":
@@ -112,7 +116,7 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	case now != p.Name:
 		r.note("table %s of backup %s has since been renamed to %s", p.Name, p.backup.ID, now)
 	}
-	then, _ := setting.Parse(p.preview.Envs) // what cannot be read is named as a setting
+	then, _ := setting.Parse(p.preview.Envs) // a setting that cannot be parsed is reported below as a changed setting
 	now, _ := setting.Parse(known.Envs)
 	for _, index := range now.IndexesInForce() {
 		if !slices.ContainsFunc(then.IndexesInForce(), index.Same) {
@@ -133,12 +137,14 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	}
 }
 
-// passingSetting reports whether a setting only records a job, so that nobody would set it again.
+// passingSetting reports whether a setting only records the state of a job, so that there is no need to
+// restore it.
 func passingSetting(name string) bool {
 	return name == setting.BulkLoadName || name == setting.RestoredFrom || strings.HasPrefix(name, "manual_compact.once.")
 }
 
-// accountForTheRest names the tables, plans and users that a restore of all does not bring back.
+// accountForTheRest adds notes on the tables, backup plans and users that a restore of all tables does not
+// restore.
 func (r *restore) accountForTheRest() (err error) {
 	for _, k := range r.place.Owner.Tables {
 		name := k.LastName(r.asOf())
@@ -162,14 +168,15 @@ func (r *restore) accountForTheRest() (err error) {
 	return err
 }
 
-// savedName reports whether any backup has a table of this name.
+// savedName reports whether any backup contains a table with this name.
 func (r *restore) savedName(name string) bool {
 	return slices.ContainsFunc(r.all, func(b plan.Summary) bool {
 		return slices.ContainsFunc(b.Tables, func(t plan.TableSummary) bool { return t.Name == name })
 	})
 }
 
-// noteForeignPlace warns that the restored tables are not protected by the place that they come from.
+// noteForeignPlace warns if the backup location belongs to another cluster, because the restored tables are
+// then not protected by backups in that location.
 func (r *restore) noteForeignPlace() {
 	var archived []string
 	for _, p := range r.picks {

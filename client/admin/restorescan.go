@@ -8,11 +8,13 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// scanWait is how long PlanRestore waits, for all tables together, while the meta leader looks for gaps in
-// long archives. That only makes a restore fail early: the replicas notice every gap themselves.
+// scanWait is the total time, across all tables, for which PlanRestore waits while the meta leader checks
+// long archives for gaps. The check only serves to make a restore fail early: the replicas detect every gap
+// during the restore anyway.
 const scanWait = 10 * time.Second
 
-// scanDeadline leaves at least half of the caller's time for the rest of the plan.
+// scanDeadline returns the deadline for checking archives. It leaves at least half of the caller's time for
+// the rest of the planning.
 func scanDeadline(ctx context.Context) time.Time {
 	wait := scanWait
 	if deadline, ok := ctx.Deadline(); ok {
@@ -21,8 +23,8 @@ func scanDeadline(ctx context.Context) time.Time {
 	return time.Now().Add(wait)
 }
 
-// ask sets the preview of a table. If its archive matters and is too long for one command, ask has it
-// scanned, and asks again.
+// ask fetches the preview of a table. If the restore needs the table's archive and the archive is too long to
+// check in one command, ask requests a scan of it and then fetches the preview again.
 func (r *restore) ask(ctx context.Context, p *pick) (err error) {
 	p.preview, err = Call(ctx, r.a, metacmd.BackupCheck, r.arguments(p)...)
 	if err != nil || !p.preview.Unscanned || !r.needsArchive() {
@@ -41,17 +43,18 @@ func (r *restore) ask(ctx context.Context, p *pick) (err error) {
 			return &Refusal{Code: fault.Invalid, Text: "changes are archived up to " + momentText(scan.UntilMS) + ", not to " + momentText(p.untilMS) + "; " + scan.Gap}
 		}
 		p.preview, err = Call(ctx, r.a, metacmd.BackupCheck, r.arguments(p)...)
-		if p.preview.Unscanned && !scan.Unscanned { // the store is too slow even for the command's own look
+		if p.preview.Unscanned && !scan.Unscanned { // the store is too slow for backup.check to inspect the archive itself
 			p.preview.Reach = scan
 		}
 		return err
 	}
 }
 
-// needsArchive reports whether the restore replays the archive, or shows which moments it offers.
+// needsArchive reports whether the restore replays the archive, or is a dry run that shows which times can be
+// restored.
 func (r *restore) needsArchive() bool { return r.timed() || r.DryRun }
 
-// noteArchive says what is not known of a table's archive.
+// noteArchive adds a note if a table's archive could not be read or has only been partly checked.
 func (r *restore) noteArchive(p *pick) {
 	switch {
 	case p.preview.Unread:

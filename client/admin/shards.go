@@ -17,11 +17,12 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Shard is a part of a table that one raft group stores. Its Name is TABLE_ID.NUMBER, such as 2.7. The
-// calls that take a shard's name also accept TABLE.NUMBER, such as users.7.
+// Shard is the part of a table that one raft group stores. Its Name has the form TABLE_ID.NUMBER, such as
+// 2.7. Calls that take a shard name also accept TABLE.NUMBER, such as users.7.
 type Shard = ops.Shard
 
-// Shards lists the shards of a table, or for "" those of all tables, dropped ones included.
+// Shards lists the shards of a table. If table is "", it lists the shards of all tables, including dropped
+// ones.
 func (a *Admin) Shards(ctx context.Context, table string) ([]Shard, error) {
 	var args []string
 	if table != "" {
@@ -30,7 +31,8 @@ func (a *Admin) Shards(ctx context.Context, table string) ([]Shard, error) {
 	return Call(ctx, a, metacmd.ShardList, args...)
 }
 
-// Shard looks one shard up. Table names may contain dots, so the last one separates the number.
+// Shard looks up a shard by name. Table names may contain dots, so the shard number is the part after the
+// last dot.
 func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
 	at := strings.LastIndexByte(name, '.')
 	if at <= 0 {
@@ -45,9 +47,9 @@ func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
 		name[:at]+" to see its shards"))
 }
 
-// SplitShard asks for the slots of a shard from at on, or for 0 its upper half, to go to a new shard.
-// WaitSplit waits for that. If the answer is lost the request is not repeated, since it could halve the
-// shard a second time.
+// SplitShard starts splitting a shard, moving the slots from at upwards to a new shard. If at is 0, it moves
+// the upper half of the slots. Use WaitSplit to wait for completion. The request is not retried if the reply
+// is lost, because that could split the shard a second time.
 func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report string, err error) {
 	if at == 0 {
 		return a.splitCommand(ctx, shard)
@@ -55,8 +57,8 @@ func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report
 	return a.splitCommand(ctx, shard, strconv.FormatUint(uint64(at), 16))
 }
 
-// splitCommand runs shard.split. The servers have one code for every name that is not a shard's, which
-// is refined here to the kind that Shard gives.
+// splitCommand runs shard.split. The servers return the same code for every invalid shard name, so
+// splitCommand refines the code to match the error that Shard would return.
 func (a *Admin) splitCommand(ctx context.Context, shard string, args ...string) (string, error) {
 	report, err := Call(ctx, a, metacmd.ShardSplit, append([]string{shard}, args...)...)
 	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Code == fault.NotFound {
@@ -70,9 +72,9 @@ func (a *Admin) splitCommand(ctx context.Context, shard string, args ...string) 
 	return report, err
 }
 
-// WaitSplit waits until a shard is not splitting, and returns it as it is then. ran is false if there
-// was no split to begin with. A cancelled split leaves no trace, except that the shard still has all
-// its slots, so the shard is compared before and after.
+// WaitSplit waits until a shard is no longer splitting, and returns its state at that time. ran is false if
+// no split was in progress. WaitSplit detects a cancelled split by comparing the shard before and after,
+// because the only sign of a cancellation is that the shard still has all its slots.
 func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran bool, err error) {
 	before, err := a.Shard(ctx, shard)
 	if err != nil || !before.Splitting() {
@@ -87,12 +89,13 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 	return now, true, err
 }
 
-// RecoverShards restarts the shards that have lost their majority for good, each from its best
-// surviving replica. which is "all", a table or a shard. Acknowledged writes may be lost, so unless
-// really is set it only reports what it would do. Make a backup afterwards: older ones cannot be
-// restored to a moment after the recovery.
+// RecoverShards rebuilds the shards that have permanently lost their quorum, each from its most up-to-date
+// surviving replica. which is "all", a table or a shard. Acknowledged writes may be lost, so RecoverShards
+// only reports what it would do unless really is set. Make a backup afterwards, because older backups cannot
+// be restored to a time after the recovery.
 //
-// It waits for a meta server that has just begun to lead, as after `arion meta recover`, to hear from the nodes.
+// If the meta leader has just been elected, for example after `arion meta recover`, RecoverShards waits until
+// the leader has received the nodes' reports.
 func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (report string, err error) {
 	const patience, pause = 15 * time.Second, 500 * time.Millisecond
 	args, began := []string{which}, time.Now()
@@ -107,40 +110,43 @@ func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (r
 	}
 }
 
-// recovers reports whether a command recovers shards. The leader then waits for silent nodes, and asking another
-// meta server would only make it start again.
+// recovers reports whether a command recovers shards. The leader waits for unresponsive nodes during such a
+// command, and retrying it on another meta server would only restart that wait.
 func recovers(command string) bool {
 	return command == metacmd.ShardRecover.Name || command == metacmd.PartitionRecover.Name
 }
 
-// Repair is a shard that lacks a replica or a leader, and what is done about it.
+// Repair describes a shard that is missing a replica or a leader, and the action being taken.
 type Repair struct{ Shard, Text string }
 
-// Repairs lists at most 200 of the shards that are not as they should be.
+// Repairs lists up to 200 shards that need repair.
 func (a *Admin) Repairs(ctx context.Context) ([]Repair, error) {
 	reply, err := Call(ctx, a, metacmd.RepairStatus)
 	return converted(reply.Repairs, func(r ops.Repair) Repair { return Repair{r.Shard, r.Text} }), err
 }
 
-// Move is a step of balancing. What is "replica" or "leader". Why is empty if the meta servers do not tell.
+// Move is one step of rebalancing. What is "replica" or "leader". Why is empty if the meta servers give no
+// reason.
 type Move struct{ What, Shard, From, To, Why string }
 
-// BalancePlan lists what LevelLively would move, at most 200 of each kind, and moves nothing.
+// BalancePlan lists the moves that the balancer would make at LevelLively, up to 200 of each kind. It does
+// not move anything.
 func (a *Admin) BalancePlan(ctx context.Context) ([]Move, error) {
 	reply, err := Call(ctx, a, metacmd.BalancePlan)
 	return converted(reply.Moves, func(m ops.Move) Move { return Move(m) }), err
 }
 
-// Placement is where the replicas of a shard are. Its methods check a change against it, and return the
-// steps for Propose.
+// Placement describes where the replicas of a shard are. Its methods validate a change against that
+// placement, and return the steps to pass to Propose.
 type Placement struct {
-	Partition PartitionID // by which proposals address the shard: that at its first slot
+	Partition PartitionID // the partition at the shard's first slot, which identifies the shard in proposals
 	Table     string
 	Leader    string
 	Followers []string
 }
 
-// Placement locates a shard. The table is found by id, since its name may have passed to a new table.
+// Placement returns the current placement of a shard. The table is looked up by ID, because its name may have
+// been given to a new table.
 func (a *Admin) Placement(ctx context.Context, shard string) (Placement, error) {
 	s, err := a.Shard(ctx, shard)
 	if err != nil {
@@ -159,7 +165,7 @@ func (p Placement) has(node string) bool {
 	return p.Leader == node || slices.Contains(p.Followers, node)
 }
 
-// MoveLeader returns the steps that pass the leadership to the follower on node.
+// MoveLeader returns the steps that transfer leadership to the follower on node.
 func (p Placement) MoveLeader(node string) ([]Step, error) {
 	switch {
 	case p.Leader == node:
@@ -180,8 +186,8 @@ func (p Placement) AddReplica(node string) ([]Step, error) {
 	return []Step{{Kind: StepAdd, Target: p.Leader, Node: node}}, nil
 }
 
-// RemoveReplica returns the step that takes the replica off node. The placement may change before the
-// proposal arrives, so the meta servers check again that a working majority is left.
+// RemoveReplica returns the step that removes the replica on node. The placement may change before the
+// proposal arrives, so the meta servers check again that a working quorum remains.
 func (p Placement) RemoveReplica(node string) ([]Step, error) {
 	switch {
 	case p.Leader == node && len(p.Followers) == 0:
@@ -193,18 +199,18 @@ func (p Placement) RemoveReplica(node string) ([]Step, error) {
 	return []Step{{Kind: StepRemove, Target: p.Leader, Node: node}}, nil
 }
 
-// MoveLeader passes the leadership of a shard to its follower on node.
+// MoveLeader transfers the leadership of a shard to its follower on node.
 func (a *Admin) MoveLeader(ctx context.Context, shard, node string) error {
 	return a.changeShard(ctx, shard, node, Placement.MoveLeader)
 }
 
-// AddReplica has a replica of a shard added on node, and does not wait for the copy.
+// AddReplica starts adding a replica of a shard on node. It does not wait for the data to be copied.
 func (a *Admin) AddReplica(ctx context.Context, shard, node string) error {
 	return a.changeShard(ctx, shard, node, Placement.AddReplica)
 }
 
-// RemoveReplica has the replica of a shard taken off node, and does not wait for that. The error is
-// ErrState if no working majority would be left.
+// RemoveReplica starts removing the replica of a shard from node, and does not wait for completion. It fails
+// with ErrState if the shard would be left without a working quorum.
 func (a *Admin) RemoveReplica(ctx context.Context, shard, node string) error {
 	return a.changeShard(ctx, shard, node, Placement.RemoveReplica)
 }
@@ -214,7 +220,7 @@ func (a *Admin) changeShard(ctx context.Context, shard, node string, change func
 	if err != nil {
 		return err
 	}
-	if !p.has(node) { // it may be the IP address of a node that the placement has by name
+	if !p.has(node) { // node may be the IP address of a node that the placement lists by host name
 		found, err := a.FindNode(ctx, node)
 		if err != nil {
 			return err

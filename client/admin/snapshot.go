@@ -16,19 +16,19 @@ import (
 	"github.com/arionkv/arion/ops/metrics"
 )
 
-// Snapshot is what the servers of a cluster report at one moment. They are asked in parallel, and the
-// failure of one is recorded in its field Err. Package ops computes sizes from one snapshot, and rates and
-// latencies from two.
+// Snapshot is the state that the servers of a cluster report at one point in time. The servers are queried in
+// parallel, and a failure to query one is recorded in that server's Err field. Package ops computes sizes
+// from one snapshot, and rates and latencies from two.
 type Snapshot = ops.Cluster
 
-// Detail is what to ask for beside tables, nodes and their replicas.
+// Detail selects what a snapshot includes in addition to tables, nodes and their replicas.
 type Detail struct {
-	Disks, Metrics bool // of each node
-	Settings       bool // of each node
-	Shards         bool // where the meta servers see those of each table
+	Disks, Metrics bool // the disks and metrics of each node
+	Settings       bool // the settings of each node
+	Shards         bool // the placement of each table's shards, according to the meta servers
 }
 
-// Snapshot describes the nodes and the available tables, and not the meta servers.
+// Snapshot returns the state of the nodes and the available tables. It does not include the meta servers.
 func (a *Admin) Snapshot(ctx context.Context, want Detail) (*Snapshot, error) {
 	nodes, err := a.NodeReports(ctx, want)
 	if err != nil {
@@ -49,14 +49,14 @@ func (a *Admin) findTables(ctx context.Context, now *Snapshot) error {
 	return err
 }
 
-// countEnv is the setting that a table carries while its replica count changes.
+// countEnv is a setting that is present on a table while its replica count is changing.
 const countEnv = "max_replica_count.update"
 
 func (t Table) report() ops.Table {
 	out := ops.Table{ID: t.ID, Name: t.Name, Model: t.Model(), Partitions: t.Partitions, Replicas: t.Replicas, Created: t.Created}
 	out.LeaderZones = setting.LeaderZonesOf(t.Envs)
 	out.CountChanging = t.Envs[countEnv] != ""
-	if v, _ := setting.Parse(t.Envs); v.Changes.Keep == 0 { // what does not parse is not in force
+	if v, _ := setting.Parse(t.Envs); v.Changes.Keep == 0 { // a setting that cannot be parsed has no effect
 		out.IdleArchive = v.Changes.Archive
 	} else {
 		out.Archive = v.Changes.Archive
@@ -64,7 +64,7 @@ func (t Table) report() ops.Table {
 	if out.Model == "ordered" {
 		out.KeyOrder = cmp.Or(t.Envs[setting.KeyOrderName], "hierarchical")
 	}
-	all, _ := duplicationsOf(&t) // what does not parse is not in force
+	all, _ := duplicationsOf(&t) // a setting that cannot be parsed has no effect
 	for _, d := range all {
 		if d.Paused {
 			out.PausedTo = append(out.PausedTo, strings.Join(d.Metas, ","))
@@ -73,9 +73,9 @@ func (t Table) report() ops.Table {
 	return out
 }
 
-// findShards adds the placement of all shards to now, with a single call to the meta servers. If
-// that fails, as it does on Apache Pegasus, it asks for the routing of each table and treats each
-// partition as a shard. now.Shards then stays nil, and further errors go into Table.PlacesErr.
+// findShards adds the placement of all shards to the snapshot now, using a single call to the meta servers.
+// If that call fails, as it does on Apache Pegasus, findShards queries the routing of each table and treats
+// each partition as a shard. now.Shards then stays nil, and further errors are stored in Table.PlacesErr.
 func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 	shards, err := a.Shards(ctx, "")
 	now.Shards = shards
@@ -93,8 +93,9 @@ func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 	}
 }
 
-// NodeReports lists the replica servers and queries the living ones in parallel. A node's failure goes
-// into its Err. If ctx ends, that is returned as an error, so that the nodes are not blamed for it.
+// NodeReports lists the replica servers and queries the live ones in parallel. A failure to query a node is
+// stored in that node's Err. If ctx is done, NodeReports also returns the context's error, so that the
+// failures are not attributed to the nodes.
 func (a *Admin) NodeReports(ctx context.Context, want Detail) ([]*ops.Node, error) {
 	list, err := a.NamedNodes(ctx)
 	if err != nil {
@@ -107,7 +108,8 @@ func (a *Admin) NodeReports(ctx context.Context, want Detail) ([]*ops.Node, erro
 	}), ctx.Err()
 }
 
-// queryNode keeps the first error in the result's Err. Latency covers only the status call.
+// queryNode collects the report of one node, and stores the first error in the result's Err. Latency measures
+// only the status call.
 func (a *Admin) queryNode(ctx context.Context, listed Node, want Detail) *ops.Node {
 	n := &ops.Node{Server: ops.Server{Addr: listed.Addr}, Alive: listed.Alive}
 	if !n.Alive {
@@ -141,13 +143,13 @@ func (a *Admin) queryNode(ctx context.Context, listed Node, want Detail) *ops.No
 		n.Settings, err = fetchSettings(ctx, a.c, n.Addr)
 		omitted.note("settings", err)
 	}
-	if n.Err == nil { // otherwise the node is reported as silent
+	if n.Err == nil { // otherwise the node is already reported as unresponsive
 		n.Unexamined = omitted.list
 	}
 	return n
 }
 
-// overdueTasks asks a server for its overdue tasks, if its metrics show that it has some.
+// overdueTasks fetches a server's overdue background tasks, if its metrics show that it has any.
 func (a *Admin) overdueTasks(ctx context.Context, s *ops.Server) (overdue []ops.OverdueTask, err error) {
 	if s.Metrics.Sum("arion_background_tasks_overdue") == 0 {
 		return nil, nil
@@ -159,7 +161,7 @@ func (a *Admin) overdueTasks(ctx context.Context, s *ops.Server) (overdue []ops.
 	return overdue, err
 }
 
-// fetchSettings returns the settings of a server by name.
+// fetchSettings returns a server's settings, keyed by name.
 func fetchSettings(ctx context.Context, c *client.Client, addr string) (map[string]string, error) {
 	resp, err := c.HTTPGet(ctx, addr, "/configs")
 	if err != nil {
@@ -183,7 +185,8 @@ func fetchSettings(ctx context.Context, c *client.Client, addr string) (map[stri
 	return settings, nil
 }
 
-// maxMetrics bounds what a server may send: a large node has some ten thousand lines.
+// maxMetrics is the maximum number of bytes that are read from a server's response. A large node has about
+// ten thousand lines of metrics.
 const maxMetrics = 16 << 20
 
 // fetchMetrics scrapes a server. The result is stamped with the local time, so rates do not depend

@@ -14,13 +14,13 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Need says that a shard, or the group of the meta servers, cannot commit without a server.
+// Need records that a shard, or the meta servers' group, cannot commit writes without a particular server.
 type Need = ops.Need
 
-// CheckStop lists the groups that would lose their majority of caught-up replicas if the replica or meta
-// server at addr were stopped now. With an empty addr it does so for every running server, each by itself.
-// A server can be stopped without an outage if the list is empty; the needs marked Always never end, and
-// come last. At most 200 shards are listed.
+// CheckStop lists the raft groups that would lose their quorum of up-to-date replicas if the replica or meta
+// server at addr were stopped now. If addr is empty, it checks each running server individually. If the list
+// is empty, the server can be stopped without an outage. Needs that are marked Always cannot be resolved by
+// waiting, and are listed last. At most 200 shards are listed.
 func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err error) {
 	metas := a.VotingMetas(ctx)
 	if addr == "" || slices.Contains(metas, addr) {
@@ -41,12 +41,12 @@ func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err e
 	return append(slices.DeleteFunc(needs, func(n Need) bool { return n.Always }), lasting...), nil
 }
 
-// unansweredPatience is how long WaitCanStop bears with meta servers that give no answer. It covers an
-// election, and the seconds for which a new leader collects reports.
+// unansweredPatience is how long WaitCanStop keeps retrying while the meta servers do not respond. It covers
+// an election and the few seconds in which a new leader collects reports.
 const unansweredPatience = 20 * time.Second
 
-// WaitCanStop waits until CheckStop finds only needs that never end, and returns those. If ctx ends first,
-// the error says what the server still waits for.
+// WaitCanStop waits until CheckStop returns only needs that waiting cannot resolve, and returns those needs.
+// If ctx is done first, the error describes what is still preventing the server from stopping.
 func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, err error) {
 	var waitsFor string
 	for answered := time.Now(); ; {
@@ -73,7 +73,8 @@ func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, e
 	}
 }
 
-// metaNeeds asks the meta servers one by one, so it also works while they have no leader.
+// metaNeeds returns the needs of the meta servers' group. It queries each meta server directly, so it also
+// works while they have no leader.
 func (a *Admin) metaNeeds(ctx context.Context, metas []string) ([]Need, error) {
 	return probeNeeds(ctx, []ops.Table{{Replicas: len(metas)}}, func() ([]*ops.Node, error) {
 		nodes := inParallel(metas, func(addr string) *ops.Node { return a.queryNode(ctx, Node{Addr: addr, Alive: true}, Detail{}) })
@@ -84,8 +85,9 @@ func (a *Admin) metaNeeds(ctx context.Context, metas []string) ([]Need, error) {
 	})
 }
 
-// shardNeeds asks the meta leader. It asks the nodes if the meta leader's release does not keep track of this,
-// or if a node has ended so lately that the meta leader may still count on it.
+// shardNeeds returns the shards that need the server at addr. It normally asks the meta leader. It queries
+// the nodes instead if the leader's release does not track this, or if a node stopped so recently that the
+// leader may still consider it alive.
 func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	var args []string
 	if addr != "" {
@@ -117,18 +119,18 @@ func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	return slices.DeleteFunc(needs, func(n Need) bool { return addr != "" && n.Node != addr }), err
 }
 
-// nodeHasEnded reports whether a node that counts as alive refuses connections. Silence proves nothing,
-// since the caller may be unable to reach the nodes.
+// nodeHasEnded reports whether any node that is considered alive refuses connections. A timeout does not
+// count, because the caller may simply be unable to reach the nodes.
 func (a *Admin) nodeHasEnded(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
-	nodes, _ := a.NodeReports(ctx, Detail{}) // without a list, the meta leader's word stands
+	nodes, _ := a.NodeReports(ctx, Detail{}) // if the nodes cannot be listed, trust the meta leader
 	return slices.ContainsFunc(nodes, func(n *ops.Node) bool { return errors.Is(n.Err, syscall.ECONNREFUSED) })
 }
 
-// probeNeeds judges the shards of tables from the reports that ask collects. Under load a follower is
-// always a moment behind, so if one round shows a need, the followers get pollInterval to reach the
-// position that their leaders had in it.
+// probeNeeds determines the needs of the tables' shards from the node reports that ask returns. Under load, a
+// follower always lags slightly. If the first round of reports shows a need, probeNeeds therefore gives the
+// followers pollInterval to reach the positions that their leaders had in that round, and checks again.
 func probeNeeds(ctx context.Context, tables []ops.Table, ask func() ([]*ops.Node, error)) ([]Need, error) {
 	before, err := ask()
 	if err != nil {

@@ -19,17 +19,18 @@ import (
 type Swap = ops.Swap
 
 const (
-	// swapPatience bounds the wait for a swap's confirmation. It outlasts the detection of a dead server.
+	// swapPatience is the maximum time to wait for a swap to be confirmed. It is longer than the time needed to
+	// detect a dead server.
 	swapPatience = time.Minute
 	swapPause    = 100 * time.Millisecond
 )
 
-// SwapTables exchanges the names of two tables in one step, together with the settings that belong to a name, such
-// as the Redis database number. Once it has returned nil, no new request of any protocol reaches a table by its
-// former name, number or id. It is PlanSwap followed by ApplySwap.
+// SwapTables atomically exchanges the names of two tables, together with the settings that belong to a name,
+// such as the Redis database number. Once it has returned nil, no new request in any protocol can reach a
+// table by its former name, number or ID. It is equivalent to PlanSwap followed by ApplySwap.
 //
-// A second call swaps the tables back. So if the outcome is unknown, or the error is ErrUnfinished, pass the
-// returned Swap to ApplySwap instead.
+// Calling it a second time swaps the tables back. If the outcome is unknown or the error is ErrUnfinished,
+// retry by passing the returned Swap to ApplySwap instead.
 func (a *Admin) SwapTables(ctx context.Context, first, second string) (Swap, error) {
 	plan, err := a.PlanSwap(ctx, first, second)
 	if err != nil {
@@ -38,7 +39,8 @@ func (a *Admin) SwapTables(ctx context.Context, first, second string) (Swap, err
 	return a.ApplySwap(ctx, plan)
 }
 
-// PlanSwap describes the swap of two tables, or returns why it would be refused. It changes nothing.
+// PlanSwap describes the effect of swapping two tables, or returns the error that the swap would fail with.
+// It makes no changes.
 func (a *Admin) PlanSwap(ctx context.Context, first, second string) (Swap, error) {
 	plan, err := Call(ctx, a, metacmd.TableSwapPlan, first, second)
 	if err != nil {
@@ -52,12 +54,13 @@ func (a *Admin) PlanSwap(ctx context.Context, first, second string) (Swap, error
 	return plan, nil
 }
 
-// indexNotes warns of the indexes of a table that would refuse queries after the swap.
+// indexNotes returns warnings about a table's indexes that are not ready, and would therefore reject queries
+// after the swap.
 func (a *Admin) indexNotes(ctx context.Context, table string) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()/8)
 	defer cancel()
 	t, err := a.GetTable(ctx, table)
-	if errors.Is(err, client.ErrTableNotFound) { // the swap will fail
+	if errors.Is(err, client.ErrTableNotFound) { // the swap itself will report the missing table
 		return nil
 	}
 	if err != nil {
@@ -70,13 +73,13 @@ func (a *Admin) indexNotes(ctx context.Context, table string) (notes []string) {
 	return notes
 }
 
-// lostIndexNotes names the indexes of a table that its successor lacks.
+// lostIndexNotes returns warnings about the indexes that a table has and its replacement lacks.
 func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()/8)
 	defer cancel()
 	before, beforeErr := a.Indexes(ctx, table)
 	after, afterErr := a.Indexes(ctx, successor)
-	if cmp.Or(beforeErr, afterErr) != nil { // indexNotes reports it
+	if cmp.Or(beforeErr, afterErr) != nil { // indexNotes reports the error
 		return nil
 	}
 	for _, x := range before {
@@ -90,8 +93,9 @@ func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (no
 	return notes
 }
 
-// incomingNotes warns of duplications into a table. The catalog does not know them, so it asks the shards. A table
-// that is swapped because it is broken may not answer, which must not stop the swap.
+// incomingNotes returns a warning if a table is the destination of a duplication. The catalog does not record
+// incoming duplications, so it queries the shards. A table that is being swapped out because it is broken may
+// not respond, and that must not prevent the swap.
 func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
 	const effect = "the source cluster will copy its table over the new records without deleting any extra ones, so " +
 		"the two tables will differ; run dup rm on the source cluster to stop the duplication"
@@ -109,16 +113,17 @@ func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
 	return nil
 }
 
-// ApplySwap makes the swap that the plan's Names and Token identify, unless it is made already, so it is safe to repeat.
-// It waits up to a minute for a lost answer and for the replica servers. ErrUnfinished means that the tables are
-// swapped, but that the servers in Swap.Unconfirmed may not know it yet.
+// ApplySwap performs the swap identified by the plan's Names and Token. It does nothing if that swap has
+// already been made, so it is safe to repeat. It spends up to a minute retrying after a lost reply and
+// waiting for the replica servers to confirm. ErrUnfinished means that the tables were swapped, but the
+// servers in Swap.Unconfirmed may not have received the change yet.
 func (a *Admin) ApplySwap(ctx context.Context, plan Swap) (Swap, error) {
 	ctx, cancel := context.WithTimeout(ctx, swapPatience)
 	defer cancel()
-	var pending error // what is known of earlier attempts, which a later failure must not deny
+	var pending error // the outcome of earlier attempts, which a later failure must not hide
 	for {
 		swap, err := Call(ctx, a, metacmd.TableSwap, plan.Names[0], plan.Names[1], plan.Token)
-		if plan.Notes != nil { // which has more than the meta servers know
+		if plan.Notes != nil { // the plan's notes are more complete than the meta servers' notes
 			swap.Notes = plan.Notes
 		}
 		switch {
@@ -141,7 +146,7 @@ func (a *Admin) ApplySwap(ctx context.Context, plan Swap) (Swap, error) {
 	}
 }
 
-// refusesSwap reports whether the meta leader has given an answer that waiting will not change.
+// refusesSwap reports whether the meta leader has rejected the swap for a reason that retrying will not fix.
 func refusesSwap(err error) bool {
 	_, refused := errors.AsType[*Refusal](err)
 	return refused && !IsUnknownOutcome(err) && !errors.Is(err, ErrNotReady)

@@ -15,33 +15,36 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it,
-// and their writes fail. Switch sets and removes exactly this value, and takes any other for an
-// operator's decision.
+// denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it, but their
+// writes fail. Switch sets and removes only this exact value, and treats any other value as an operator's
+// decision.
 const denyWrites = setting.StandbyDenial
 
-// sureAfter is how long all shards must report continuously that they are drained. It allows time
-// for the setting that denies writes to reach every server, so that a newly elected leader denies
-// them too.
+// sureAfter is how long all shards must continuously report that they have sent all changes. It allows time
+// for the setting that denies writes to reach every server, so that a newly elected leader also denies
+// writes.
 const sureAfter = 3 * time.Second
 
-// SwitchOptions adjust a switch.
+// SwitchOptions configure Switch.
 type SwitchOptions struct {
-	// There are the options with which to connect to the other cluster.
+	// There contains the client options for connecting to the destination cluster.
 	There []client.Option
-	// Certs is the directory in node.dir/certs of the servers there, with a certificate for this cluster.
+	// Certs names the directory under node.dir/certs on the destination's servers that contains a certificate
+	// for this cluster.
 	Certs string
-	// KeepLaterWrites skips the comparison of the tables. What was written or deleted only there, or what
-	// a restore has undone, then comes here.
+	// KeepLaterWrites skips the comparison of the two tables. Writes and deletes that were made only in the
+	// destination, and writes that a local restore has undone, are then duplicated back to this cluster.
 	KeepLaterWrites bool
-	// Compared, unless nil, is told concurrently how many further records have been compared.
+	// Compared, if not nil, is called with the number of records in each batch that has been compared. It may
+	// be called concurrently.
 	Compared func(records int)
 }
 
-// Check returns an error if the options cannot be used.
+// Check returns an error if the options are invalid.
 func (o SwitchOptions) Check() error { return checkCerts(o.Certs) }
 
-// CheckSwitch returns what keeps the local table from becoming the standby of its destination.
+// CheckSwitch returns an error if something prevents the local table from becoming the standby of its
+// destination.
 func (d Duplication) CheckSwitch() error {
 	t := d.Table
 	if d.To.Paused {
@@ -50,11 +53,12 @@ func (d Duplication) CheckSwitch() error {
 	if len(d.To.Filter) > 0 {
 		return filtered()
 	}
-	if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
+	// denying writes does not stop a bulk load
+	if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() {
 		return &Failure{Kind: ErrBusy, What: "a bulk load is running, and would overwrite clients' writes in the other " +
 			"cluster", Advice: "run bulk_load status to see its progress"}
 	}
-	// A table has one rule of denial. Replacing an operator's could let clients read again.
+	// A table has only one deny rule. Replacing an operator's rule could allow clients to read again.
 	if rule := t.Envs[setting.DenyClients]; rule != "" && rule != denyWrites {
 		return &Failure{Kind: ErrDenialSet, What: "the table denies client requests with the rule " + rule +
 			", which a switch would replace",
@@ -69,14 +73,16 @@ func filtered() error {
 		Advice: "remove the filter with set_xdr_filter, which also sends the missing records"}
 }
 
-// Switch performs a planned failover: the destination of d takes over, with every write that this cluster
-// has acknowledged, and sends its changes back. It returns the meta servers to which clients should go.
+// Switch performs a planned failover. The destination of d takes over with every write that this cluster has
+// acknowledged, and starts duplicating its changes back. Switch returns the meta servers that clients should
+// connect to.
 //
-// It checks both clusters before it changes either, because a switch that stops halfway leaves clients
-// with nowhere to write. If it does stop there, the error has the kind ErrHalfSwitched, and the same call
-// finishes it. That kind means that this call or an earlier one may have denied writes.
+// It checks both clusters before changing either, because a switchover that stops halfway leaves clients
+// unable to write to either cluster. If that does happen, the error matches ErrHalfSwitched, and repeating
+// the call completes the switchover. ErrHalfSwitched means that this call or an earlier one may have blocked
+// writes to the local table.
 //
-// The checks are made on the table and the duplication as they are now, not as d has them.
+// The checks use the current state of the table and the duplication, not the state recorded in d.
 func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (metas []string, err error) {
 	if !d.planned && !d.found {
 		return nil, misuse("the duplication was not returned by FindDuplication", "")
@@ -117,24 +123,26 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 	return h.metas, nil
 }
 
-// handover is a switch under way. Tables are addressed by their names, which may pass to others at any
-// time, so every step checks that they still mean the two that it began with.
+// handover holds the state of a switchover in progress. Tables are addressed by name, and a name may be
+// reassigned at any time, so every step checks that the names still refer to the original two tables.
 type handover struct {
 	SwitchOptions
 	here, there *Admin
-	metas       []string // by which there was opened
+	metas       []string // the addresses used to connect to the other cluster
 	from        Table
 	to          Destination
-	// number is that of the table which is to take over, or 0 if its cluster does not tell.
+	// number is the number of the table that will take over, or 0 if its cluster does not report table numbers.
 	number uint64
-	// unproven says that the last reports could not be compared with number.
+	// unproven is set if the latest reports could not be checked against number.
 	unproven bool
-	trouble  string // the error of a shard that was shown last
-	// mayDeny says that the local table denies writes for a switch, or has been asked to.
+	trouble  string // the shard error that was reported most recently
+	// mayDeny is set if the local table denies writes for a switchover, or a request to do so may have been
+	// applied.
 	mayDeny bool
 }
 
-// stopped gives the error of switchOver the kind that tells in which state it has left the table.
+// stopped wraps an error from switchOver in a Failure whose kind indicates the state in which the table was
+// left.
 func (h *handover) stopped(err error) error {
 	_, described := errors.AsType[*Failure](err)
 	switch {
@@ -155,7 +163,8 @@ func (h *handover) stopped(err error) error {
 		Advice: "run dup switch again to continue; " + giveUp}
 }
 
-// checkSending fails if the duplication has been removed from t, paused or filtered, so that not all writes would arrive.
+// checkSending fails if the duplication has been removed from t, paused or given a filter, because some
+// writes would then not reach the destination.
 func (h *handover) checkSending(t Table) error {
 	d, err := Duplication{To: h.to}.within(t)
 	if err == nil && len(d.To.Filter) > 0 {
@@ -167,8 +176,8 @@ func (h *handover) checkSending(t Table) error {
 	return err
 }
 
-// reachOther connects to the other cluster and checks that its table can take over. Unless there is an
-// error, the caller closes h.there.
+// reachOther connects to the other cluster and checks that its table can take over. On success, the caller
+// must close h.there.
 func (h *handover) reachOther(ctx context.Context) error {
 	if err := h.connect(ctx); err != nil {
 		return err
@@ -197,7 +206,8 @@ func (h *handover) reachOther(ctx context.Context) error {
 	return nil
 }
 
-// checkRightsThere fails if the other cluster would refuse the changes of takeOver.
+// checkRightsThere fails if the caller lacks the rights in the other cluster for the changes that takeOver
+// makes.
 func (h *handover) checkRightsThere(ctx context.Context, t *Table, back []Destination) error {
 	if err := h.there.checkRightToSet(ctx, t, setting.DuplicateTo, setting.DuplicationsText(back)); err != nil {
 		return err
@@ -205,9 +215,10 @@ func (h *handover) checkRightsThere(ctx context.Context, t *Table, back []Destin
 	return h.there.checkRightToSet(ctx, t, setting.DenyClients, "")
 }
 
-// sayMissingIndexes warns of the indexes that the table there lacks, since duplication sends only records.
+// sayMissingIndexes warns about indexes that the destination table lacks. Duplication copies only records,
+// not index definitions.
 func (h *handover) sayMissingIndexes(there *Table) {
-	own, _ := setting.Parse(h.from.Envs) // the meta servers have checked both
+	own, _ := setting.Parse(h.from.Envs) // the meta servers have already validated both tables' settings
 	other, _ := setting.Parse(there.Envs)
 	for _, x := range own.IndexesInForce() {
 		if !slices.ContainsFunc(other.IndexesInForce(), x.Same) {
@@ -217,7 +228,8 @@ func (h *handover) sayMissingIndexes(there *Table) {
 	}
 }
 
-// connect opens h.there, to the meta servers of the setting or, if none answers, to those that the senders know.
+// connect opens h.there. It uses the configured meta servers or, if none responds, those that the sending
+// shards have discovered.
 func (h *handover) connect(ctx context.Context) (err error) {
 	h.metas = h.to.Metas
 	if h.there, err = h.here.openOther(ctx, h.metas, h.There); err == nil {
@@ -231,8 +243,8 @@ func (h *handover) connect(ctx context.Context) (err error) {
 	})
 }
 
-// tableNumber returns the random number of the table that has a name now, or 0 if the meta servers are
-// of a release that does not tell.
+// tableNumber returns the random number of the table that currently has the given name, or 0 if the meta
+// servers' release does not report table numbers.
 func tableNumber(ctx context.Context, conn *client.Client, name string) (uint64, error) {
 	routing, err := conn.QueryRouting(ctx, name)
 	if err != nil || routing.TableNumber == nil {
@@ -246,13 +258,14 @@ const laterWritesNote = "this table was restored from a backup, and the other cl
 
 var errLaterWrites = errors.New(laterWritesNote)
 
-// olderThanRestored reports whether there may hold writes that the restore of here has undone.
+// olderThanRestored reports whether the remote table there may contain writes that a restore of the local
+// table here has undone.
 func olderThanRestored(there, here *Table) bool {
 	return here.Envs[setting.RestoredFrom] != "" && there.Created.Before(here.Created)
 }
 
-// checkRestored refuses a switch that would undo a restore. There is nothing left to undo if the table
-// there sends to this one already.
+// checkRestored rejects a switchover that would undo a restore. If the destination table is already
+// duplicated back to this one, there is nothing left to undo.
 func (h *handover) checkRestored(ctx context.Context) error {
 	if h.from.Envs[setting.RestoredFrom] == "" || h.KeepLaterWrites {
 		return nil
@@ -269,9 +282,10 @@ func (h *handover) checkRestored(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	reports, _ := h.there.duplicationReports(ctx) // without them it is not known to send
+	reports, _ := h.there.duplicationReports(ctx) // without reports, assume that the destination is not sending
 	sends := slices.ContainsFunc(reports, func(r ops.Duplication) bool { return r.Table == t.Name && own != 0 && r.Into == own })
-	// A table that was made within the second of the restore is older if it sends to another.
+	// Creation times have a resolution of one second. A table created in the same second as the restore counts
+	// as older if it is duplicated to some other table.
 	elsewhere := len(back) > 0 && !t.Created.After(h.from.Created)
 	if !sends && (elsewhere || olderThanRestored(&t, &h.from)) {
 		return errLaterWrites
@@ -279,20 +293,20 @@ func (h *handover) checkRestored(ctx context.Context) error {
 	return nil
 }
 
-// switchOver performs a planned failover. It waits until the lag is small, denies writes here,
-// waits until the remaining changes have been sent, compares the tables if the duplication was
-// one-way, and only then enables writes on the other side and sets up duplication back. The first
-// wait keeps the write outage short. The last two steps are skipped for Apache Pegasus.
+// switchOver performs a planned failover. It waits until the lag is small, denies writes on this cluster,
+// waits until the remaining changes have been sent, and compares the tables if the duplication was one-way.
+// Only then does it enable writes on the other cluster and set up the reverse duplication. The first wait
+// keeps the write outage short. The last two steps are skipped for Apache Pegasus.
 //
-// Only a failed comparison is rolled back, so other errors may leave the table denying writes. Every
-// step is idempotent, and running the command again completes the switch.
+// Only a failed comparison is rolled back, so other errors may leave the table denying writes. Every step is
+// idempotent, so running the command again completes the switchover.
 func (h *handover) switchOver(ctx context.Context) error {
 	if err := h.waitCaughtUp(ctx); err != nil {
 		return err
 	}
 	deniedBefore := false
 	err := h.here.step(ctx, func(ctx context.Context) error {
-		t, err := h.sameTables(ctx) // the wait may have been long
+		t, err := h.sameTables(ctx) // check again, because the wait may have been long
 		if err := cmp.Or(err, h.checkSending(t), (Duplication{Table: t, To: h.to}).CheckSwitch()); err != nil {
 			return err
 		}
@@ -313,7 +327,8 @@ func (h *handover) switchOver(ctx context.Context) error {
 	return h.here.step(ctx, h.takeOver)
 }
 
-// sameTables returns the local table as it is now, and fails if either name has passed to another.
+// sameTables returns the current state of the local table. It fails if the local or the remote table name now
+// refers to a different table.
 func (h *handover) sameTables(ctx context.Context) (Table, error) {
 	t, err := h.here.reread(ctx, &h.from)
 	if errors.Is(err, client.ErrTableReplaced) {
@@ -329,10 +344,11 @@ func (h *handover) sameTables(ctx context.Context) (Table, error) {
 	return t, err
 }
 
-// await polls the reports of the shards until done is true of their sum. whole says that every shard
-// has reported, and about the table that is to take over: until a sender notices that the name has
-// changed hands there, its progress is that of another. The wait fails if that happens again, or if the
-// duplication is paused or removed, or if the caller lacks a right.
+// await polls the shards' reports until done returns true for their sum. The argument whole is true if every
+// shard has reported, and every report is about the table that will take over. This matters because a sender
+// keeps reporting progress for the old table until it notices that the remote name has been reassigned. The
+// wait fails if a name is reassigned during the switchover, if the duplication is paused or removed, or if
+// the caller lacks a right.
 func (h *handover) await(ctx context.Context, what string, done func(sum ops.DuplicationSummary, whole bool) bool) error {
 	var obstacle error
 	err := h.here.until(ctx, what, func(ctx context.Context) (bool, error) {
@@ -345,7 +361,7 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 			return true, nil //nolint:nilerr // the wait is over
 		}
 		reports, err := h.here.duplicationReports(ctx)
-		if errors.Is(err, client.ErrDenied) { // the servers do not say which right it is
+		if errors.Is(err, client.ErrDenied) { // the servers' error does not name the missing right
 			err = &Failure{Kind: client.ErrDenied, Cause: err, Advice: "run grant USER viewer '*' to grant that right",
 				What: "the switch stopped: monitoring the shards requires the right list on this cluster"}
 		}
@@ -362,11 +378,12 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 	return cmp.Or(err, obstacle)
 }
 
-// closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.
+// closeBehind is the lag below which a switchover starts denying writes. Clients cannot write until the
+// remaining changes have been sent.
 const closeBehind = 5 * time.Second
 
-// waitCaughtUp waits until every shard has finished its copy, sends without an error and lags by
-// less than closeBehind. Nothing has been changed yet, so it is safe to interrupt.
+// waitCaughtUp waits until every shard has finished its initial copy, is sending without errors, and lags by
+// less than closeBehind. Nothing has been changed at this point, so it is safe to interrupt.
 func (h *handover) waitCaughtUp(ctx context.Context) error {
 	return h.await(ctx, "waiting until the other cluster has nearly caught up; writes are still allowed",
 		func(sum ops.DuplicationSummary, whole bool) bool {
@@ -374,8 +391,8 @@ func (h *handover) waitCaughtUp(ctx context.Context) error {
 		})
 }
 
-// waitDrained waits until all shards have reported for sureAfter that their last write is sent.
-// Any poll that fails or misses a shard starts that period anew.
+// waitDrained waits until all shards have continuously reported for sureAfter that their last write has been
+// sent. Any poll that fails or misses a shard restarts that period.
 func (h *handover) waitDrained(ctx context.Context) error {
 	var since time.Time
 	return h.await(ctx, "waiting until the last write has been sent", func(sum ops.DuplicationSummary, whole bool) bool {
@@ -390,9 +407,9 @@ func (h *handover) waitDrained(ctx context.Context) error {
 	})
 }
 
-// planTakeOver reads the table in the other cluster, and returns it with the duplications that it
-// is to have after the switch. An existing duplication back to this table is kept, because a new
-// one would begin with a full copy. It fails if an operator has paused that one or denied clients.
+// planTakeOver reads the table in the other cluster, and returns it with the duplications that it should have
+// after the switchover. An existing duplication back to this table is kept, because a new one would start
+// with a full copy. planTakeOver fails if an operator has paused that duplication or denied client requests.
 func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination, err error) {
 	if t, err = h.there.GetTable(ctx, h.to.Table); err == nil {
 		all, err = duplicationsOf(&t)
@@ -407,7 +424,7 @@ func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination
 	}
 	back := Destination{ID: rand.Uint64() | 1, Metas: h.here.MetaServers(ctx), Table: h.from.Name, Certs: h.Certs}
 	i := indexOfDestination(all, back)
-	if i < 0 { // it may name meta servers that this cluster has replaced since
+	if i < 0 { // the reverse duplication may list meta servers that this cluster has since replaced
 		i = indexOfDestination(h.there.withPresentMetas(ctx, all), back)
 	}
 	switch {
@@ -419,9 +436,10 @@ func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination
 	return t, all, err
 }
 
-// takeOver lets the other cluster accept writes, and then has it send them here. Writes between the
-// two steps are not lost, because a new duplication begins with a full copy. The table is read
-// again, since the waits before may have been long, and both names are checked before and after.
+// takeOver enables writes in the other cluster, and then sets up duplication back to this cluster. Writes
+// made between the two steps are not lost, because a new duplication starts with a full copy. takeOver reads
+// the table again because the preceding waits may have been long, and checks both table names before and
+// after.
 func (h *handover) takeOver(ctx context.Context) error {
 	if _, err := h.sameTables(ctx); err != nil || h.to.ToPegasus() {
 		return err

@@ -8,13 +8,14 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// The senders prove only that they have sent every change. The target of a one-way duplication may
-// have records, deletes and wipes of its own, and the way back would bring those here. So a switch
-// compares the two tables before it opens one.
+// The senders' reports prove only that every change has been sent. The destination of a one-way duplication
+// may also have its own writes, deletes and wipes, which a reverse duplication would copy to this cluster. A
+// switchover therefore compares the two tables before it sets up a reverse duplication.
 
-// proveEqual compares the drained tables, unless the one there sends to this one already. If they differ
-// or cannot be read, it takes back the denial that this run has set. An earlier denial stays, since
-// clients may be writing there.
+// proveEqual compares the two tables after all changes have been sent, unless the destination is already
+// duplicated back to this cluster. If the tables differ or cannot be read, it re-enables the writes that this
+// run denied. If writes were already denied before this run, they stay denied, because clients may be writing
+// to the other cluster.
 func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 	if h.to.ToPegasus() || h.KeepLaterWrites {
 		return nil
@@ -40,7 +41,8 @@ func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 	state := "still denies writes (run envs del " + setting.DenyClients + " to allow them)"
 	if !deniedBefore {
 		if undoErr := h.here.step(ctx, h.allowWrites); undoErr != nil {
-			return errors.Join(errors.New(err.Error()), undoErr) // not of its kind, which would say that writes are taken
+			// drop the error's kind, which would imply that writes are accepted
+			return errors.Join(errors.New(err.Error()), undoErr)
 		}
 		state = "accepts writes again"
 	}
@@ -71,7 +73,8 @@ func (h *handover) compare(ctx context.Context, there Table) error {
 		c.Records)
 }
 
-// allowWrites removes the denial of the switch, and leaves one that an operator has set meanwhile.
+// allowWrites removes the deny rule that the switchover set. It keeps any different rule that an operator has
+// set in the meantime.
 func (h *handover) allowWrites(ctx context.Context) error {
 	t, err := h.sameTables(ctx)
 	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
@@ -80,8 +83,8 @@ func (h *handover) allowWrites(ctx context.Context) error {
 	return err
 }
 
-// confirmDenial sets the denial of a finished switch once more. Until then, its caller may lift it in spite of
-// meta.protect_controls.
+// confirmDenial sets the deny rule again after a switchover has finished. Until that is done, the user who
+// ran the switchover can remove the rule despite meta.protect_controls.
 func (h *handover) confirmDenial(ctx context.Context) error {
 	if who, err := h.here.WhoAmI(ctx); err == nil && !who.Checked {
 		return nil

@@ -8,8 +8,9 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// findRouteIDs adds the ids by which clients address the tables. A call to a single server lacks the mark of Arion's
-// client, so the tables are listed as for Pegasus's tools, by those ids.
+// findRouteIDs fills in the IDs by which clients address the tables. It lists the tables with a direct call
+// to one meta server. Such a call is not marked as coming from Arion's client, so the server returns the IDs
+// that it gives to Pegasus tools.
 func (a *Admin) findRouteIDs(ctx context.Context, tables []ops.Table) error {
 	request := &wire.ConfigurationListAppsRequest{Status: wire.AppStatus_AS_AVAILABLE}
 	reply := wire.NewConfigurationListAppsResponse()

@@ -11,28 +11,30 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// TornTransaction is a transaction that a duplication may have delivered only in part.
+// TornTransaction is a transaction that a duplication may have delivered only partially.
 type TornTransaction struct {
 	ID uint64
-	// Arrived and Missing are the digests of its records, by whether their writes are here. If HashKeys is set, as
-	// for a table of model records, they are its hash keys, and a large one is in both lists while its changes arrive.
+	// Arrived and Missing contain the digests of the transaction's records whose writes have and have not
+	// arrived. If HashKeys is set, as it is for a table of model records, they contain hash keys instead. A
+	// large hash key appears in both lists while its changes are still arriving.
 	Arrived, Missing [][]byte
-	// AllNamed is false if it may have written further records, whose names have not arrived either.
+	// AllNamed is false if the transaction may have written additional records whose keys have not arrived
+	// either.
 	AllNamed bool
 	HashKeys bool
 }
 
-// TornTransactions lists the transactions that may have arrived in part at a table of this cluster. It
-// asks only this cluster, since the sending one may be lost.
+// TornTransactions lists the transactions that may have arrived only partially at a table in this cluster. It
+// queries only this cluster, because the source cluster may have been lost.
 func (a *Admin) TornTransactions(ctx context.Context, table string) (all []TornTransaction, err error) {
 	t, err := a.GetTable(ctx, table)
-	if err != nil || t.Model() == "ordered" { // which has no transactions over several shards
+	if err != nil || t.Model() == "ordered" { // ordered tables have no transactions across shards
 		return nil, err
 	}
 	notes := arrivalNotes{table: a.c.Table(t.Name), hashKeys: t.Model() != "bins"}
 	from, to := txn.ProgressNotes()
 	switch err := notes.read(ctx, from, to); {
-	case notes.hashKeys && errors.Is(err, client.ErrNotSupported): // such a server has no transactions either
+	case notes.hashKeys && errors.Is(err, client.ErrNotSupported): // such a server does not support transactions either
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -65,17 +67,18 @@ func cannotTellTorn(cause string) error {
 			"otherwise check all records, or restore a backup"}
 }
 
-// arrivalNotes collects the notes of all shards of a table.
+// arrivalNotes collects, from all shards of a table, the notes that record which duplicated transactions have
+// arrived.
 type arrivalNotes struct {
 	txn.Arrivals
 	table  *client.Table
-	number uint64 // of the table that has answered so far
+	number uint64 // the number of the table that has replied so far
 	nowMS  uint64
 	// hashKeys is set for a table of model records.
 	hashKeys bool
 }
 
-// read takes the notes with names in [from, to).
+// read fetches the notes whose keys are in the range [from, to) from every shard.
 func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
 	for slot, next := uint32(0), from; slot < key.SlotCount; {
 		d, err := n.table.DuplicateNotes(ctx, uint16(slot), next, to)

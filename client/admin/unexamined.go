@@ -8,13 +8,15 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// omissions collects what a snapshot lacks because questions have failed. Several goroutines may call note at once.
+// omissions records the information that is missing from a snapshot because requests failed. It is safe to
+// call note concurrently.
 type omissions struct {
 	mu   sync.Mutex
 	list []ops.Unexamined
 }
 
-// note records the error of a question. It ignores nil, and a question that an older server does not know.
+// note records that the request for what failed with err. It ignores a nil error, and requests that an older
+// server does not support.
 func (o *omissions) note(what string, err error) {
 	if err == nil || errors.Is(err, client.ErrNotSupported) {
 		return

@@ -8,37 +8,38 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// Users, roles and grants form one document, which the meta servers keep. A change is sent as such, and
-// the servers validate and apply it, so two administrators never overwrite each other's unrelated
-// changes. New passwords and tokens never leave the program; only their hashes are sent.
+// Users, roles and grants form a single document, which the meta servers store. Clients send individual
+// changes rather than the whole document, and the servers validate and apply them, so two administrators
+// never overwrite each other's unrelated changes. New passwords and tokens never leave the client; only their
+// hashes are sent.
 
 type (
-	// Rules are the users, roles and grants of a cluster. Rules.May answers whether a user has a right.
+	// Rules are the users, roles and grants of a cluster. Use Rules.May to check whether a user has a right.
 	Rules = acl.Rules
-	// AccessChange is one change of the Rules. Its field Do is a constant of package auth/acl.
+	// AccessChange describes one change to the Rules. Its Do field is one of the constants in package auth/acl.
 	AccessChange = acl.Change
 )
 
-// Rules fetches the users, roles and grants, without the hashes of credentials. Rules with unknown
-// fields are an error, since ignoring a field could give a wrong answer about somebody's rights.
+// Rules fetches the users, roles and grants, without credential hashes. It fails if the rules contain unknown
+// fields, because ignoring a field could misrepresent a user's rights.
 func (a *Admin) Rules(ctx context.Context) (*Rules, error) {
 	return Call(ctx, a, metacmd.AccessShow)
 }
 
-// ChangeAccess makes any change of the Rules, also of roles, quotas, networks and the OpenID Connect
-// provider. Replica servers enforce it from their next sync on.
+// ChangeAccess applies an arbitrary change to the Rules, including changes to roles, quotas, networks and the
+// OpenID Connect provider. Each replica server enforces the change after its next sync with the meta servers.
 func (a *Admin) ChangeAccess(ctx context.Context, change AccessChange) error {
 	_, err := Call(ctx, a, metacmd.AccessChange, change.Text())
 	return err
 }
 
-// Grant gives a user, who need not exist yet, a role. tables is a name, a prefix that ends with a star,
-// or "*" for the whole cluster.
+// Grant grants a role to a user, creating the user if necessary. tables is a table name, a prefix followed by
+// "*", or "*" alone for the whole cluster.
 func (a *Admin) Grant(ctx context.Context, user, role, tables string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoGrant, User: user, Role: role, Tables: tables})
 }
 
-// Revoke takes back what Grant has given with the same arguments.
+// Revoke removes a grant that was made by calling Grant with the same arguments.
 func (a *Admin) Revoke(ctx context.Context, user, role, tables string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoRevoke, User: user, Role: role, Tables: tables})
 }
@@ -55,7 +56,8 @@ func (a *Admin) SetPassword(ctx context.Context, user, password string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoPassword, User: user, Hash: hash})
 }
 
-// CreateToken makes a token for a user. The servers keep only its hash, so it cannot be shown again.
+// CreateToken creates and returns a token for a user. The servers store only its hash, so the token cannot be
+// retrieved later.
 func (a *Admin) CreateToken(ctx context.Context, user string) (string, error) {
 	token, hash, err := secrets.NewToken()
 	if err == nil {
@@ -67,8 +69,8 @@ func (a *Admin) CreateToken(ctx context.Context, user string) (string, error) {
 	return token, nil
 }
 
-// DropToken revokes the token with an id that Rules shows, also on open connections. An empty id would
-// mean all tokens to the servers, and is an error.
+// DropToken revokes a token, including on connections that are already open. id is the token's ID as shown by
+// Rules. An empty id is an error, because the servers would interpret it as all tokens.
 func (a *Admin) DropToken(ctx context.Context, user, id string) error {
 	if id == "" {
 		return misuse("the id is empty", "run token list to see the ids")
@@ -76,19 +78,20 @@ func (a *Admin) DropToken(ctx context.Context, user, id string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropTokens, User: user, Token: id})
 }
 
-// DropUser takes everything from a user: grants, password, tokens and networks.
+// DropUser deletes a user, including its grants, password, tokens and networks.
 func (a *Admin) DropUser(ctx context.Context, user string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropUser, User: user})
 }
 
-// Identity is how the cluster sees a caller.
+// Identity describes the user as whom the cluster has authenticated the caller.
 type Identity struct {
 	User    string `json:"user"`
-	Checked bool   `json:"asked"` // the cluster checks rights
+	Checked bool   `json:"asked"` // whether the cluster enforces access control
 }
 
-// WhoAmI asks the servers, because the identity may come from a certificate, a token, a password or the
-// client's network, and only they know which one counted.
+// WhoAmI returns the caller's identity. It queries the servers, because the identity may come from a
+// certificate, a token, a password or the client's network, and only the servers can determine which of these
+// applies.
 func (a *Admin) WhoAmI(ctx context.Context) (Identity, error) {
 	who, err := Call(ctx, a, metacmd.WhoAmI)
 	return Identity{User: who.User, Checked: who.Checked}, err
