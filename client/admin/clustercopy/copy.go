@@ -78,7 +78,7 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 		return Result{}, err
 	}
 	if t.Action == Compare {
-		c.announce("comparing table %q, which an earlier run has copied", t.Name)
+		c.announce("comparing table %q, which an earlier run copied", t.Name)
 		result, err := c.verify(ctx, t)
 		result.Notes = t.Notes()
 		return result, err
@@ -90,7 +90,7 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	}
 	p := c.State[t.Name]
 	if p == nil {
-		return Result{}, refusal(fmt.Sprintf("table %q is not of a plan of this copy", t.Name), "")
+		return Result{}, refusal(fmt.Sprintf("table %q is not part of this copy's plan", t.Name), "")
 	}
 	if err := c.To.WaitReady(ctx, t.Name); err != nil {
 		return Result{}, err
@@ -111,7 +111,7 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 // checkPlanned fails unless the name still belongs to the planned source, and to the copy that an earlier run has begun.
 func (c *Copy) checkPlanned(ctx context.Context, t Table) error {
 	if err := checkIdentity(ctx, c.From, t.Name, identityOf(t.Source)); err != nil {
-		return fmt.Errorf("the source: %w", err)
+		return fmt.Errorf("source cluster: %w", err)
 	}
 	if p := c.State[t.Name]; p != nil && (t.Action == Resume || t.Action == Compare) {
 		return checkIdentity(ctx, c.To, t.Name, p.Target)
@@ -123,7 +123,7 @@ func checkIdentity(ctx context.Context, a *admin.Admin, name string, want identi
 	now, err := a.GetTable(ctx, name)
 	if err == nil && identityOf(now) != want {
 		return &admin.Error{Op: "get-table", Target: name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
-			Hint: "its name has passed to another table since the copy was planned"}
+			Hint: "its name has been given to another table since the copy was planned"}
 	}
 	return err
 }
@@ -172,7 +172,7 @@ func (c *Copy) drop(ctx context.Context, t Table) error {
 		if errors.Is(err, client.ErrInvalidArgument) { // its kind would say that nothing was changed
 			err = errors.New(err.Error())
 		}
-		return errors.Join(err, fmt.Errorf("table %q of the target has changed since the copy began", t.Name))
+		return errors.Join(err, fmt.Errorf("table %q in the target cluster has changed since the copy started", t.Name))
 	}
 	return c.To.DropTable(ctx, t.Name, admin.DropOptions{ID: now.ID})
 }
