@@ -1,9 +1,9 @@
-// Package clustercopy copies the tables of a running cluster that speaks Pegasus's protocol into
-// Arion: their partition counts, settings, records and expiry times. It only reads from the source.
+// Package clustercopy copies tables into Arion from a running cluster that speaks the Pegasus protocol,
+// including their partition counts, settings, records and expiry times. It only reads from the source.
 //
-// Plan decides what becomes of each table, before anything is changed. Run then takes the tables in
-// turn: it creates one, copies its records (records.go), compares both sides (verify.go), and only
-// then gives it the settings that would have disturbed the copy (settings.go).
+// Plan decides what to do with each table before anything is changed. Run then handles one table at a time.
+// It creates the table, copies its records (records.go) and compares the copy with the source (verify.go).
+// Settings that would interfere with the copy are applied last (settings.go).
 package clustercopy
 
 import (
@@ -18,41 +18,45 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// Copy is one copy of a cluster. Set From, To and any of the other fields, then call Plan and Run.
+// Copy is a job that copies a cluster. Set From, To and any optional fields, then call Plan and Run.
 type Copy struct {
 	From, To *admin.Admin
-	Only     []string // the tables to copy; empty = all
-	Replicas int      // of the new tables; 0 = as many as in the source
-	Lanes    int      // scans at a time; 0 = 8
+	Only     []string // the tables to copy; empty means all
+	Replicas int      // the replica count of the new tables; 0 means the same as in the source
+	Lanes    int      // the number of concurrent scans; 0 means 8
 
-	// State is what earlier runs have saved, or the zero value.
+	// State is the state that an earlier run saved, or the zero value for a new copy.
 	State State
-	// Save stores the state, about once a second while records are copied. Calls do not overlap.
+	// Save persists the state. It is called about once a second while records are being copied, and never
+	// concurrently.
 	Save func(State) error
-	// Began announces a step, such as the copy or the comparison of a table.
+	// Began is called at the start of each step, such as copying or comparing a table.
 	Began func(step string)
-	// Read reports records of the source that the present step has handled. It is called
-	// concurrently, and may wait in order to limit the rate.
+	// Read is called with the number of source records in each batch that the current step has processed. It is
+	// called concurrently, and may block to limit the rate.
 	Read func(ctx context.Context, records int) error
 
-	mu    sync.Mutex // guards State and saved while the lanes run
+	mu    sync.Mutex // guards State and saved while the scans are running
 	saved time.Time
 }
 
-// State says how far each table is, by its name.
+// State maps table names to their progress.
 type State map[string]*Progress
 
-// Progress is the state of one table. The identities show when a name has passed to another table.
+// Progress is the state of the copy of one table. Source and Target are used to detect that a name now refers
+// to a different table.
 type Progress struct {
-	Source  identity        `json:"source"`
-	Target  identity        `json:"target"`
-	Cursors []client.Cursor `json:"cursors,omitempty"` // of the scans that have not ended; a finished one is empty
-	Largest int             `json:"largest"`           // bytes of the largest value
-	Differs bool            `json:"differs,omitempty"` // the comparison failed, so the next run begins anew
+	Source identity `json:"source"`
+	Target identity `json:"target"`
+	// one for each scan while the copy is unfinished; empty for a finished scan
+	Cursors []client.Cursor `json:"cursors,omitempty"`
+	Largest int             `json:"largest"`           // the size of the largest value, in bytes
+	Differs bool            `json:"differs,omitempty"` // the comparison failed, so the next run starts from scratch
 	Done    bool            `json:"done,omitempty"`
 }
 
-// identity tells a table from a later one of its name, also in a cluster that was set up anew and counts its ids again.
+// identity distinguishes a table from a later table with the same name, even in a cluster that was recreated
+// and therefore reuses table IDs.
 type identity struct {
 	ID      int32 `json:"id"`
 	Created int64 `json:"created"`
@@ -60,19 +64,20 @@ type identity struct {
 
 func identityOf(t admin.Table) identity { return identity{t.ID, t.Created.Unix()} }
 
-// Result describes a table that was copied and found equal.
+// Result describes a table that was copied and verified.
 type Result struct {
 	Records int64
-	// Expiring counts those of them that were copied but not compared, because they were about to expire.
+	// Expiring is the number of records that were copied but not compared, because they were about to expire.
 	Expiring int64
-	Notes    []string // what differs from the source, in sentences
+	Notes    []string // human-readable descriptions of how the table differs from the source
 }
 
-// ErrDiffers means that the copy of a table does not equal the source.
+// ErrDiffers means that the copy of a table does not match the source.
 var ErrDiffers = admin.ErrTablesDiffer
 
-// Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
-// The error is client.ErrTableReplaced if the name has passed to another table since the plan, on either side.
+// Run copies one table and verifies the copy. To resume after an error, call Plan and Run again with the
+// saved state. Run fails with client.ErrTableReplaced if the table's name has been reassigned in either
+// cluster since the plan was made.
 func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	if err := c.checkPlanned(ctx, t); err != nil {
 		return Result{}, err
@@ -108,7 +113,8 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	return result, errors.Join(err, c.save())
 }
 
-// checkPlanned fails unless the name still belongs to the planned source, and to the copy that an earlier run has begun.
+// checkPlanned fails unless the name still refers to the planned source table and, if an earlier run started
+// the copy, to that run's target table.
 func (c *Copy) checkPlanned(ctx context.Context, t Table) error {
 	if err := checkIdentity(ctx, c.From, t.Name, identityOf(t.Source)); err != nil {
 		return fmt.Errorf("source cluster: %w", err)
@@ -128,8 +134,8 @@ func checkIdentity(ctx context.Context, a *admin.Admin, name string, want identi
 	return err
 }
 
-// create makes the table in the target, and notes where its scans begin. If the process ends before
-// that is saved, the table is still empty, and the next run replaces it.
+// create creates the table in the target cluster, and records the starting positions of the scans. If the
+// process exits before the state is saved, the table is still empty, and the next run replaces it.
 func (c *Copy) create(ctx context.Context, t Table) error {
 	scanners, err := c.From.Client().Table(t.Name).UnorderedScanners(ctx, scanParts, client.ScanOptions{Expiry: true})
 	if err != nil {
@@ -162,14 +168,15 @@ func (c *Copy) create(ctx context.Context, t Table) error {
 	return c.save()
 }
 
-// drop looks at the table again, since hours may have passed since the plan. A dropped table can be recalled.
+// drop drops the existing target table. It first checks again that the table may be replaced, because hours
+// may have passed since the plan was made. A dropped table can be recalled.
 func (c *Copy) drop(ctx context.Context, t Table) error {
 	now, err := c.To.GetTable(ctx, t.Name)
 	if err != nil {
 		return err
 	}
 	if action, err := c.actionFor(ctx, t.Source, &now); err != nil || action != Replace {
-		if errors.Is(err, client.ErrInvalidArgument) { // its kind would say that nothing was changed
+		if errors.Is(err, client.ErrInvalidArgument) { // drop the error's kind, which would imply that nothing was changed
 			err = errors.New(err.Error())
 		}
 		return errors.Join(err, fmt.Errorf("table %q in the target cluster has changed since the copy started", t.Name))
@@ -177,7 +184,8 @@ func (c *Copy) drop(ctx context.Context, t Table) error {
 	return c.To.DropTable(ctx, t.Name, admin.DropOptions{ID: now.ID})
 }
 
-// scanParts bounds the scans into which a table is divided. It is independent of Lanes, which may change between runs.
+// scanParts is the maximum number of scans into which a table is divided. It is independent of Lanes, which
+// may change between runs.
 const scanParts = 32
 
 func (c *Copy) announce(format, table string) {
