@@ -139,7 +139,7 @@ func (r *request) parseURL() (resource, error) {
 	segments := strings.Split(strings.TrimPrefix(path, listen.RecordsPath), "/")
 	if slices.Contains(segments, "") {
 		return nil,
-			errInvalid.because(`the path has an empty segment; pass an empty, "." or ".." key in the query, as in record?hash_key=user1&sort_key=`)
+			errInvalid.because(`the path has an empty segment; pass an empty, "." or ".." key in the query: record?hash_key=user1&sort_key=`)
 	}
 	if r.table, err = url.PathUnescape(segments[0]); err != nil {
 		return nil, errInvalid.because("invalid table name: %v", err)
