@@ -20,7 +20,8 @@ const (
 	writeStep    = 1 << 20
 )
 
-var errBacklog = errors.New("the client sends commands without reading their replies, and there is no memory for more")
+var errBacklog = errors.New(
+	"the client is sending commands without reading the replies, and there is no memory to buffer more")
 
 // link is a connection that goes on receiving while a write is blocked. Many clients send a whole
 // pipeline before they read the first reply, so both sides would otherwise wait for each other.

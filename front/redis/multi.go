@@ -20,11 +20,11 @@ const (
 )
 
 var (
-	errManyBytes = limitError(fmt.Sprintf("the arguments of a transaction may have %d MB", maxArgumentBytes>>20))
-	errLongQueue = limitError(fmt.Sprintf("the commands of a transaction may take %d MB of memory", maxQueued>>20))
+	errManyBytes = limitError(fmt.Sprintf("the arguments of a transaction may total at most %d MB", maxArgumentBytes>>20))
+	errLongQueue = limitError(fmt.Sprintf("the commands of a transaction may use at most %d MB of memory", maxQueued>>20))
 )
 
-const errQueueMemory limitError = "the server has no memory for so large a transaction now"
+const errQueueMemory limitError = "the server currently has no memory for a transaction this large"
 
 const (
 	errAborted = "EXECABORT Transaction discarded because of: "

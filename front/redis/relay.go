@@ -133,7 +133,7 @@ func (f *Front) runRelayed(question []byte) []byte {
 }
 
 // errWithdrawn says that the sender of a script has given it up, and that nothing was written.
-var errWithdrawn = errors.New("a script was withdrawn")
+var errWithdrawn = errors.New("a relayed script was cancelled by its sender")
 
 // ridersOf returns the scripts of other servers that have run in a group.
 func ridersOf(group []*waitingJob) (riders kv.Riders) {

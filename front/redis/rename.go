@@ -78,7 +78,8 @@ func (s *session) copyOptions(args [][]byte) (replace bool, err error) {
 		case !ok:
 			return false, replyError(errInteger)
 		case strconv.FormatInt(database, 10) != s.database:
-			return false, replyError("ERR COPY to another database is not supported by Arion, where each is a table of its own")
+			return false,
+				replyError("ERR COPY to another database is not supported by Arion, because each database is a separate table")
 		}
 	}
 	return replace, nil
@@ -107,7 +108,8 @@ func (c *command) composes(args [][]byte) bool {
 	return c.compose != nil && (c.plan == nil || slices.ContainsFunc(c.keys(args), func(key []byte) bool { return !bytes.Equal(key, args[1]) }))
 }
 
-const errStringAndFields replyError = "ERR the key has both a string and fields, which only other kinds of clients can write"
+const errStringAndFields replyError = "ERR the key has both a string value and hash fields, so it was written by " +
+	"a non-Redis client"
 
 // copyTo replaces another key by this one, which must exist, with all expiries.
 func (v *view) copyTo(to *view) error {

@@ -114,7 +114,7 @@ func (q *request) decodeDump(payload []byte) (rdb.Type, []rdb.Field, string) {
 		case !errors.Is(err, rdb.ErrTooLarge):
 			return "", nil, "ERR Bad data format: " + err.Error()
 		case limit == maxRestored:
-			return "", nil, fmt.Sprintf("ERR the key is too large for RESTORE, which takes %d MB", maxRestored>>20)
+			return "", nil, fmt.Sprintf("ERR the key is too large for RESTORE, whose limit is %d MB", maxRestored>>20)
 		}
 	}
 }
@@ -217,7 +217,7 @@ func (h *hashParts) finish(w *resp.Writer, q *request, _ result) {
 		}
 	}
 	if _, cause, failed := strings.Cut(err, " "); failed {
-		w.Error("PARTIAL the hash has not got all of its fields, so restore it again with REPLACE: " + cause)
+		w.Error("PARTIAL only some of the hash's fields were restored; restore it again with REPLACE: " + cause)
 	} else {
 		w.OK()
 	}

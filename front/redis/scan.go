@@ -29,7 +29,7 @@ const (
 	maxPages = 16
 	// maxPattern bounds the time that matching takes for each byte of a name.
 	maxPattern     = 1024
-	errLongPattern = "ERR a pattern may have 1024 bytes"
+	errLongPattern = "ERR a pattern may be at most 1024 bytes long"
 	errStopping    = "ERR the server is stopping"
 )
 

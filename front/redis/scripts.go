@@ -173,7 +173,8 @@ func (e *eval) allows(args [][]byte) []byte {
 // scriptRefusal audits and answers a user who lacks the right to run scripts. tables is what to grant it on.
 func (s *session) scriptRefusal(where, tables string) string {
 	s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "script on " + where, Err: acl.ErrRefused})
-	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; `role set scripts %[2]v` and `grant %[1]s scripts %[4]s` give it",
+	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; to grant it, run `role set scripts "+
+		"%[2]v` and `grant %[1]s scripts %[4]s`",
 		s.guard.Name(s.who), acl.Script, where, tables)
 }
 
@@ -217,10 +218,10 @@ func serveScriptFlush(ctx context.Context, s *session, args [][]byte) {
 
 func serveScriptHelp(s *session, _ [][]byte) {
 	lines := []string{
-		"SCRIPT LOAD source: compiles a script, and returns the digest by which EVALSHA runs it at any server.",
-		"SCRIPT EXISTS digest [digest ...]: tells for each digest whether a server has the script.",
-		"SCRIPT FLUSH [SYNC|ASYNC]: makes all servers forget all scripts.",
-		"SCRIPT KILL: answers NOTBUSY, since a script that runs for too long is ended by its limits.",
+		"SCRIPT LOAD source: compiles a script and returns its digest, which EVALSHA accepts on any server.",
+		"SCRIPT EXISTS digest [digest ...]: reports for each digest whether any server has the script.",
+		"SCRIPT FLUSH [SYNC|ASYNC]: removes all scripts from all servers.",
+		"SCRIPT KILL: always returns NOTBUSY, because a script that runs too long is stopped automatically.",
 	}
 	s.out.Array(len(lines))
 	for _, line := range lines {
